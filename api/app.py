@@ -11,10 +11,8 @@ from deskraft.api import diagnosis, health, receipts
 from deskraft.api.account import address_refusal, calendar_feed, choices, devices, me, notifications, tokens
 from deskraft.api.admin import (
     backups,
-    booking_report,
     closing_days,
     groups,
-    imports,
     invitations,
     mail_texts,
     members,
@@ -22,12 +20,12 @@ from deskraft.api.admin import (
     reload,
     settings,
     sinks,
-    table_exports,
     users,
-    utilisation,
     webhooks,
 )
 from deskraft.api.admin import spaces as shaping
+from deskraft.api.admin.reports import booking_report, utilisation
+from deskraft.api.admin.tables import imports, table_exports
 from deskraft.api.admin.webhook_tools import WebhookTools
 from deskraft.api.auth import browser_session, hand_over, password_recovery, sessions
 from deskraft.api.auth.access_tokens import TokenUses

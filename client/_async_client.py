@@ -19,20 +19,20 @@ import contextlib
 
 from deskraft.client._session import new_key, not_logged_in
 from deskraft.client.accounts import People
-from deskraft.client.admin_spaces import Premises
+from deskraft.client.admin.admin_spaces import Premises
+from deskraft.client.admin.groups import Groups
+from deskraft.client.admin.mail_texts import MailTexts
+from deskraft.client.admin.sinks import Sinks
+from deskraft.client.admin.tables import Tables
+from deskraft.client.admin.webhooks import Webhooks
 from deskraft.client.bookings import Bookings
 from deskraft.client.cluster import Membership
 from deskraft.client.door import Door
 from deskraft.client.errors import Unauthenticated
 from deskraft.client.events import Events
-from deskraft.client.groups import Groups
-from deskraft.client.mail_texts import MailTexts
 from deskraft.client.models import AuthOptions, Me, Session, Tokens, User
-from deskraft.client.sinks import Sinks
 from deskraft.client.spaces import Browsing
 from deskraft.client.sso import SingleSignOn
-from deskraft.client.tables import Tables
-from deskraft.client.webhooks import Webhooks
 
 __all__ = ["Client", "new_key"]
 

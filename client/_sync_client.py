@@ -24,11 +24,11 @@ from deskraft.client import _async_client
 from deskraft.client._blocking import Blocking, call, items
 from deskraft.client._transport import DEFAULT_DEADLINE_SECONDS
 from deskraft.client.accounts import BlockingPeople
-from deskraft.client.admin_spaces import BlockingPremises
-from deskraft.client.groups import BlockingGroups
+from deskraft.client.admin.admin_spaces import BlockingPremises
+from deskraft.client.admin.groups import BlockingGroups
+from deskraft.client.admin.sinks import BlockingSinks
+from deskraft.client.admin.webhooks import BlockingWebhooks
 from deskraft.client.models import Session
-from deskraft.client.sinks import BlockingSinks
-from deskraft.client.webhooks import BlockingWebhooks
 
 T = TypeVar("T")
 

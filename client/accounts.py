@@ -16,7 +16,7 @@ from urllib.parse import quote
 import msgspec
 
 from deskraft.client._blocking import Blocking, call, items
-from deskraft.client.admin_spaces import policy_body
+from deskraft.client.admin.admin_spaces import policy_body
 from deskraft.client.errors import BadAnswer
 from deskraft.client.models import Booking, BookingPage
 from deskraft.wire import accounts, bookings

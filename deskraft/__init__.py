@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client as AsyncClient
     from deskraft.client._sync_client import Client
-    from deskraft.client.admin_spaces import Agreed
+    from deskraft.client.admin.admin_spaces import Agreed
     from deskraft.client.errors import (
         BadAnswer,
         DeskraftError,
@@ -40,7 +40,7 @@ __all__ = [
 ]
 
 _ELSEWHERE = {
-    "Agreed": ("deskraft.client.admin_spaces", "Agreed"),
+    "Agreed": ("deskraft.client.admin.admin_spaces", "Agreed"),
     "Reset": ("deskraft.client.events", "Reset"),
     "Session": ("deskraft.client.models", "Session"),
     "AsyncClient": ("deskraft.client._async_client", "Client"),

@@ -41,7 +41,7 @@ class _Console(click.Group):
 
             return demo
         from deskraft import offline
-        from deskraft.client.cli.commands.cluster import cluster
+        from deskraft.client.cli.commands.admin.cluster import cluster
         from deskraft.client.cli.main import COMMANDS
 
         for command in offline.CLUSTER_COMMANDS:  # they read members' files, which the client cannot

@@ -11,11 +11,11 @@ from typing import Any
 from aiohttp import web
 from msgspec.structs import replace
 
-from deskraft.api.admin.foreign_tables import LineError, Row, read_table
-from deskraft.api.admin.imports import MAX_IMPORT_BYTES
 from deskraft.api.admin.public_holidays import Holiday, countries, holidays_of, rules_with_holidays
 from deskraft.api.admin.space_patch import rules_with_days
 from deskraft.api.admin.spaces import CHANGE_PROBLEMS, DRY_RUN, shape
+from deskraft.api.admin.tables.foreign_tables import LineError, Row, read_table
+from deskraft.api.admin.tables.imports import MAX_IMPORT_BYTES
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, local_date
 from deskraft.api.core.endpoint import Endpoint, Parameter, choice

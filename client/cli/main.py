@@ -17,28 +17,30 @@ import msgspec
 from deskraft.client.cli import completion, context, hints, render, terminal
 from deskraft.client.cli.commands import (
     auth,
-    backup,
     bookings,
     calendar,
     choices,
-    doctor,
     events,
-    groups,
-    invitations,
-    mail_texts,
     notifications,
-    reports,
     seats,
-    sinks,
     sso,
-    tables,
     tokens,
     users,
     waitlist,
+)
+from deskraft.client.cli.commands.admin import (
+    backup,
+    doctor,
+    groups,
+    invitations,
+    mail_texts,
+    reports,
+    sinks,
+    tables,
     webhooks,
 )
-from deskraft.client.cli.commands import spaces as shaping
-from deskraft.client.cli.commands.cluster import cluster
+from deskraft.client.cli.commands.admin import spaces as shaping
+from deskraft.client.cli.commands.admin.cluster import cluster
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import Alternative, Booking, Space
 

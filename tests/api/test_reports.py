@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from deskraft.api.admin import utilisation, utilisation_tally
+from deskraft.api.admin.reports import utilisation, utilisation_tally
 from deskraft.api.core.spreadsheet import csv_of
 from deskraft.statemachine.records import CELL_SECONDS
 from scripts.tools.seeds import seed_of_run

@@ -23,12 +23,12 @@ from deskraft.api.app import API_CALLS
 from deskraft.api.core.openapi import document
 from deskraft.client import _async_client, _sync_client
 from deskraft.client.accounts import BlockingPeople, OwnLimits, People
-from deskraft.client.admin_spaces import BlockingPremises, Premises
+from deskraft.client.admin.admin_spaces import BlockingPremises, Premises
+from deskraft.client.admin.groups import BlockingGroups, Groups
+from deskraft.client.admin.sinks import BlockingSinks, Sinks
+from deskraft.client.admin.webhooks import BlockingWebhooks, Webhooks
 from deskraft.client.errors import DeskraftError
-from deskraft.client.groups import BlockingGroups, Groups
 from deskraft.client.models import Session, Wish
-from deskraft.client.sinks import BlockingSinks, Sinks
-from deskraft.client.webhooks import BlockingWebhooks, Webhooks
 from deskraft.console import main
 from tests.client.fake import FakeNode, fake_node
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from deskraft.client.cli.commands import cluster as operating
+from deskraft.client.cli.commands.admin import cluster as operating
 from deskraft.console import main
 from tests.client.fake import FakeNode, cluster, free_url, ok, problem
 from tests.client.test_cli import Shell, shell

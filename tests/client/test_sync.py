@@ -10,10 +10,10 @@ import pytest
 
 from deskraft.client._sync_client import Client
 from deskraft.client.accounts import BlockingPeople
-from deskraft.client.admin_spaces import BlockingPremises
+from deskraft.client.admin.admin_spaces import BlockingPremises
+from deskraft.client.admin.sinks import BlockingSinks
+from deskraft.client.admin.webhooks import BlockingWebhooks
 from deskraft.client.errors import NoNodeAnswers
-from deskraft.client.sinks import BlockingSinks
-from deskraft.client.webhooks import BlockingWebhooks
 from tests.client.fake import BOOKING, ME, SPACE, FakeNode, free_url, no_content, ok, tokens
 
 

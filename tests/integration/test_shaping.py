@@ -15,7 +15,7 @@ import pytest
 import pytest_asyncio
 
 from deskraft.client._async_client import Client
-from deskraft.client.admin_spaces import Agreed
+from deskraft.client.admin.admin_spaces import Agreed
 from deskraft.client.errors import Refused
 from deskraft.client.models import Booking
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster

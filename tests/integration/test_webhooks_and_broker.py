@@ -19,9 +19,9 @@ from aiohttp import web
 from standardwebhooks.webhooks import WebhookVerificationError
 
 from deskraft.client._async_client import Client
+from deskraft.client.admin.webhooks import Webhook, WebhookWithSecret
 from deskraft.client.errors import Refused
 from deskraft.client.events import Told
-from deskraft.client.webhooks import Webhook, WebhookWithSecret
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from scripts.tools.servers.receiver import Behaviour, Received, Receiver, answering, hang, receiving

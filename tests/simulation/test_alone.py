@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from scripts.tools.model.derived import differences
-from scripts.tools.simulator.alone import Alone
+from scripts.tools.simulator.workloads.alone import Alone
 from scripts.tools.small_limits import PIECES, limited
 
 MONTH_IN_A_RUN = 120_000.0

@@ -14,11 +14,11 @@ import pytest
 
 from scripts.tools.simulator import record as records
 from scripts.tools.simulator.campaign import main
-from scripts.tools.simulator.failpoints import OFFLINE, all_points, points
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.minimise import Minimiser
+from scripts.tools.simulator.nemesis.failpoints import OFFLINE, all_points, points
+from scripts.tools.simulator.nemesis.plan import make_plan, theme_of
 from scripts.tools.simulator.network import MAX_UNSENT_BYTES
-from scripts.tools.simulator.plan import make_plan, theme_of
 from scripts.tools.simulator.report import tell, write_report
 from scripts.tools.simulator.runs import Job, Result, kind_of, members_for, run_job
 from scripts.tools.simulator.settings import FAULTS, Settings

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from scripts.tools.simulator import corpus
-from scripts.tools.simulator.failpoints import points
-from scripts.tools.simulator.plan import make_plan, themes_of
+from scripts.tools.simulator.nemesis.failpoints import points
+from scripts.tools.simulator.nemesis.plan import make_plan, themes_of
 from scripts.tools.simulator.runs import Job, run_job
 from scripts.tools.simulator.settings import FAULTS
 

@@ -15,7 +15,7 @@ from deskraft.node.raft.membership import ConfigurationAt, birth
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.wal import SECTOR_BYTES, SECTOR_MARK, SegmentedLog, segment_name
 from scripts.tools.simulator.disk import PAGE_BYTES, SimDisk, SimulatedCrashError
-from scripts.tools.simulator.failpoints import (
+from scripts.tools.simulator.nemesis.failpoints import (
     NOT_CRASHES,
     PHASES,
     RECEIVERS,
@@ -23,7 +23,7 @@ from scripts.tools.simulator.failpoints import (
     annotated_names,
     points,
 )
-from scripts.tools.simulator.plan import BIRTH_SITES
+from scripts.tools.simulator.nemesis.plan import BIRTH_SITES
 
 LEAST_POINTS = 40
 SEGMENT_BYTES = 8 * SECTOR_BYTES

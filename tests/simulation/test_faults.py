@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.storage.disk_watch import PROBE_SECONDS
-from scripts.tools.simulator.failpoints import points
 from scripts.tools.simulator.member import SimNode
+from scripts.tools.simulator.nemesis.failpoints import points
 from scripts.tools.simulator.network import HALF_OPEN_SECONDS
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import World

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from scripts.tools.simulator.alone import Alone
+from scripts.tools.simulator.workloads.alone import Alone
 from scripts.tools.simulator.world import Settings, World
 
 KINDS = (

@@ -13,7 +13,7 @@ from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays
 from scripts.tools.simulator.judge import Judge
 from scripts.tools.simulator.member import ViolationError
-from scripts.tools.simulator.readers import Readers
+from scripts.tools.simulator.workloads.readers import Readers
 from scripts.tools.simulator.world import Settings, World
 
 SEEDS = 10

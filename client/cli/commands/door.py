@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, render
-from deskraft.client.cli.commands.space_consent import explain
+from deskraft.client.cli.commands.admin.space_consent import explain
 from deskraft.client.models import Kiosk, NextBooking, QrCode
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""The promises of the product, each broken under the people of `scripts.tools.simulator.product`."""
+"""The promises of the product, each broken under the people of `scripts.tools.simulator.workloads.product`."""
 
 from __future__ import annotations
 

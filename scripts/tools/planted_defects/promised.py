@@ -24,8 +24,8 @@ from deskraft.statemachine.records.spaces import Policy, SeatDetails, SpaceRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.planted_defects.registry import DamageError
-from scripts.tools.simulator.people import HEAD
 from scripts.tools.simulator.settings import Settings
+from scripts.tools.simulator.workloads.people import HEAD
 
 
 def busy() -> Settings:

@@ -35,9 +35,10 @@ from deskraft.statemachine.store.occupancy import SeatDays, day_masks
 from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.tables import ApplyContext as AppliedEntry
 from deskraft.statemachine.versions import VERSIONS
-from scripts.tools.simulator import clients, upgrades
 from scripts.tools.simulator.member import SimNode
+from scripts.tools.simulator.nemesis import upgrades
 from scripts.tools.simulator.settings import Settings
+from scripts.tools.simulator.workloads import clients
 
 
 def core_of(node: SimNode) -> Core:

@@ -23,7 +23,7 @@ from pathlib import Path
 
 from scripts.tools.simulator import record as records
 from scripts.tools.simulator.minimise import Minimiser
-from scripts.tools.simulator.plan import make_plan
+from scripts.tools.simulator.nemesis.plan import make_plan
 from scripts.tools.simulator.report import tell, write_report
 from scripts.tools.simulator.runs import CALM_SECONDS, Job, Result, members_for, run_job
 

@@ -22,7 +22,7 @@ from sys import _getframe
 from types import FrameType
 
 from deskraft.node.storage.wal import SECTOR_BYTES
-from scripts.tools.simulator.failpoints import Failpoints
+from scripts.tools.simulator.nemesis.failpoints import Failpoints
 
 FETCHED_PIECES = "snapshot_files.SnapshotReceiver.write:write"
 ROOMY_BYTES = 1 << 40

@@ -18,8 +18,8 @@ from scripts.tools.model.derived import differences
 from scripts.tools.simulator.member import EPOCH_MS, SimNode, ViolationError
 
 if TYPE_CHECKING:
-    from scripts.tools.simulator.clients import Operation
-    from scripts.tools.simulator.product import Product
+    from scripts.tools.simulator.workloads.clients import Operation
+    from scripts.tools.simulator.workloads.product import Product
     from scripts.tools.simulator.world import World
 
 MAX_AHEAD_MS = 1_000

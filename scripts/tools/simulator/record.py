@@ -14,7 +14,7 @@ from pathlib import Path
 
 import msgspec
 
-from scripts.tools.simulator.failpoints import never_struck, points
+from scripts.tools.simulator.nemesis.failpoints import never_struck, points
 from scripts.tools.simulator.runs import Result
 
 ROOT = Path(__file__).resolve().parents[3]

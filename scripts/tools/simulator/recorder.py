@@ -11,7 +11,7 @@ from heapq import merge
 from typing import TYPE_CHECKING
 
 from deskraft.node.raft import messages as m
-from scripts.tools.simulator.plan import Fault
+from scripts.tools.simulator.nemesis.plan import Fault
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.member import SimNode

@@ -30,23 +30,23 @@ from contextlib import contextmanager
 from typing import Protocol
 
 from deskraft.node.raft import engine
-from scripts.tools.simulator.clients import Clients, Operation
 from scripts.tools.simulator.events import Timeline, Trace, stream
-from scripts.tools.simulator.failpoints import Failpoints
-from scripts.tools.simulator.faults import Injector
 from scripts.tools.simulator.judge import Judge
-from scripts.tools.simulator.life import Life
-from scripts.tools.simulator.loss import Loss
 from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.simulator.nemesis.failpoints import Failpoints
+from scripts.tools.simulator.nemesis.faults import Injector
+from scripts.tools.simulator.nemesis.life import Life
+from scripts.tools.simulator.nemesis.loss import Loss
+from scripts.tools.simulator.nemesis.plan import Fault, make_plan
+from scripts.tools.simulator.nemesis.scarcity import Scarcity
+from scripts.tools.simulator.nemesis.upgrades import Upgrades
 from scripts.tools.simulator.network import Network
 from scripts.tools.simulator.outbox import Sinks
-from scripts.tools.simulator.plan import Fault, make_plan
-from scripts.tools.simulator.product import Product
-from scripts.tools.simulator.readers import Readers
-from scripts.tools.simulator.scarcity import Scarcity
 from scripts.tools.simulator.settings import Settings
-from scripts.tools.simulator.upgrades import Upgrades
 from scripts.tools.simulator.witness import Witness
+from scripts.tools.simulator.workloads.clients import Clients, Operation
+from scripts.tools.simulator.workloads.product import Product
+from scripts.tools.simulator.workloads.readers import Readers
 from scripts.tools.small_limits import limited
 
 __all__ = ["Operation", "Settings", "ViolationError", "World"]

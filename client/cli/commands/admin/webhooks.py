@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
+from deskraft.client.admin.webhooks import Webhook, WebhookWithSecret
 from deskraft.client.cli import completion, context, terminal
-from deskraft.client.webhooks import Webhook, WebhookWithSecret
 
 
 @click.group()

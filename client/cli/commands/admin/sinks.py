@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from deskraft.client.admin.sinks import DeadLetter, Sink
 from deskraft.client.cli import completion, context, hints, render
-from deskraft.client.sinks import DeadLetter, Sink
 from deskraft.wire.sinks import MAX_LETTERS_NAMED
 
 if TYPE_CHECKING:

@@ -11,8 +11,8 @@ import click
 import msgspec
 
 from deskraft.client.cli import completion, context, terminal
-from deskraft.client.cli.commands.space_consent import carry_out, changing
-from deskraft.client.cli.commands.space_consent import explain as explain_change
+from deskraft.client.cli.commands.admin.space_consent import carry_out, changing
+from deskraft.client.cli.commands.admin.space_consent import explain as explain_change
 from deskraft.client.errors import Refused
 from deskraft.client.models import Holidays
 from deskraft.client.private_files import write_private

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, cast
 from deskraft.statemachine.commands import Envelope, encode_batch, encode_envelope
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import VERSION
-from scripts.tools.simulator.clients import BIRTH_AT, Operation, preparations
 from scripts.tools.simulator.events import Timeline, stream
 from scripts.tools.simulator.member import EPOCH_MS
-from scripts.tools.simulator.product import Product
 from scripts.tools.simulator.settings import Settings
+from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation, preparations
+from scripts.tools.simulator.workloads.product import Product
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World

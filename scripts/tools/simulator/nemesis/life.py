@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from deskraft.node.raft.membership import Change, Configuration
 from scripts.tools.simulator.member import SimNode
-from scripts.tools.simulator.plan import Fault
+from scripts.tools.simulator.nemesis.plan import Fault
 
 if TYPE_CHECKING:
     from deskraft.node.raft.effects import Changed

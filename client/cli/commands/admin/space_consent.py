@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import click
 
-from deskraft.client.admin_spaces import Agreed, Premises, SpaceChange
+from deskraft.client.admin.admin_spaces import Agreed, Premises, SpaceChange
 from deskraft.client.cli import context, render, terminal
 from deskraft.client.errors import Refused
 from deskraft.client.models import Booking

@@ -1,6 +1,6 @@
 """Reports for administrators: how much of the open time of seats is taken, as JSON or CSV.
 
-`api.admin.utilisation_tally` counts. Here are the call, its limits, and the rows: by hour of the day, by day, by seat, zone, group or space, or by
+`api.admin.reports.utilisation_tally` counts. Here are the call, its limits, and the rows: by hour of the day, by day, by seat, zone, group or space, or by
 weekday and hour, which are the numbers behind a heat map.
 """
 
@@ -11,7 +11,7 @@ from datetime import date, timedelta
 from aiohttp import web
 
 from deskraft.api.admin.members import administrator
-from deskraft.api.admin.utilisation_tally import HOURS, Count, Tally, tally_of
+from deskraft.api.admin.reports.utilisation_tally import HOURS, Count, Tally, tally_of
 from deskraft.api.booking.day_grid import first_instant, zone_of
 from deskraft.api.core.endpoint import Endpoint, Parameter, choice, day_parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal

@@ -27,7 +27,7 @@ from deskraft.statemachine.records import CELL_MINUTES, CELLS_PER_DAY
 from deskraft.statemachine.records.spaces import GroupPolicy, OwnPolicy, Policy, SeatDetails, SpaceRules
 from deskraft.statemachine.spaces import rules_of
 from deskraft.statemachine.state import State
-from scripts.tools.simulator.people import (
+from scripts.tools.simulator.workloads.people import (
     ANNEX,
     DAYS,
     HEAD,

@@ -24,9 +24,9 @@ from deskraft.node.raft.membership import Configuration
 from deskraft.node.storage import data_directory
 from scripts.tools.simulator.disk import SimDisk
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.faults_network import cut_paths
 from scripts.tools.simulator.member import ViolationError
-from scripts.tools.simulator.upgrades import NEW
+from scripts.tools.simulator.nemesis.faults_network import cut_paths
+from scripts.tools.simulator.nemesis.upgrades import NEW
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World

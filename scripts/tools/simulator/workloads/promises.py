@@ -63,11 +63,11 @@ from deskraft.statemachine.records import (
 from deskraft.statemachine.records.bursts import ColleagueBooked
 from deskraft.statemachine.records.waitlist import WaitlistEntry
 from deskraft.statemachine.state import State
-from scripts.tools.simulator.people import ANNEX, HEAD, HOURS, closed_days, opening_of
-from scripts.tools.simulator.quotas import Quotas, Range
+from scripts.tools.simulator.workloads.people import ANNEX, HEAD, HOURS, closed_days, opening_of
+from scripts.tools.simulator.workloads.quotas import Quotas, Range
 
 if TYPE_CHECKING:
-    from scripts.tools.simulator.product import Act
+    from scripts.tools.simulator.workloads.product import Act
 
 Place = tuple[int, int]
 ALWAYS = (0, 1 << 40)

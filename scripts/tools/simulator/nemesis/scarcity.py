@@ -14,7 +14,7 @@ from scripts.tools.simulator.disk import ROOMY_BYTES
 from scripts.tools.simulator.member import ViolationError
 
 if TYPE_CHECKING:
-    from scripts.tools.simulator.clients import Operation
+    from scripts.tools.simulator.workloads.clients import Operation
     from scripts.tools.simulator.world import World
 
 BEGINS, ENDS = 0.25, 0.7  # of the time with faults

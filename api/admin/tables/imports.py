@@ -16,8 +16,8 @@ import msgspec
 from aiohttp import web
 from msgspec.structs import replace
 
-from deskraft.api.admin.foreign_tables import LineError, Row, moment_of, read_table
 from deskraft.api.admin.spaces import DRY_RUN
+from deskraft.api.admin.tables.foreign_tables import LineError, Row, moment_of, read_table
 from deskraft.api.admin.users import administrated
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, cell_of_instant, cell_of_local, grid_for

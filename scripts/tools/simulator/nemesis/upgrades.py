@@ -34,9 +34,9 @@ from deskraft.statemachine.versions import (
     RaiseVersion,
     since_changed,
 )
-from scripts.tools.simulator.clients import BIRTH_AT, Operation
-from scripts.tools.simulator.elder import Elder
 from scripts.tools.simulator.events import stream
+from scripts.tools.simulator.nemesis.elder import Elder
+from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.member import SimNode

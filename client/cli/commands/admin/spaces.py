@@ -11,13 +11,13 @@ import click
 import msgspec
 from msgspec.structs import replace
 
-from deskraft.client.admin_spaces import ManagedSpace, SpaceChange
+from deskraft.client.admin.admin_spaces import ManagedSpace, SpaceChange
 from deskraft.client.cli import completion, context, render
-from deskraft.client.cli.commands.admin_seats import seat, told_outages
+from deskraft.client.cli.commands.admin.admin_seats import seat, told_outages
+from deskraft.client.cli.commands.admin.space_consent import carry_out, changing, explain, tell
+from deskraft.client.cli.commands.admin.tables import closures, holidays
 from deskraft.client.cli.commands.door import kiosk, now, qr
 from deskraft.client.cli.commands.policy_options import NO_LIMITS, limit_options, told_policy
-from deskraft.client.cli.commands.space_consent import carry_out, changing, explain, tell
-from deskraft.client.cli.commands.tables import closures, holidays
 from deskraft.client.models import (
     DayPart,
     GroupName,

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from deskraft.node.errors import StorageError
 from deskraft.node.storage import data_directory
 from scripts.tools.simulator.disk import SimDisk
-from scripts.tools.simulator.faults_network import isolate
 from scripts.tools.simulator.member import RESTART_SECONDS, ViolationError
-from scripts.tools.simulator.plan import Fault
-from scripts.tools.simulator.upgrades import NEW
+from scripts.tools.simulator.nemesis.faults_network import isolate
+from scripts.tools.simulator.nemesis.plan import Fault
+from scripts.tools.simulator.nemesis.upgrades import NEW
 
 if TYPE_CHECKING:
-    from scripts.tools.simulator.faults import Strike
     from scripts.tools.simulator.member import SimNode
+    from scripts.tools.simulator.nemesis.faults import Strike
     from scripts.tools.simulator.world import World
 
 RELIED_UPON_SECONDS = (0.2, 2.0)  # how long a member goes on after a failed sync before the power fails

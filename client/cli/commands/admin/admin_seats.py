@@ -9,9 +9,9 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import click
 
-from deskraft.client.admin_spaces import FieldValue, Premises, SpaceChange
+from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
 from deskraft.client.cli import completion, context
-from deskraft.client.cli.commands.space_consent import carry_out, changing, explain, tell
+from deskraft.client.cli.commands.admin.space_consent import carry_out, changing, explain, tell
 from deskraft.client.models import Outage, Seat
 
 if TYPE_CHECKING:

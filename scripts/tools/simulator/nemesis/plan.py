@@ -10,7 +10,7 @@ import random
 from dataclasses import dataclass
 
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.failpoints import points
+from scripts.tools.simulator.nemesis.failpoints import points
 from scripts.tools.simulator.settings import Settings
 
 FIRST_FAULT_AT = 2.5

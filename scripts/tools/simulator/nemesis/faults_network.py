@@ -6,12 +6,12 @@ import random
 from functools import partial
 from typing import TYPE_CHECKING
 
+from scripts.tools.simulator.nemesis.plan import Fault
 from scripts.tools.simulator.network import GARBLINGS
-from scripts.tools.simulator.plan import Fault
 
 if TYPE_CHECKING:
-    from scripts.tools.simulator.faults import Strike
     from scripts.tools.simulator.member import SimNode
+    from scripts.tools.simulator.nemesis.faults import Strike
     from scripts.tools.simulator.world import World
 
 BROKEN_SHARE = 0.5  # of the connections of a path that is cut or healed, those that break at that moment

@@ -64,8 +64,8 @@ from deskraft.statemachine.records.spaces import (
 )
 from deskraft.statemachine.spaces import affected_by_revision, affected_by_seat, rules_of, token_of
 from deskraft.statemachine.state import State
-from scripts.tools.simulator.clients import FIRST_DAY
 from scripts.tools.simulator.member import EPOCH_MS
+from scripts.tools.simulator.workloads.clients import FIRST_DAY
 
 ANNEX, CORNER = "annex", "corner"  # what everybody wants; and what begins so soon that one can check in
 SEATS = ("S1", "S2")

@@ -24,9 +24,9 @@ from deskraft.statemachine.commands import (
 from deskraft.statemachine.commands.accounts import SetRole, SetStaff
 from deskraft.statemachine.records import Seat
 from deskraft.statemachine.state import State
-from scripts.tools.simulator.clients import BIRTH_AT, Operation
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.people import (
+from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
+from scripts.tools.simulator.workloads.people import (
     ANNEX,
     CLERKS,
     CLOSES,
@@ -45,8 +45,8 @@ from scripts.tools.simulator.people import (
     regular,
     zone_keeper,
 )
-from scripts.tools.simulator.promises import complaints
-from scripts.tools.simulator.quotas import dated, quota_keeper
+from scripts.tools.simulator.workloads.promises import complaints
+from scripts.tools.simulator.workloads.quotas import dated, quota_keeper
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World

@@ -31,11 +31,11 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.failpoints import points
-from scripts.tools.simulator.faults_disk import DISK_FAULTS
-from scripts.tools.simulator.faults_network import NETWORK_FAULTS
-from scripts.tools.simulator.life import LIFE_KINDS
-from scripts.tools.simulator.plan import BIRTH_SITES, LEADER, Fault
+from scripts.tools.simulator.nemesis.failpoints import points
+from scripts.tools.simulator.nemesis.faults_disk import DISK_FAULTS
+from scripts.tools.simulator.nemesis.faults_network import NETWORK_FAULTS
+from scripts.tools.simulator.nemesis.life import LIFE_KINDS
+from scripts.tools.simulator.nemesis.plan import BIRTH_SITES, LEADER, Fault
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.member import SimNode

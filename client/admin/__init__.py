@@ -1,0 +1,1 @@
+"""Calls that only administrators may make."""

@@ -1,0 +1,1 @@
+"""Fault injection: the plan of a run, and what each kind of fault does."""

@@ -1,0 +1,1 @@
+"""Simulated clients, and the checks of what they were promised."""
