@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NoReturn
 
 HTTP_CASES = ("availability", "history", "book", "contend", "mix", "failure")
-CASES = ("core", *HTTP_CASES, "client", "catchup", "pauses", "backup", "page")
+CASES = ("core", *HTTP_CASES, "client", "idle", "backlog", "catchup", "pauses", "backup", "page")
 PAIRED_CASES = HTTP_CASES[:-1]
 PEERS = ("aiohttp", "postgres", "etcd")
 PEERS_NOT_BUILT = ("rqlite",)
@@ -33,6 +33,8 @@ cases (all of them unless --case names some):
   mix           90 % reads, 10 % bookings and cancellations
   failure       mix, while a follower is killed with SIGKILL and comes back
   client        one request at a time, by the client library and without it
+  idle          CPU of nodes that nobody asks
+  backlog       bookings at a fixed rate on two nodes, while the third comes back to 100 MiB of log; --rounds times
   catchup       bookings at a fixed rate on two nodes, while the third fetches a snapshot of --bookings bookings,
                 is cut off half way, goes on, and installs it
   pauses        mix on nodes that hold --bookings bookings: pauses of the garbage collector, lateness of the event loop
@@ -134,7 +136,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
         type=int,
         default=DEFAULT_ROUNDS,
         metavar="N",
-        help="of a paired run (default: %(default)s)",
+        help="of a paired run, and of backlog (default: %(default)s)",
     )
     chosen = parser.parse_args(arguments)
     others = len(chosen.against) + len(set(chosen.peers) - {"aiohttp"})

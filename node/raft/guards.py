@@ -26,6 +26,7 @@ from typing import Any
 import msgspec
 
 from deskraft.node.errors import FailStopError
+from deskraft.node.raft.backlog_throttle import BacklogThrottle
 from deskraft.node.raft.engine import LEADER, Engine
 from deskraft.node.raft.log import NO_OP, Entry, RaftLog
 from deskraft.node.raft.membership import decode_entry
@@ -52,7 +53,7 @@ class ProtocolError(Exception):
 class _PeerProgress:
     """What the leader knows of one follower's log, and where its rejections stop being stale."""
 
-    __slots__ = ("_unanswered", "match_index", "rewind_sequence", "sequence", "unanswered_bytes")
+    __slots__ = ("_unanswered", "match_index", "rewind_sequence", "sequence", "throttle", "unanswered_bytes")
 
     def __init__(self) -> None:
         self.sequence = 0
@@ -60,6 +61,7 @@ class _PeerProgress:
         self.match_index = 0
         self._unanswered: deque[tuple[int, int]] = deque()  # (sequence, bytes) of messages with entries
         self.unanswered_bytes = 0
+        self.throttle = BacklogThrottle()
 
     def sent(self, entries: list[Entry]) -> None:
         size_bytes = sum(len(entry[0]) for entry in entries)
@@ -182,7 +184,10 @@ class Guard:
         progress = self._progress_of(peer_id)
         progress.sequence += 1
         entries = message["entries"]
-        if entries and progress.unanswered_bytes >= self.window_bytes:
+        if entries and (
+            progress.unanswered_bytes >= self.window_bytes
+            or not progress.throttle.admits(entries, self.journal, self.commit_index, self._monotonic())
+        ):
             # F13: a heartbeat instead. Its answer covers all that was sent before, or tells that some of it was lost.
             self.engine.hold_back(peer_id, entries[0][1])
             entries = []

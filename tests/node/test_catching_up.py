@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from deskraft.node.raft import backlog_throttle
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import guards as guard_module
 from deskraft.node.raft import log as journal_module
@@ -134,3 +135,43 @@ def test_the_size_of_the_log_in_memory_is_known() -> None:
     assert replayed.entries[0] == FIRST_ENTRY
     journal = replayed
     assert journal.size_bytes == counted()
+
+
+RATE = 20_000  # bytes a second: the backlog takes ten seconds
+
+
+@pytest.fixture
+def throttled(monkeypatch: pytest.MonkeyPatch) -> tuple[Table, Core, Core]:
+    """A table, its leader, and a follower that has just come back."""
+    monkeypatch.setattr(backlog_throttle, "BACKLOG_BYTES_PER_SECOND", RATE)
+    monkeypatch.setattr(backlog_throttle, "MESSAGE_BYTES", MESSAGE)
+    table = Table()
+    leader, away = behind(table)
+    table.heal()
+    return table, leader, table.core(away)
+
+
+def write_until_caught_up(table: Table, leader: Core, lagging: Core, entry_bytes: int) -> float:
+    """Seconds that it took."""
+    began = table.now
+    for number in range(1_000, 1_400):
+        table.execute("n1", number, register(f"u{number}", "x" * entry_bytes))
+        table.run(0.05)
+        if lagging.applied_index == leader.applied_index:
+            return table.now - began
+    raise AssertionError("it does not catch up")
+
+
+@pytest.mark.parametrize("entry_bytes", [10, RATE])
+def test_a_backlog_is_sent_at_its_rate_on_top_of_any_load(
+    throttled: tuple[Table, Core, Core], entry_bytes: int
+) -> None:
+    table, leader, lagging = throttled
+    seconds = leader.journal.size_bytes / RATE
+    assert seconds / 2 < write_until_caught_up(table, leader, lagging, entry_bytes) < 1.5 * seconds
+
+
+def test_a_follower_that_the_quorum_needs_is_not_throttled(throttled: tuple[Table, Core, Core]) -> None:
+    table, leader, lagging = throttled
+    table.crash("n2")
+    assert write_until_caught_up(table, leader, lagging, 10) < 1.5

@@ -11,7 +11,18 @@ import uvloop
 
 from deskraft.demo import LaunchError, say
 from scripts import benchmark
-from scripts.tools.benchmarks import backup, catchup, core, library, over_http, paired, pauses, report
+from scripts.tools.benchmarks import (
+    backlog,
+    backup,
+    catchup,
+    core,
+    idle,
+    library,
+    over_http,
+    paired,
+    pauses,
+    report,
+)
 from scripts.tools.benchmarks.catchup import CatchupFigures
 from scripts.tools.benchmarks.core import CoreFigures
 from scripts.tools.benchmarks.library import LibraryFigures
@@ -44,6 +55,9 @@ def main() -> int:
     page_figures: list[PageFigures] = []
     pause_figures: list[PauseFigures] = []
     backup_figures: list[backup.BackupFigures] = []
+    backlog_rounds: list[backlog.Round] = []
+    backlog_violations: list[str] = []
+    idle_percent: list[float] = []
     pause_violations: list[str] = []
     series: list[paired.Series] = []
     paired_violations: list[str] = []
@@ -65,6 +79,14 @@ def main() -> int:
             if "client" in chosen.case:
                 (folder / "client").mkdir()
                 library_figures = uvloop.run(library.run(folder / "client", chosen.seconds))
+            if "idle" in chosen.case:
+                (folder / "idle").mkdir()
+                idle_percent = [idle.run(folder / "idle", chosen.seconds)]
+            if "backlog" in chosen.case:
+                (folder / "backlog").mkdir()
+                backlog_rounds, backlog_violations = uvloop.run(
+                    backlog.run(folder / "backlog", chosen.seconds, chosen.rounds)
+                )
             if "catchup" in chosen.case:
                 (folder / "catchup").mkdir()
                 catchup_figures = [
@@ -101,11 +123,14 @@ def main() -> int:
             *(text for case in http_figures for text in case.violations),
             *(text for case in catchup_figures for text in case.violations),
             *(text for case in backup_figures for text in case.violations),
+            *backlog_violations,
             *pause_violations,
             *paired_violations,
         ],
         series,
         backup=backup_figures,
+        backlog_rounds=backlog_rounds,
+        idle_percent=idle_percent,
     )
     print(report.tables(told))
     if chosen.json is not None:

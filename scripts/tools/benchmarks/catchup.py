@@ -61,7 +61,7 @@ class CatchupFigures(Struct):
     violations: list[str]
 
 
-class _Paced:
+class PacedBookings:
     """Bookings at a fixed rate; what became of each, with the moment at which it was due."""
 
     def __init__(self, world: cases.World, addresses: list[tuple[str, int]]) -> None:
@@ -166,7 +166,7 @@ def _age(nodes: Nodes, bookings: int) -> int:
 
 
 async def _measured(nodes: Nodes, world: cases.World, seconds: float, size_bytes: int) -> CatchupFigures:
-    load = _Paced(world, [nodes.addresses[number] for number in SERVING])
+    load = PacedBookings(world, [nodes.addresses[number] for number in SERVING])
     loading = asyncio.create_task(load.run())
     watch = _Watch(million.directory_of(nodes.config, list(nodes.config.nodes)[LATE]), size_bytes)
     violations = load.violations

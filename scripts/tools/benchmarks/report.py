@@ -11,7 +11,7 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
-from scripts.tools.benchmarks import paired
+from scripts.tools.benchmarks import backlog, paired
 from scripts.tools.benchmarks.backup import BackupFigures
 from scripts.tools.benchmarks.catchup import CatchupFigures
 from scripts.tools.benchmarks.core import CoreFigures
@@ -69,6 +69,8 @@ class Report(Struct):
     violations: list[str]
     series: list[paired.Series] = []
     backup: list[BackupFigures] = []
+    backlog_rounds: list[backlog.Round] = []
+    idle_percent: list[float] = []
 
 
 def machine(sync_ms: list[float], load_before: float, work_before_ms: float) -> Machine:
@@ -197,6 +199,10 @@ def tables(report: Report) -> str:
             "page, CPU ms", "times", "scripting", "drawing", "longest task", "worst scripting", "worst task", "shown after ms",
         )  # fmt: skip
         lines += ["", *_columns(heads, rows)]
+    for percent in report.idle_percent:
+        lines += ["", f"idle: {percent:.2f} % of a core for each node"]
+    if report.backlog_rounds:
+        lines += ["", *backlog.lines(report.backlog_rounds)]
     for run in report.catchup:
         lines += ["", *_catchup(run)]
     for taken in report.backup:
@@ -287,6 +293,8 @@ def conclusion(report: Report) -> str:
         + len(report.series)
         + bool(report.library)
         + len(report.catchup)
+        + len(report.backlog_rounds)
+        + len(report.idle_percent)
         + len(report.backup)
         + bool(report.pauses)
         + bool(report.page)

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections.abc import Callable, Mapping
+from pathlib import Path
 
 import msgspec
 
@@ -35,8 +37,9 @@ async def away(at: Field, seconds: float) -> None:
     with at.striking("away", node.id) as struck:
         node.kill()
         try:
-            async with asyncio.timeout(WRITTEN_SECONDS):
-                await _write_much(at, node)
+            secret = Keyring.load(node.data_dir.parent.parent / "secret")
+            others = {other.id: other.raft for other in at.cluster if other is not node}
+            await write_backlog(node.id, node.data_dir, secret, others, lambda: at.leader)
             quiet_at = time.monotonic()
             await asyncio.sleep(max(seconds, 3.0))
             started_at = time.monotonic()
@@ -51,16 +54,18 @@ async def away(at: Field, seconds: float) -> None:
         at.wrong.append(f"{node.id} took {took:.0f} s to catch up with {BACKLOG_BYTES >> 20} MiB")
 
 
-async def _write_much(at: Field, node: NodeProcess) -> None:
+async def write_backlog(
+    node_id: str, data_dir: Path, secret: Keyring, others: Mapping[str, str], leader: Callable[[], str | None]
+) -> None:
     """Speak for the dead member: forward commands to whoever leads, which finds them malformed when they are in the log."""
-    identity = msgspec.json.decode((node.data_dir / "identity.json").read_bytes(), type=Identity)
-    introduction = Introduction(node.id, identity.incarnation, "", 0, "127.0.0.1:1", program=PROGRAM)
+    identity = msgspec.json.decode((data_dir / "identity.json").read_bytes(), type=Identity)
+    introduction = Introduction(node_id, identity.incarnation, "", 0, "127.0.0.1:1", program=PROGRAM)
     linked: set[str] = set()
     mesh = Mesh(
         cluster=identity.cluster,
-        node_id=node.id,
+        node_id=node_id,
         listen=("127.0.0.1", 0),
-        secret=Keyring.load(node.data_dir.parent.parent / "secret"),
+        secret=secret,
         introduce=lambda: introduction,
         judge=lambda _: Verdict("not-a-member", final=False, index=0),
         on_frame=lambda _peer, _payload: None,
@@ -70,17 +75,17 @@ async def _write_much(at: Field, node: NodeProcess) -> None:
         on_silent=lambda _peer: None,
         on_greeted=lambda _peer, _verdict: None,
     )
-    others = {other.id: parse_address(other.raft) for other in at.cluster if other is not node}
-    mesh.set_peers({id_: address for id_, address in others.items() if address is not None})
+    mesh.set_peers({id_: address for id_, raft in others.items() if (address := parse_address(raft))})
     await mesh.start()
     try:
         written = 0
-        while written < BACKLOG_BYTES:
-            if at.leader in linked:
-                mesh.send(at.leader, encode(Forward([1, 2, 3, 4], [COMMAND] * 4)))
-                mesh.flush()
-                written += 4 * len(COMMAND)
-            await asyncio.sleep(4 * len(COMMAND) / BYTES_PER_SECOND)
+        async with asyncio.timeout(WRITTEN_SECONDS):
+            while written < BACKLOG_BYTES:
+                if (leader_id := leader()) in linked:
+                    mesh.send(leader_id, encode(Forward([1, 2, 3, 4], [COMMAND] * 4)))
+                    mesh.flush()
+                    written += 4 * len(COMMAND)
+                await asyncio.sleep(4 * len(COMMAND) / BYTES_PER_SECOND)
     finally:
         await mesh.close()
 

@@ -1,0 +1,44 @@
+"""Rate limit for the backlog of a lagging follower, so that catching up does not slow the requests that the others serve.
+
+The backlog is what is already committed: no client waits for the follower to have it. The limit holds only while the commit index moves. When
+it stands still, either nobody writes or the quorum needs this follower; in both cases it gets its backlog as fast as it takes it. What is
+committed meanwhile is granted on top of the rate, so the follower catches up under any load.
+Kafka throttles out-of-sync replicas for the same reason (KIP-73).
+"""
+
+from __future__ import annotations
+
+from deskraft.node.raft.log import MESSAGE_BYTES, Entry, RaftLog
+
+BACKLOG_BYTES_PER_SECOND = 6 << 20  # 100 MiB in 17 s; about 20,000 bookings a second
+STALLED_SECONDS = 0.25  # without a commit: no limit
+
+
+class BacklogThrottle:
+    """The leader's token bucket for one follower. `now` is monotonic seconds."""
+
+    __slots__ = ("_commit_index", "_committed_at", "_credit_bytes", "_refilled_at")
+
+    def __init__(self) -> None:
+        self._commit_index = 0
+        self._committed_at = self._refilled_at = float("-inf")
+        self._credit_bytes = 0.0  # a message may leave while it is positive, and overdraws it
+
+    def admits(self, entries: list[Entry], log: RaftLog, commit_index: int, now: float) -> bool:
+        """Whether these entries may be sent now; if so, they are counted as sent."""
+        if entries[-1][1] >= commit_index:
+            return True
+        earned = (now - self._refilled_at) * BACKLOG_BYTES_PER_SECOND
+        self._credit_bytes = max(self._credit_bytes, min(self._credit_bytes + earned, MESSAGE_BYTES))
+        self._refilled_at = now
+        if commit_index != self._commit_index:
+            if now - self._committed_at < STALLED_SECONDS:
+                committed = range(max(self._commit_index, log.first_index) + 1, commit_index + 1)
+                self._credit_bytes += sum(len(log.entry_at(index)[0]) for index in committed)
+            self._commit_index, self._committed_at = commit_index, now
+        if now - self._committed_at >= STALLED_SECONDS:
+            return True
+        if self._credit_bytes <= 0:
+            return False
+        self._credit_bytes -= sum(len(entry[0]) for entry in entries)
+        return True
