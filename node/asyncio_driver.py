@@ -34,6 +34,7 @@ from deskraft.node.raft.membership import Configuration, Introduction, Verdict
 from deskraft.node.raft.messages import Message
 from deskraft.node.raft.program import OTHER_RULES, Program
 from deskraft.node.runtime.garbage_collector import settle
+from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.loading import Loaded, Progress, load, on_daemon_thread
 from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.writer_thread import JournalWriter
@@ -47,6 +48,9 @@ from deskraft.statemachine.versions import MIN_VERSION, VERSIONS
 log = logging.getLogger("deskraft.member")
 
 TICK_SECONDS = 0.01
+IDLE_TICK_SECONDS = (
+    0.1  # so also between the heartbeats of an idle leader: a quarter of the shortest election timeout
+)
 REDIAL_AFTER_SECONDS = 3.0
 TELL_MISSING_SECONDS = 3.0
 CLOSE_SECONDS = 1.5  # for what is being written when the member ends; nobody has been told of it
@@ -115,6 +119,7 @@ class Driver:
         self._calls: set[asyncio.Future[object]] = set()  # to the disk, on threads
         self._leader_seen: tuple[str | None, int] = (None, 0)
         self.leader_changes = 0
+        self._idle_timer: asyncio.TimerHandle | None = None
         self._unreachable_since: dict[str, float] = {}
         self._missing_told_at: float | None = time.monotonic() + TELL_MISSING_SECONDS
         if warning:
@@ -193,9 +198,14 @@ class Driver:
         self._tick()
 
     def _tick(self) -> None:
-        if not self.failed.done():
+        if self.failed.done():
+            return
+        self._idle_timer = None
+        self.pipeline.turn()
+        if self.core.is_idle():
+            self._idle_timer = self._loop.call_later(until_next(IDLE_TICK_SECONDS), self._tick)
+        else:
             self._loop.call_later(TICK_SECONDS, self._tick)
-            self.pipeline.turn()
 
     # What the pipeline asks for: see `node.pipeline.Port`.
 
@@ -268,6 +278,10 @@ class Driver:
         """See `Port`; beside consensus, who leads and which links are dead is looked at."""
         self._tend_links()
         core = self.core
+        if self._idle_timer is not None and not core.is_idle():
+            self._idle_timer.cancel()
+            self._idle_timer = None
+            self._loop.call_later(TICK_SECONDS, self._tick)
         leader = (core.leader_id, core.guard.term)
         self.sightings.leader(*leader)
         if leader[0] is not None and leader != self._leader_seen:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from deskraft.node import leader_chores, upgrades
 from deskraft.node.admin_requests import AdminRequests
-from deskraft.node.asyncio_driver import PROGRAM, TICK_SECONDS, Driver
+from deskraft.node.asyncio_driver import IDLE_TICK_SECONDS, PROGRAM, TICK_SECONDS, Driver
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.measured_core import Measurements
@@ -30,6 +30,7 @@ from deskraft.node.replica import (
     Statistics,
     UnavailableError,
 )
+from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificate
@@ -47,7 +48,7 @@ from deskraft.wire.cluster import ClusterStatus, MemberStatus
 
 _Readers = list[tuple[asyncio.Future[int], float]]  # each with the time at which it gives up
 
-LATE_SECONDS = 0.15  # a future whose effect has not come that long after its deadline is ended here
+LATE_SECONDS = 0.125  # a future whose effect has not come that long after its deadline is ended here
 # How long after its request gave up a command may take effect; within KEEP_NODE_KEY_MS.
 DEADLINE_SLACK_MS = 5_000
 PROBE_SECONDS = 1.0
@@ -164,7 +165,7 @@ class Member:
     async def _end_the_late(self) -> None:
         """End what has waited for too long: the core stands still, or the effect is stuck behind a disk that does not answer."""
         while not self.failed.done():
-            await asyncio.sleep(LATE_SECONDS / 2)
+            await asyncio.sleep(until_next(IDLE_TICK_SECONDS))
             now = time.monotonic()
             for request_id in [request_id for request_id, at in self._give_up_at.items() if at <= now]:
                 self.perform(Fail(request_id, self._driver.core.requests.give_up(request_id)))
@@ -450,7 +451,7 @@ class Member:
                 await asyncio.sleep(PROBE_SECONDS / 10)
             else:
                 self._read_works_at = time.monotonic()
-                await asyncio.sleep(PROBE_SECONDS)
+                await asyncio.sleep(until_next(PROBE_SECONDS))
 
     def use_certificate(self, certificate: Certificate) -> list[str]:
         """See `Replica.use_certificate`."""

@@ -49,6 +49,7 @@ SINCE: dict[str, int] = {
     "pictures": 2,
     "too-many-pictures": 2,
     "Heartbeat.disk_free_mib": 2,
+    "ReadRequest.term": 2,
     "ScheduleBackups": 2,
     "backup_schedule": 2,
     "SeedBackups": 2,

@@ -17,6 +17,8 @@ import threading
 from collections.abc import Callable
 from typing import NoReturn
 
+from deskraft.node.runtime.timers import until_next
+
 LOOK_SECONDS = 0.25
 LOOP_SECONDS = 10.0  # without a sign of the loop
 STOP_SECONDS = 9.5  # from the moment when the node was told to end, or had to
@@ -49,7 +51,7 @@ class Watchdog:
 
     def _beat(self, loop: asyncio.AbstractEventLoop) -> None:
         self._beats += 1
-        loop.call_later(LOOK_SECONDS, self._beat, loop)
+        loop.call_later(until_next(2 * LOOK_SECONDS), self._beat, loop)
 
     def _watch(self) -> None:
         seen = silent = ending = 0

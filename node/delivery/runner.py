@@ -18,6 +18,7 @@ from deskraft.node.delivery.cloudevents import Data, cloud_event, story_of
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox, Wants
 from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Result, Retry, SinkTransport
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
+from deskraft.node.runtime.timers import until_next
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.event_log import Place
 from deskraft.statemachine.events import Event
@@ -118,7 +119,8 @@ class OutboxRunner:
                     self._defect = None
                     self.outbox = self._new_outbox()
                     await asyncio.sleep(BEGIN_ANEW_SECONDS)
-                await asyncio.sleep(LOOK_SECONDS)
+                delivers = self.outbox.leading and self._ground.state.outbox.sinks
+                await asyncio.sleep(until_next(LOOK_SECONDS if delivers else 4 * LOOK_SECONDS))
         finally:
             await self._let_go()
 

@@ -135,7 +135,7 @@ class Core:
         self.requests = PendingCommands(self._send, self._submit)
         self.leader_reads = LeaderReads(self.guard, self.counts, self._send)
         name = rng.getrandbits(128)
-        self.reads = PendingReads(self._send, self._ask_locally, name >> 66)
+        self.reads = PendingReads(self._send, self._ask_locally, lambda: self.guard.term, name >> 66)
         self.changes = MembershipChanges(self, f"{name:032x}")
         self.draining = False  # leadership is being handed over: nothing new is proposed
         self.stopping = False  # and for good: this member is about to end
@@ -244,6 +244,21 @@ class Core:
     def own_term_applied(self) -> bool:
         """Whether this leader has applied an entry of its own term, without which its commit index proves nothing."""
         return self.guard.leading and self.applied_index >= self._term_start_index
+
+    def is_idle(self) -> bool:
+        """Whether no short timer runs, so that ticks may come less often: the leader is heard, and all that was asked for is applied."""
+        last_index = self.journal.last_index
+        if (
+            self.applied_index != last_index
+            or self.requests
+            or self.queue
+            or self.draining
+            or self.reads.is_backed_up
+        ):
+            return False
+        if self.guard.leading:
+            return all(self.guard.match_index(peer_id) == last_index for peer_id in self.linked)
+        return self.elections.hears_leader(self._monotonic())
 
     def now_ms(self) -> int:
         """The cluster's clock, never behind the state's."""
@@ -366,7 +381,7 @@ class Core:
             case m.Forward():
                 self._on_forward(peer_id, message)
             case m.ReadRequest():
-                self._on_read_request(peer_id, message, now)
+                self.leader_reads.on_request(peer_id, message, self.own_term_applied(), now)
             case m.ReadAnswer():
                 self.reads.on_answer(peer_id, message)
             case m.ReadProbe():
@@ -468,12 +483,6 @@ class Core:
             if grows(envelope.command) and self.state.outcome_of(envelope.scope, envelope.key) is None:
                 growing.add(request_id)
         return growing
-
-    def _on_read_request(self, peer_id: str, message: m.ReadRequest, now: float) -> None:
-        request = message.request
-        self.leader_reads.ask(
-            lambda index: self._send(peer_id, m.ReadAnswer(request, index)), self.own_term_applied(), now
-        )
 
     def _ask_locally(self, on_index: Callable[[int], None]) -> None:
         self.leader_reads.ask(on_index, self.own_term_applied(), self._monotonic())

@@ -78,6 +78,10 @@ class Elections:
         self._grants.clear()
         self._campaigns = 0
 
+    def hears_leader(self, now: float) -> bool:
+        """Whether the leader spoke so recently that no election is near."""
+        return now - self._leader_heard_at < ELECTION_SECONDS[0] / 2
+
     def leader_lost(self, now: float) -> None:
         """The connection from the leader broke (F12)."""
         self._leader_heard_at = float("-inf")

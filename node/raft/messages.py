@@ -121,6 +121,7 @@ class ReadRequest(_Message, frozen=True, tag=12):
     """Follower to leader: which index must I have applied to answer reads that arrived by now?"""
 
     request: int
+    term: int = 0  # the follower's, when it asks: as good as its `ReadProof`
 
 
 class ReadAnswer(_Message, frozen=True, tag=13):

@@ -5,22 +5,40 @@ does not proves that the noted index was the newest when the round began. Reads 
 because the round under way may have begun before a write that they must see. A leader that has not yet applied an
 entry of its own term says that it cannot tell.
 
-A follower asks the leader for such an index, one question at a time for all of its waiting reads. Questions are numbered from a random number on:
+A follower asks the leader for such an index, with one question for all of its waiting reads. The question carries its term, and was sent after those
+reads arrived, so it is a proof for them. Among three voters that makes a majority with the leader, who answers without a round.
+
+Rounds and questions overlap when they take longer than OVERLAP_SECONDS, so a read does not wait for the end of the one before. A proof or an answer
+also holds for everything that was asked earlier. Questions are numbered from a random number on:
 the answer to one that this member asked before a restart, or before it installed a snapshot, may still come, and knows nothing of later writes.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
+from typing import NamedTuple
 
 from deskraft.node.raft.guards import Guard
 from deskraft.node.raft.messages import Message, ReadAnswer, ReadProbe, ReadProof, ReadRequest, TermNotice
 
 RESEND_SECONDS = 0.1  # an unanswered probe or question is sent again after that
 NOT_YET_SECONDS = 0.01  # a leader that could not say yet is asked again after that
+OVERLAP_SECONDS = 0.008
+MAX_UNDER_WAY = 64  # rounds, and questions; more reads wait
 CANNOT_SAY = -1
 
 OnIndex = Callable[[int], None]  # called with a log index, or CANNOT_SAY
+
+
+class _Round(NamedTuple):
+    number: int
+    commit_index: int
+    readers: list[OnIndex]
+
+
+def _may_begin(under_way: int, waited_seconds: float) -> bool:
+    return not under_way or (under_way < MAX_UNDER_WAY and waited_seconds >= OVERLAP_SECONDS)
 
 
 class LeaderReads:
@@ -32,10 +50,8 @@ class LeaderReads:
         self._guard = guard
         self._counts = counts
         self._send = send
-        self._round = 0
-        self._index = 0
-        self._proofs: set[str] = set()
-        self._in_round: list[OnIndex] = []
+        self._under_way: deque[_Round] = deque()
+        self._proved: dict[str, int] = {}  # the newest round that each peer has answered
         self._waiting: list[OnIndex] = []
         self._sent_at = 0.0
         self.rounds = 0
@@ -46,58 +62,75 @@ class LeaderReads:
             on_index(CANNOT_SAY)
             return
         self._waiting.append(on_index)
-        if not self._in_round:
-            self._start(now)
+        self._start(now)
+
+    def on_request(self, peer_id: str, message: ReadRequest, own_term_applied: bool, now: float) -> None:
+        """A follower's question."""
+
+        def answer(index: int) -> None:
+            self._send(peer_id, ReadAnswer(message.request, index))
+
+        if own_term_applied and message.term == self._guard.term and self._is_majority([peer_id]):
+            answer(self._guard.commit_index)
+        else:
+            self.ask(answer, own_term_applied, now)
+
+    def _is_majority(self, peer_ids: list[str]) -> bool:
+        """With this member, by the configuration of now: it may have changed since the probe."""
+        return sum(map(self._counts, peer_ids)) + 1 >= self._guard.journal.placed.configuration.majority
 
     def _start(self, now: float) -> None:
-        self._round += 1
+        if not self._waiting or not _may_begin(len(self._under_way), now - self._sent_at):
+            return
         self.rounds += 1
-        self._index = self._guard.commit_index
-        self._proofs.clear()
-        self._in_round, self._waiting = self._waiting, []
+        self._under_way.append(_Round(self.rounds, self._guard.commit_index, self._waiting))
+        self._waiting = []
         self._probe(now)
-        self._conclude(now)  # a single voter needs nobody
+        self._conclude()  # a single voter needs nobody
 
     def _probe(self, now: float) -> None:
         self._sent_at = now
-        message = ReadProbe(self._guard.term, self._round)
+        message = ReadProbe(self._guard.term, self.rounds)
         for peer_id in self._guard.journal.placed.configuration.voters:
-            if peer_id not in self._proofs and peer_id != self._guard.node_id:
+            if self._proved.get(peer_id) != self.rounds and peer_id != self._guard.node_id:
                 self._send(peer_id, message)
 
     def on_proof(self, peer_id: str, message: ReadProof, now: float) -> None:
         """A voter knows of no later term."""
-        if not self._in_round or message.round != self._round or message.term != self._guard.term:
-            return
-        self._proofs.add(peer_id)
-        self._conclude(now)
-
-    def _conclude(self, now: float) -> None:
-        proofs = sum(
-            map(self._counts, self._proofs)
-        )  # by the configuration of now: it may have changed since the probe
-        if not self._in_round or proofs + 1 < self._guard.journal.placed.configuration.majority:
-            return
-        answered, self._in_round = self._in_round, []
-        for on_index in answered:
-            on_index(self._index)
-        if self._waiting:
+        if message.term == self._guard.term and self._proved.get(peer_id, 0) < message.round <= self.rounds:
+            self._proved[peer_id] = message.round
+            self._conclude()
             self._start(now)
+
+    def _conclude(self) -> None:
+        while self._under_way:
+            oldest = self._under_way[0]
+            if not self._is_majority(
+                [peer_id for peer_id, number in self._proved.items() if number >= oldest.number]
+            ):
+                return
+            self._under_way.popleft()
+            for on_index in oldest.readers:
+                on_index(oldest.commit_index)
 
     def tick(self, now: float) -> None:
         """Called at every turn: repeat lost probes; when leadership is gone, say so."""
+        if not self._under_way:
+            return
         if not self._guard.leading:
-            if self._in_round or self._waiting:
-                self.abandon()
-        elif self._in_round and now - self._sent_at > RESEND_SECONDS:
-            self._conclude(now)
-            if self._in_round:
+            self.abandon()
+            return
+        if now - self._sent_at > RESEND_SECONDS:
+            self._conclude()
+            if self._under_way:
                 self._probe(now)
+        self._start(now)
 
     def abandon(self) -> None:
         """Nobody can be answered any more."""
-        answered = self._in_round + self._waiting
-        self._in_round, self._waiting = [], []
+        answered = [reader for each in self._under_way for reader in each.readers] + self._waiting
+        self._under_way.clear()
+        self._waiting = []
         for on_index in answered:
             on_index(CANNOT_SAY)
 
@@ -119,15 +152,17 @@ class PendingReads:
         self,
         send: Callable[[str, Message], None],
         ask_locally: Callable[[OnIndex], None],
+        term: Callable[[], int],
         first_request: int,
     ) -> None:
         self._send = send
         self._ask_locally = ask_locally
         self._request = first_request
-        self._asking: list[int] = []
+        self._term = term
+        self._asking: dict[int, list[int]] = {}  # the reads of each question under way
         self._waiting: list[int] = []
         self._asked: str | None = None
-        self._ask_again_at = 0.0
+        self._asked_at = self._ask_again_at = 0.0
         self._to_apply: list[tuple[int, list[int]]] = []
         self.done: list[tuple[int, int]] = []  # (token, index) of reads that may be served now
 
@@ -137,46 +172,53 @@ class PendingReads:
 
     def drop(self, token: int) -> None:
         """Nobody waits for that read any more."""
-        for tokens in (self._asking, self._waiting):
+        for tokens in (*self._asking.values(), self._waiting):
             if token in tokens:
                 tokens.remove(token)
+        self._asking = {request: tokens for request, tokens in self._asking.items() if tokens}
+
+    @property
+    def is_backed_up(self) -> bool:
+        """Whether reads wait for their question to be asked, or asked again soon."""
+        return bool(self._waiting) or (
+            bool(self._asking) and self._ask_again_at < self._asked_at + RESEND_SECONDS
+        )
+
+    def _unanswered(self) -> list[int]:
+        return [token for tokens in self._asking.values() for token in tokens] + self._waiting
 
     def tokens(self) -> list[int]:
         """All reads that have not been answered, for a core that replaces this one."""
-        return self._asking + self._waiting + [token for _, tokens in self._to_apply for token in tokens]
+        return self._unanswered() + [token for _, tokens in self._to_apply for token in tokens]
 
     def tick(self, leader_id: str | None, node_id: str, now: float) -> None:
-        """Called at every turn: ask the leader when there is something to ask and nothing under way."""
+        """Called at every turn: ask the leader when there is something to ask, or repeat the newest question."""
         if self._asking and leader_id != self._asked:
             # Another leader: ask it anew, for all of them.
-            self._waiting = self._asking + self._waiting
-            self._asking = []
+            self._waiting, self._asking = self._unanswered(), {}
         if leader_id is None:
             return
-        if self._asking:
-            if now < self._ask_again_at:
-                return  # the question is under way; if it was lost it is repeated for the same reads
-        elif self._waiting:
-            self._asking, self._waiting = self._waiting, []
+        if self._waiting and _may_begin(len(self._asking), now - self._asked_at):
             self._request += 1
-        else:
+            self._asking[self._request], self._waiting = self._waiting, []
+        elif not self._asking or now < self._ask_again_at:
             return
-        self._asked, self._ask_again_at = leader_id, now + RESEND_SECONDS
+        self._asked, self._asked_at, self._ask_again_at = leader_id, now, now + RESEND_SECONDS
         if leader_id == node_id:
             request = self._request
             self._ask_locally(lambda index: self.on_answer(node_id, ReadAnswer(request, index)))
         else:
-            self._send(leader_id, ReadRequest(self._request))
+            self._send(leader_id, ReadRequest(self._request, self._term()))
 
     def on_answer(self, peer_id: str, message: ReadAnswer) -> None:
         """The leader's answer; an outdated or negative one leaves the reads waiting for the next look."""
-        if message.request != self._request or peer_id != self._asked or not self._asking:
+        if peer_id != self._asked or message.request > self._request:
             return
-        if message.index == CANNOT_SAY:
-            self._ask_again_at -= RESEND_SECONDS - NOT_YET_SECONDS
-            return
-        self._to_apply.append((message.index, self._asking))
-        self._asking = []
+        answered = [request for request in self._asking if request <= message.request]
+        if message.index != CANNOT_SAY:
+            self._to_apply += [(message.index, self._asking.pop(request)) for request in answered]
+        elif answered:
+            self._ask_again_at = self._asked_at + NOT_YET_SECONDS
 
     def applied(self, index: int) -> None:
         """The state has moved to `index`."""

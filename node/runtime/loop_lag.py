@@ -1,6 +1,7 @@
 """How late the timers of the event loop fire: whatever holds the loop up, consensus and every request wait for.
 
 A timer is due every `EVERY_SECONDS`, so a pause that is longer than that is always seen. What a timer was late by is counted in a histogram.
+An idle process is sampled every `IDLE_SECONDS` only: the timers would be most of its work.
 """
 
 from __future__ import annotations
@@ -10,7 +11,11 @@ import time
 from bisect import bisect_left
 from collections import deque
 
+from deskraft.node.runtime.timers import until_next
+
 EVERY_SECONDS = 0.01
+IDLE_SECONDS = 0.1
+IDLE_CPU_SHARE = 0.05
 # 20 ms is what a collection may take, 50 ms a leader's heartbeat, and after 400 ms without one followers elect another leader.
 BUCKETS_SECONDS = (0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.4, 1.0)
 STALL_SECONDS = 0.2
@@ -23,6 +28,7 @@ class LoopLag:
     def __init__(self) -> None:
         self.buckets = [0] * (len(BUCKETS_SECONDS) + 1)  # the last one: longer than all bounds
         self.total_seconds = 0.0
+        self._sampled = (0.0, 0.0)  # when, and the CPU seconds used until then
         self._stalled_at: deque[float] = deque(maxlen=int(RECENT_SECONDS / STALL_SECONDS))
         self._timer: asyncio.TimerHandle | None = None
 
@@ -56,4 +62,7 @@ class LoopLag:
     def _fire(self, loop: asyncio.AbstractEventLoop, due: float) -> None:
         now = loop.time()
         self.observe(now - due)
-        self._expect(loop, now + EVERY_SECONDS)
+        (then, cpu_then), cpu = self._sampled, time.process_time()
+        self._sampled = (now, cpu)
+        idle = cpu - cpu_then < IDLE_CPU_SHARE * (now - then)
+        self._expect(loop, now + (until_next(IDLE_SECONDS) if idle else EVERY_SECONDS))

@@ -10,6 +10,7 @@ from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft import proposals as requests_module
 from deskraft.node.raft.core import Core
+from deskraft.node.raft.effects import Send
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.proposals import PendingCommands, ProposalQueue
 from scripts.tools.members.harness import BIRTH, Table, envelope, real_clock_afterwards, register
@@ -171,7 +172,7 @@ def test_a_read_that_comes_during_a_round_waits_for_the_next() -> None:
 def test_lost_questions_and_answers_are_repeated() -> None:
     """Each kind of message about a read is lost once; the read ends all the same, and soon."""
     for kind in (m.ReadRequest, m.ReadProbe, m.ReadProof, m.ReadAnswer):
-        table = Table()
+        table = Table(5)
         leader = table.born()
         one = table.followers(leader)[0]
         lost: list[m.Message] = []
@@ -215,6 +216,54 @@ def test_proofs_of_another_round_or_term_prove_nothing() -> None:
     leader.receive(two, m.ReadProof(term, number))
     seat.step()
     assert 1 in seat.reads
+
+
+@pytest.mark.parametrize(
+    ("members", "terms_ahead", "at_once"), [(3, 0, True), (3, 1, False), (3, -1, False), (5, 0, False)]
+)
+def test_a_question_is_one_proof_in_its_own_term(members: int, terms_ahead: int, at_once: bool) -> None:
+    table = Table(members)
+    leader = table.born()
+    leader.receive(table.followers(leader)[0], m.ReadRequest(7, leader.guard.term + terms_ahead))
+    sent = [effect.message for effect in leader.take_effects() if isinstance(effect, Send)]
+    assert (m.ReadAnswer(7, leader.guard.commit_index) in sent) == at_once
+
+
+def test_a_question_of_one_who_does_not_vote_proves_nothing() -> None:
+    leader = Table().born()
+    leader.receive("learner", m.ReadRequest(7, leader.guard.term))
+    assert {type(effect.message) for effect in leader.take_effects() if isinstance(effect, Send)} == {
+        m.ReadProbe
+    }
+
+
+def test_an_answer_serves_no_later_question() -> None:
+    """Questions overlap; the second read may have begun after a write that the first answer lacks."""
+    table = Table()
+    seat = table.seats[one := table.followers(table.born())[0]]
+    table.hold = lambda _a, _b, message: isinstance(message, m.ReadAnswer)
+    for token in (1, 2, 3):
+        table.core(one).read(token)
+        table.run(0.03)
+    first, _, third = table.held
+    table.deliver(first)
+    assert list(seat.reads) == [1]
+    table.deliver(third)
+    assert list(seat.reads) == [1, 2, 3]
+
+
+@pytest.mark.parametrize("on_leader", [True, False])
+def test_a_read_over_a_long_link_takes_one_round_trip(on_leader: bool) -> None:
+    """Also while others are under way."""
+    table = Table()
+    leader = table.born()
+    round_trip = 0.15
+    table.latency_seconds = round_trip / 2
+    reader = leader.node_id if on_leader else table.followers(leader)[0]
+    for token in range(4):
+        table.run(0.02)
+        table.core(reader).read(token)
+    assert table.run(1.2 * round_trip, lambda: len(table.seats[reader].reads) == 4)
 
 
 # Commands.

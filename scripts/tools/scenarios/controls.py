@@ -120,8 +120,8 @@ def reads_join_the_round_under_way(core: Core) -> None:
     reads, guarded = core.leader_reads, core.leader_reads.ask
 
     def ask(on_index: Callable[[int], None], own_term_applied: bool, now: float) -> None:
-        if reads._in_round:
-            reads._in_round.append(on_index)
+        if reads._under_way:
+            reads._under_way[-1].readers.append(on_index)
         else:
             guarded(on_index, own_term_applied, now)
 
