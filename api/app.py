@@ -61,6 +61,8 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.openapi import document
 from deskraft.api.events import routes
 from deskraft.api.events.hub import EventHub
+from deskraft.api.keys import routes as keys
+from deskraft.api.keys.signing import SigningRing
 from deskraft.api.metrics import RequestMetrics
 from deskraft.api.serializers import BookingTexts
 from deskraft.api.services import Services
@@ -118,6 +120,7 @@ API_CALLS = (
     *diagnosis.CALLS,
     *members.CALLS,
     *reload.CALLS,
+    *keys.CALLS,
     *receipts.CALLS,
     *backups.CALLS,
     *settings.CALLS,
@@ -156,11 +159,13 @@ def build_app(
     request_seconds: float = REQUEST_SECONDS,
 ) -> web.Application:
     """The application of one node. `collector` is this process's; `password_cost` and the two times are for tests."""
+    signing_ring = SigningRing(secret, replica)
     services = Services(
         replica=replica,
         config=config,
         node_id=node_id,
-        access_tokens=AccessTokens(secret, config.cluster),
+        access_tokens=AccessTokens(secret, config.cluster, signing_ring),
+        signing_ring=signing_ring,
         refresh_tokens=RefreshTokens(secret),
         member_tokens=MemberTokens(secret),
         secret=secret,

@@ -20,6 +20,7 @@ from deskraft.api.core.cors import Origins
 from deskraft.api.core.deadlines import Deadlines
 from deskraft.api.core.rate_limit import RateLimiter
 from deskraft.api.events.hub import EventHub
+from deskraft.api.keys.signing import SigningRing
 from deskraft.api.metrics import RequestMetrics
 from deskraft.api.serializers import BookingTexts
 from deskraft.api.sso.relying_party import RelyingParty
@@ -50,6 +51,7 @@ class Services:
     config: Config
     node_id: str
     access_tokens: AccessTokens
+    signing_ring: SigningRing
     refresh_tokens: RefreshTokens
     member_tokens: MemberTokens
     secret: Keyring

@@ -21,6 +21,7 @@ from deskraft.client._session import new_key, not_logged_in
 from deskraft.client.accounts import People
 from deskraft.client.admin.admin_spaces import Premises
 from deskraft.client.admin.groups import Groups
+from deskraft.client.admin.keys import Keys
 from deskraft.client.admin.mail_texts import MailTexts
 from deskraft.client.admin.sinks import Sinks
 from deskraft.client.admin.tables import Tables
@@ -37,7 +38,7 @@ from deskraft.client.sso import SingleSignOn
 __all__ = ["Client", "new_key"]
 
 
-class Client(Browsing, Bookings, Door, Tables, MailTexts, SingleSignOn, Membership, Events):
+class Client(Browsing, Bookings, Door, Tables, Keys, MailTexts, SingleSignOn, Membership, Events):
     """A person's (or nobody's) view of the cluster. See the module for an example.
 
     `token` is an access token (`people.make_token`), for a program that acts for somebody.

@@ -180,6 +180,9 @@ class Client(Blocking):
     mail_texts = call(_async_client.Client.mail_texts)
     set_mail_text = call(_async_client.Client.set_mail_text)
     preview_mail_text = call(_async_client.Client.preview_mail_text)
+    jwks = call(_async_client.Client.jwks)
+    cluster_keys = call(_async_client.Client.cluster_keys)
+    rotate_signing_key = call(_async_client.Client.rotate_signing_key)
 
     events = items(_async_client.Client.events)
     events_page = call(_async_client.Client.events_page)

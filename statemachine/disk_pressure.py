@@ -15,6 +15,7 @@ from deskraft.statemachine.records.access_tokens import NoteTokenUse, RevokeToke
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
+from deskraft.statemachine.records.key_ring import KeyCommand
 from deskraft.statemachine.records.kiosks import RemoveKiosk
 from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
 from deskraft.statemachine.records.pictures import RemovePicture
@@ -69,6 +70,8 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         ScheduleBackups,
         SeedBackups,
         RequirePeerTls,
+        # A secret or key that has leaked cannot wait for room; MAX_DATA_KEYS and MAX_SIGNING_KEYS bound them.
+        *get_args(KeyCommand),
         # What was told to a sink, or given up, is held back no longer.
         o.Settle,
         o.ReplayLetters,

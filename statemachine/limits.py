@@ -100,6 +100,12 @@ MAX_CODES_PER_NETWORK = 50  # asked for by one client address in a day: too-many
 MAX_CODE_ROWS = 200_000  # mailboxes and networks that are counted: too-many-notifications
 MAX_DECLINED = 100_000  # mailboxes whose owners want no codes: the oldest is forgotten
 
+MAX_DATA_KEYS = 1_000  # at most three for each line that the secret file ever had: unavailable
+MAX_SIGNING_KEYS = 16  # that verify access tokens: the oldest is dropped, and its holders refresh
+MAX_SIGNING_AGE_MS = 366 * 24 * 3600 * 1000  # after which one is rotated: invalid-body
+SIGNING_NOTICE_MS = 3600 * 1000  # for which the successor of an old key is published before it signs
+SIGNING_OVERLAP_MS = 20 * 60 * 1000  # for which a replaced key verifies: longer than a token lives
+
 MIN_BACKUP_MINUTES = 1  # between two scheduled backups: invalid-body
 MAX_BACKUP_MINUTES = 60 * 24 * 31  # the same
 MAX_BACKUPS_KEPT = 10_000  # in the folder of scheduled backups: invalid-body

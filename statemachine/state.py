@@ -24,7 +24,7 @@ from typing import Any
 
 from msgspec import Struct
 
-from deskraft.statemachine import backups, imports, kiosks, peer_tls, pictures, spaces, upgrades
+from deskraft.statemachine import backups, imports, key_ring, kiosks, peer_tls, pictures, spaces, upgrades
 from deskraft.statemachine.accounts import (
     access_tokens,
     address_consent,
@@ -138,6 +138,12 @@ from deskraft.statemachine.records.access_tokens import MakeToken, NoteTokenUse,
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
+from deskraft.statemachine.records.key_ring import (
+    AddDataKey,
+    RenewSigningKey,
+    RewrapDataKey,
+    RotateSigningKey,
+)
 from deskraft.statemachine.records.kiosks import AddKiosk, RemoveKiosk
 from deskraft.statemachine.records.mail_texts import PutMailText
 from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
@@ -253,6 +259,10 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     MakeToken: (access_tokens.make_token, True),
     RevokeToken: (access_tokens.revoke_token, True),
     NoteTokenUse: (access_tokens.note_token_use, False),
+    AddDataKey: (key_ring.add_data_key, False),
+    RewrapDataKey: (key_ring.rewrap_data_key, False),
+    RotateSigningKey: (key_ring.rotate_signing_key, True),
+    RenewSigningKey: (key_ring.renew_signing_key, False),
     SetRegistration: (registration.set_registration, True),
     Invite: (registration.invite, True),
     WithdrawInvitation: (registration.withdraw_invitation, True),

@@ -16,6 +16,7 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.keys.upkeep import store_key
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.node.delivery.transports.factory import can_push
 from deskraft.node.delivery.transports.push_encryption import (
@@ -84,6 +85,7 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
         raise Refusal("invalid-body", errors=errors)
     name = blake2b(body.endpoint.encode(), digest_size=ID_BYTES).hexdigest()
     device = Device(name, body.endpoint, body.p256dh, body.auth, body.language, services.secret.active_kid)
+    await store_key(services, "push", device.kid, context.remaining_seconds())
     outcome = await context.carry_out(AddDevice(device), body)
     return json_answer(DeviceView(name, body.endpoint, body.language), outcome.index, status=201)
 

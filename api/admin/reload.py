@@ -22,6 +22,7 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.keys.upkeep import maintain_keys
 from deskraft.api.schemas.common import EmptyBody
 from deskraft.api.services import Services
 from deskraft.api.sso.upkeep import reseal
@@ -76,6 +77,7 @@ async def take_up(services: Services) -> ReloadView:
             services.webhooks = WebhookTools(services.secret, read.config.outbox.webhook_allow)
             await former.poster.close()
         await reseal(services)  # now: the next step of a rotation may follow at once
+        await maintain_keys(services)
     return ReloadView(services.node_id, changed, read.restart)
 
 

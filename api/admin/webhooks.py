@@ -21,6 +21,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.keys.upkeep import store_webhook_key
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.schemas.webhooks import NewWebhookBody, RotateBody, WebhookChangeBody
 from deskraft.node.delivery.chat_messages import test_line
@@ -75,7 +76,7 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
         body.description,
         body.types,
         body.space_ids,
-        tools.keys.new_name(),
+        await _new_key_name(context),
         body.chat or "",
         body.language if body.chat else "",
     )
@@ -109,7 +110,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
 
 async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
     """Another secret; the one so far signs, too, for some hours."""
-    name = context.services.webhooks.keys.new_name()
+    name = await _new_key_name(context)
     command = RotateWebhook(_sink_id(context), name, body.overlap_hours * HOUR_MS)
     outcome = await _carry_out(context, body, command)
     assert isinstance(outcome.result, Sink)
@@ -129,7 +130,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     services = context.services
     now_ms = services.replica.now_ms()
     names = webhook.keys_at(now_ms)
-    keys = [key for name in names if (key := services.webhooks.keys.raw(sink.id, name)) is not None]
+    keys = [key for name in names if (key := services.webhooks.keys.raw(sink.id, name, state)) is not None]
     if not keys:
         raise Refusal("signing-key-lost")
     event_id = f"test-{uuid7(now_ms)}"
@@ -150,6 +151,12 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
         why = f"no answer within {loop.time() - begun:.1f} s"
     duration_ms = int(1000 * (loop.time() - begun))
     return json_answer(WebhookTestView(why is None, status, why, duration_ms), context.index)
+
+
+async def _new_key_name(context: RequestContext) -> str:
+    name = context.services.webhooks.keys.new_name()
+    await store_webhook_key(context.services, name, context.remaining_seconds())
+    return name
 
 
 def _test_event(context: RequestContext, sink_id: str, event_id: str, now_ms: int) -> bytes:
@@ -216,7 +223,9 @@ def _answer(context: RequestContext, outcome: Outcome) -> web.Response:
 
 def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
     assert sink.webhook is not None
-    secret = context.services.webhooks.keys.shown(sink.id, sink.webhook.keys[0].name)
+    secret = context.services.webhooks.keys.shown(
+        sink.id, sink.webhook.keys[0].name, context.services.replica.state
+    )
     if secret is None:  # a repetition, long after the line of the secret file has gone
         raise Refusal("signing-key-lost")
     view = _view(context.services.replica.state, sink, sink.webhook)

@@ -1,9 +1,11 @@
 """Access tokens (JWT), refresh tokens, browser cookies and members' tokens: how they are made and verified.
 
-An **access token** is a JWT (RFC 7519), HS256 and nothing else, 15 minutes long. It names a session and its generation; whether that session still
+An **access token** is a JWT (RFC 7519), 15 minutes long. It names a session and its generation; whether that session still
 lives is asked of the replicated state (by `RequestContext.user_of` for reads, by `State._decide` for writes), so that a log-out holds on every node
 at once. So does a refresh: the tokens before it end REFRESH_GRACE_MS later, when requests that were under way with them have arrived. Verifying one
 costs more than the rest of a request, so a verified token is remembered for 30 seconds; its `exp` is looked at every time.
+It is signed by a key of the ring (`api.keys.signing`), or without one by the secret file (HS256). The key decides the algorithm, never the token.
+An EdDSA signature is checked once; after that only whether its key still counts.
 
 A **refresh token** is `session.generation.mac`. Nothing secret is stored: the mac is keyed with the cluster's
 secret, so a lost answer can be given again, letter for letter. A token of an older generation is a reuse, which
@@ -23,11 +25,14 @@ import base64
 import hashlib
 import hmac
 import re
+from collections import OrderedDict
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 import jwt
 
 from deskraft.api.core.problems import Refusal
+from deskraft.api.keys.signing import OpenKey, SigningRing
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.limits import REFRESH_GRACE_MS
 from deskraft.statemachine.records import Session
@@ -42,7 +47,6 @@ MAX_TOKEN_CHARACTERS = 2048
 MAX_COOKIE_CHARACTERS = 200
 CLOCK_LEEWAY_SECONDS = 60  # the cluster's clock may step back a little when its leader changes
 
-_ALGORITHM = "HS256"
 _AUDIENCE = "deskraft"
 _ACCESS_PURPOSE = b"access token"
 _REFRESH_PURPOSE = b"refresh token"
@@ -96,19 +100,22 @@ class MemberTokens:
 
 
 class AccessTokens:
-    """Issues and verifies access tokens. Memory: two generations of at most MAX_REMEMBERED_TOKENS each."""
+    """Issues and verifies access tokens. Memory: three tables of at most MAX_REMEMBERED_TOKENS each."""
 
-    def __init__(self, secret: Keyring, cluster: str) -> None:
+    def __init__(self, secret: Keyring, cluster: str, ring: SigningRing | None = None) -> None:
         self._cluster = cluster
+        self._ring = ring
         self._keys = secret.keys(_ACCESS_PURPOSE)
         self._codec = jwt.PyJWT()
         self._young: dict[str, _Verified] = {}
         self._old: dict[str, _Verified] = {}
+        self._signed: OrderedDict[str, _Verified] = OrderedDict()  # by EdDSA, oldest first
         self._turned_ms = 0
 
     def issue(self, session: Session, issued_ms: int | None = None) -> str:
         """A token that begins now; without a time, the one since the last rotation: the same session gives the same token."""
-        issued = (session.rotated_at_ms if issued_ms is None else issued_ms) // 1000
+        issued_ms = session.rotated_at_ms if issued_ms is None else issued_ms
+        issued = issued_ms // 1000
         claims = {
             "iss": self._cluster,
             "aud": _AUDIENCE,
@@ -118,8 +125,14 @@ class AccessTokens:
             "iat": issued,
             "exp": issued + ACCESS_SECONDS,
         }
-        headers = {"kid": self._keys.active_kid}
-        return self._codec.encode(claims, self._keys.active, algorithm=_ALGORITHM, headers=headers)
+        key = (self._ring and self._ring.signing(issued_ms)) or self._line(self._keys.active_kid)
+        return self._codec.encode(claims, key.signs, algorithm=key.algorithm, headers={"kid": key.id})
+
+    def may_have_new_key(self, token: str) -> bool:
+        """Whether another node may have signed it with a key that this one has not heard of yet."""
+        if not token or token in self._young or token in self._old or self._ring is None:
+            return False
+        return self._ring.may_be_new(_kid_of(token))
 
     def verify(self, token: str, now_ms: int) -> Identity:
         """Whose token it is. Raises `Refusal("unauthenticated")`, which never tells what exactly was wrong."""
@@ -140,19 +153,29 @@ class AccessTokens:
             raise Refusal("unauthenticated")
         return verified.identity
 
+    def _line(self, kid: str) -> OpenKey:
+        return OpenKey(kid, "HS256", self._keys[kid], self._keys[kid])
+
     def _verify(self, token: str, now_ms: int) -> _Verified:
-        if len(token) > MAX_TOKEN_CHARACTERS:
+        kid = _kid_of(token)
+        key = self._line(kid) if kid in self._keys else None
+        if key is None and self._ring is not None:
+            key = self._ring.verifying(kid, now_ms)
+        if key is None:
             raise Refusal("unauthenticated")
+        verified = self._signed.get(token) or self._decode(token, key, now_ms)
+        if key.algorithm == "EdDSA":
+            self._signed[token] = verified
+            if len(self._signed) > MAX_REMEMBERED_TOKENS:
+                self._signed.popitem(last=False)
+        return verified
+
+    def _decode(self, token: str, key: OpenKey, now_ms: int) -> _Verified:
         try:
-            header = jwt.get_unverified_header(token)
-            kid = header.get("kid")
-            key = self._keys.get(kid) if isinstance(kid, str) else None
-            if key is None:
-                raise Refusal("unauthenticated")
             claims: dict[str, Any] = self._codec.decode(
                 token,
-                key,
-                algorithms=[_ALGORITHM],
+                key.verifies,
+                algorithms=[key.algorithm],
                 audience=_AUDIENCE,
                 issuer=self._cluster,
                 # Times are judged below, by the cluster's clock instead of this machine's.
@@ -175,6 +198,20 @@ class AccessTokens:
         if issued * 1000 > now_ms + CLOCK_LEEWAY_SECONDS * 1000 or expires - issued > ACCESS_SECONDS:
             raise Refusal("unauthenticated")
         return _Verified(Identity(user_id, session_id, expires * 1000, generation), expires * 1000)
+
+
+def _kid_of(token: str) -> str:
+    """The key that a token names; empty for what is no token."""
+    return _kid_in(token.partition(".")[0]) if len(token) <= MAX_TOKEN_CHARACTERS else ""
+
+
+@lru_cache(64)  # all tokens of a key have the same header
+def _kid_in(header: str) -> str:
+    try:
+        kid = jwt.get_unverified_header(f"{header}..").get("kid")
+    except (jwt.PyJWTError, ValueError, TypeError, RecursionError):
+        return ""
+    return kid if isinstance(kid, str) else ""
 
 
 class RefreshTokens:

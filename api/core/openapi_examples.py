@@ -122,6 +122,7 @@ BODIES: dict[str, dict[str, Any]] = {
     "SettingsBody": {"backups": {"every_minutes": 360, "keep": 28, "folder": "/var/backups/deskraft"}},
     "SpaceChangeBody": {"name": "Headquarters", "policy": {"horizon_days": 90, "live_bookings": 5}},
     "TokenBody": {"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
+    "RotateKeyBody": {"algorithm": "EdDSA", "max_age_days": 90},
     "DeviceBody": {
         "endpoint": "https://push.example/send/c1KrmpTuRm",
         "p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4",

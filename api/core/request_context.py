@@ -191,9 +191,11 @@ class RequestContext:
         return Identity(token.user_id, token.id, token.expires_at_ms)
 
     async def catch_up_with_token(self) -> None:
-        """An access token may have been made a moment ago on another node: see to it that this one knows it. Others cost nothing."""
+        """A token, or its signing key, may have been made a moment ago on another node: see to it that this one knows it. Others cost nothing."""
         text = self.request.headers.get("Authorization", "").partition(" ")[2].strip()
         if not text.startswith(PREFIX):
+            if self.services.access_tokens.may_have_new_key(text):
+                await self.services.replica.read_index(self.remaining_seconds())
             return
         secret_hash = hash_of_token(text)
         replica = self.services.replica

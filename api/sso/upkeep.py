@@ -6,6 +6,7 @@ import asyncio
 import logging
 
 from deskraft.api.core.request_context import RequestContext
+from deskraft.api.keys.upkeep import maintain_keys
 from deskraft.api.services import Services
 from deskraft.node.config.sealing import is_current, seal, unseal
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
@@ -21,11 +22,12 @@ log = logging.getLogger("deskraft.node")
 
 
 async def keep_up(services: Services) -> None:
-    """Runs as long as the node does."""
+    """Runs as long as the node does. The cluster's keys are maintained in the same turns."""
     while True:
         if _is_seeding(services) and services.replica.state.version >= SINCE["SeedProviders"]:
             await _propose(services, SeedProviders(services.provider_seeds))
         await reseal(services)
+        await maintain_keys(services)
         await asyncio.sleep(SEED_POLL_SECONDS if _is_seeding(services) else UPKEEP_SECONDS)
 
 

@@ -32,6 +32,8 @@ from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import ConfigurationAt
 from deskraft.node.storage.backup_key import PROOF_BYTES, BackupKey, RecoveryError, RecoveryKey, seal
 from deskraft.node.storage.new_cluster import Origin, make_members
+from deskraft.statemachine.records.key_ring import DataKey
+from deskraft.statemachine.records.sso import Sealed
 from deskraft.statemachine.snapshot.codec import FrozenState, SnapshotError
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import UnknownVersionError
@@ -202,16 +204,23 @@ def restore_cluster(path: Path, config: Config, key: RecoveryKey) -> Restored:
 
 
 def _reseal(state: State, config: Config, key: RecoveryKey) -> None:
-    """Seal the client secrets for the new cluster's secret file, which may share no line with the old one. Raises StorageError."""
-    for provider in tuple(state.sso.providers.values()):
-        if provider.secret is None or str(key.backup_key.recipient) not in provider.secret.recipients:
-            continue
+    """Seal data keys and client secrets for the new cluster's secret file, which may share no line with the old one. Raises StorageError."""
+
+    def anew(sealed: Sealed, label: str) -> Sealed:
+        if str(key.backup_key.recipient) not in sealed.recipients:
+            return sealed
         try:
-            sealed = sealing.seal(
-                Keyring.load(config.secret_file), key.open(provider.secret.recovery), provider.issuer
-            )
+            return sealing.seal(Keyring.load(config.secret_file), key.open(sealed.recovery), label)
         except (SecretError, RecoveryError) as error:
             raise StorageError(
-                f"the client secret of {provider.id} has to be sealed for the new cluster; run deskraft init first: {error}"
+                f"the keys in the backup have to be sealed for the new cluster; run deskraft init first: {error}"
             ) from None
-        state.sso.put_provider(msgspec.structs.replace(provider, secret=sealed))
+
+    state.data_keys = {
+        name: DataKey(name, anew(each.wrapped, name)) for name, each in state.data_keys.items()
+    }
+    for provider in tuple(state.sso.providers.values()):
+        if provider.secret is not None:
+            state.sso.put_provider(
+                msgspec.structs.replace(provider, secret=anew(provider.secret, provider.issuer))
+            )

@@ -20,7 +20,7 @@ from collections.abc import Mapping
 from hashlib import blake2b
 from pathlib import Path
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.raft.log import NO_OP, Entry, RaftLog
@@ -98,6 +98,8 @@ def _renew(state: State, founding: str) -> None:
         state.accounts.drop_reset(user_id)
     for invitation_id in tuple(state.registration.invitations):
         state.registration.drop(invitation_id)
+    # Only the settings of the signing key stay: the first leader finds it lost, and makes another.
+    state.signing_keys = [structs.replace(key, secret=b"") for key in state.signing_keys[-1:]]
     link = blake2b(state.digest, digest_size=len(state.digest), person=_PERSON)
     link.update(founding.encode())
     state.digest = link.digest()

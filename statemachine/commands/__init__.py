@@ -24,6 +24,7 @@ from deskraft.statemachine.records.access_tokens import MakeToken, NoteTokenUse,
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
+from deskraft.statemachine.records.key_ring import KeyCommand
 from deskraft.statemachine.records.kiosks import AddKiosk, RemoveKiosk
 from deskraft.statemachine.records.mail_texts import PutMailText
 from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
@@ -350,6 +351,7 @@ Command = (
     | MakeToken
     | RevokeToken
     | NoteTokenUse
+    | KeyCommand
     | OpenCalendar
     | CloseCalendar
     | AddKiosk

@@ -41,6 +41,7 @@ from deskraft.statemachine.records.bursts import Burst
 from deskraft.statemachine.records.calendar_feed import CalendarFeed
 from deskraft.statemachine.records.cluster_flags import FLAGS
 from deskraft.statemachine.records.delivery import DeadLetter, PendingRetry, Sink
+from deskraft.statemachine.records.key_ring import DataKey, SigningKey
 from deskraft.statemachine.records.kiosks import Kiosk
 from deskraft.statemachine.records.mail_texts import MailText
 from deskraft.statemachine.records.notifications import CodesAsked, Declined, Notifications, Reminder
@@ -431,6 +432,18 @@ def _load_token(tables: Tables, token: AccessToken) -> None:
     require(token.secret_hash not in accounts.tokens_by_hash, "one secret of two access tokens")
     require(token.user_id in accounts.users, "an access token of nobody")
     accounts.put_token(token)
+
+
+@_table("data_keys", DataKey, lambda tables, _: listed(tables.data_keys.values()))
+def _load_data_key(tables: Tables, key: DataKey) -> None:
+    require(key.id not in tables.data_keys, "a data key twice")
+    tables.data_keys[key.id] = key
+
+
+@_table("signing_keys", SigningKey, lambda tables, _: listed(tables.signing_keys))
+def _load_signing_key(tables: Tables, key: SigningKey) -> None:
+    require(all(each.id != key.id for each in tables.signing_keys), "a signing key twice")
+    tables.signing_keys.append(key)
 
 
 @_table("sso_settings", SsoSettings, lambda tables, _: listed(tables.sso.settings))

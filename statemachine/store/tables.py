@@ -16,6 +16,7 @@ from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.keys import day_name, keep_class, key_name
 from deskraft.statemachine.records import Space
 from deskraft.statemachine.records.backups import BackupSchedule
+from deskraft.statemachine.records.key_ring import DataKey, SigningKey
 from deskraft.statemachine.records.spaces import SeatDetails
 from deskraft.statemachine.store.accounts import AccountStore
 from deskraft.statemachine.store.audit_log import AuditLog
@@ -70,6 +71,8 @@ class Tables:
         self.audit = AuditLog()
         self.feed = EventLog()
         self.cluster_flags: list[str] = []  # of `records.cluster_flags`, sorted
+        self.data_keys: dict[str, DataKey] = {}
+        self.signing_keys: list[SigningKey] = []  # oldest first; none: the secret file signs
         self.backup_schedule: list[BackupSchedule] = []  # one, or none
 
     def set_flag(self, flag: str, *, on: bool) -> None:

@@ -43,16 +43,22 @@ class PushTransport:
         devices = devices_told(delivery.state, delivery.place, delivery.event)
         messages = [(device, self._message(delivery, device)) for device in devices]
         sent = await asyncio.gather(
-            *(self._send(device, told, delivery.now_ms) for device, told in messages if told is not None)
+            *(
+                self._send(device, told, delivery.now_ms, delivery.state)
+                for device, told in messages
+                if told is not None
+            )
         )
         failed = next(filter(None, sent), "")
         return Retry(failed) if failed else Delivered()
 
-    async def _send(self, device: Device, message: bytes, now_ms: int) -> str:
+    async def _send(self, device: Device, message: bytes, now_ms: int, state: State) -> str:
         """Why a device could not be told; "": it was, or is gone."""
         try:
-            signed = self._keys.authorization(device.kid, device.endpoint, self._contact, now_ms / 1000)
-        except KeyError:  # the line of the secret is gone; the page adds the device anew
+            signed = self._keys.authorization(
+                device.kid, device.endpoint, self._contact, now_ms / 1000, state
+            )
+        except KeyError:  # its key is lost; the page adds the device anew
             return ""
         headers = {
             "Authorization": signed,

@@ -1,6 +1,6 @@
 """Messages to browsers (Web Push): encrypted for one of them (RFC 8291), and signed so that the browser's maker knows who sends (VAPID, RFC 8292).
 
-The keys that sign are made from the members' secret. A browser subscribes to one of them, so each device remembers which.
+The keys that sign are made from the members' secret, and kept as data keys. A browser subscribes to one of them, so each device remembers which.
 """
 
 from __future__ import annotations
@@ -17,7 +17,9 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from deskraft.node.config.data_keys import unwrap
 from deskraft.node.config.keyring import Keyring
+from deskraft.statemachine.state import State
 
 CURVE = ec.SECP256R1()
 POINT_BYTES = 65
@@ -25,7 +27,6 @@ AUTH_BYTES = 16
 SALT_BYTES = 16
 RECORD_BYTES = 4096  # a message is one record
 SIGNED_SECONDS = 12 * 3600
-_PURPOSE = b"web push"
 _ORDER = int("ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551", 16)  # of the curve
 
 
@@ -54,7 +55,9 @@ class PushKeys:
         """What a browser subscribes to: a point of 65 bytes. Raises KeyError when the line is gone."""
         return _point(self._private(kid).public_key())
 
-    def authorization(self, kid: str, endpoint: str, contact: str, now: float) -> str:
+    def authorization(
+        self, kid: str, endpoint: str, contact: str, now: float, state: State | None = None
+    ) -> str:
         """The header that signs a message to an endpoint; `contact` is whom its operator can ask. Raises KeyError."""
         target = urlsplit(endpoint)
         claims = {
@@ -62,10 +65,14 @@ class PushKeys:
             "exp": int(now) + SIGNED_SECONDS,
             "sub": contact,
         }
-        return f"vapid t={jwt.encode(claims, self._private(kid), 'ES256')}, k={to_text(self.public(kid))}"
+        key = self._private(kid, state)
+        return f"vapid t={jwt.encode(claims, key, 'ES256')}, k={to_text(_point(key.public_key()))}"
 
-    def _private(self, kid: str) -> ec.EllipticCurvePrivateKey:
-        number = int.from_bytes(self._secret.derive(_PURPOSE, kid), "big")
+    def _private(self, kid: str, state: State | None = None) -> ec.EllipticCurvePrivateKey:
+        key = unwrap(self._secret, state, "push", kid)
+        if key is None:
+            raise KeyError(kid)
+        number = int.from_bytes(key, "big")
         return ec.derive_private_key(number % (_ORDER - 1) + 1, CURVE)
 
 

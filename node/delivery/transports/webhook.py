@@ -192,7 +192,7 @@ class WebhookTransport:
         sink = delivery.sink
         assert sink.webhook is not None
         names = sink.webhook.keys_at(delivery.now_ms)
-        keys = [key for name in names if (key := self._keys.raw(sink.id, name)) is not None]
+        keys = [key for name in names if (key := self._keys.raw(sink.id, name, delivery.state)) is not None]
         if not keys:
             return Retry(
                 "its key came from a line that is no longer in the secret file: rotate it", away=True

@@ -15,7 +15,7 @@ const GROUPS = {
   bookings: /^(booked|bookings?)-/,
   spaces: /^(space-|seats?-|check-in-)/,
   sinks: /^(sink|mail-text)-/,
-  cluster: /(member|disk|leadership|snapshot|backup|peer-tls)/,
+  cluster: /(member|disk|leadership|snapshot|backup|peer-tls|signing-key)/,
 };
 
 function line(each) {

@@ -1,0 +1,1 @@
+"""Data keys, and the keys that sign access tokens."""

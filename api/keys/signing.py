@@ -1,0 +1,70 @@
+"""The ring of signing keys as a node uses it. A key that the secret file cannot open neither signs nor verifies: its secret may have leaked."""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+from typing import NamedTuple
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
+
+from deskraft.node.config.data_keys import decrypt
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.replica import Replica
+from deskraft.statemachine.key_ring import signing_at, verifying_at
+from deskraft.statemachine.limits import MAX_SIGNING_KEYS
+from deskraft.statemachine.records.key_ring import Algorithm, SigningKey
+
+ID_BYTES = 16
+SECRET_BYTES = 32
+_ID = re.compile(f"[0-9a-f]{{{2 * ID_BYTES}}}")
+
+
+class OpenKey(NamedTuple):
+    """A key in clear, with the only algorithm that it is good for."""
+
+    id: str
+    algorithm: Algorithm
+    signs: Ed25519PrivateKey | bytes
+    verifies: Ed25519PublicKey | bytes
+
+
+def label_of(key_id: str, algorithm: Algorithm) -> str:
+    """Under which the secret of a signing key is encrypted."""
+    return f"signing key {key_id} {algorithm}"
+
+
+class SigningRing:
+    """Opens the keys of the local state."""
+
+    def __init__(self, secret: Keyring, replica: Replica) -> None:
+        self._secret = secret
+        self._replica = replica
+
+    def open(self, key: SigningKey | None) -> OpenKey | None:
+        """None when it is lost."""
+        if key is None:
+            return None
+        secret = decrypt(self._secret, self._replica.state, key.secret, label_of(key.id, key.algorithm))
+        return None if secret is None else _opened(key.id, key.algorithm, secret)
+
+    def signing(self, at_ms: int) -> OpenKey | None:
+        """The key for a token that begins then."""
+        return self.open(signing_at(self._replica.state.signing_keys, at_ms))
+
+    def verifying(self, kid: str, now_ms: int) -> OpenKey | None:
+        """The key that a token names, while it counts."""
+        keys = verifying_at(self._replica.state.signing_keys, now_ms)
+        return self.open(next((key for key in keys if key.id == kid), None))
+
+    def may_be_new(self, kid: str) -> bool:
+        """Whether it could name a key that this node has not heard of yet."""
+        return bool(_ID.fullmatch(kid)) and all(key.id != kid for key in self._replica.state.signing_keys)
+
+
+@lru_cache(MAX_SIGNING_KEYS)
+def _opened(key_id: str, algorithm: Algorithm, secret: bytes) -> OpenKey:
+    if algorithm == "HS256":
+        return OpenKey(key_id, algorithm, secret, secret)
+    private = Ed25519PrivateKey.from_private_bytes(secret)
+    return OpenKey(key_id, algorithm, private, private.public_key())

@@ -1,0 +1,220 @@
+"""Signing keys and data keys over HTTP. Tokens are verified by `joserfc`, which the nodes do not use."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+from unittest.mock import patch
+
+import jwt
+import pytest
+from joserfc import jwk
+from joserfc import jwt as jose
+from jwt.utils import base64url_decode
+
+from deskraft.api.app import SERVICES
+from deskraft.api.auth.tokens import AccessTokens
+from deskraft.api.keys.upkeep import encrypted, maintain_keys
+from deskraft.node.config.data_keys import decrypt
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.delivery.transports.push_encryption import PushKeys, to_text
+from deskraft.node.storage import backup
+from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.node.storage.new_cluster import make_members
+from tests.api import conftest
+from tests.api.conftest import CONFIG, SECRET_LINE, Node, expect_problem
+
+pytestmark = pytest.mark.filterwarnings(
+    "ignore:EdDSA is deprecated"
+)  # RFC 9864 renames it; most libraries know this name only
+KEYS, JWKS, ME = "/api/v1/admin/keys", "/.well-known/jwks.json", "/api/v1/me"
+HOOKS, HOOK = "/api/v1/admin/webhooks", {"url": "https://93.184.216.34/hook"}
+NEW_LINE, SEED = "n" * 40, b"a seed that nobody may read"
+
+
+@pytest.fixture(autouse=True)
+def own_secret(monkeypatch: pytest.MonkeyPatch) -> None:
+    """These tests change it."""
+    monkeypatch.setattr(conftest, "SECRET", Keyring([SECRET_LINE]))
+
+
+async def rotate(node: Node, **body: Any) -> None:
+    answer = await node.post(f"{KEYS}/rotate", body, await node.admin())
+    assert answer.status == 204, await answer.text()
+
+
+async def statuses(node: Node, kind: str = "signing_keys") -> list[str]:
+    return [each["status"] for each in (await (await node.get(KEYS, await node.admin())).json())[kind]]
+
+
+async def key_set(node: Node) -> Any:
+    return await (await node.get(JWKS)).json()
+
+
+def verified(token: str, keys: Any) -> dict[str, Any]:
+    return jose.decode(token, jwk.KeySet.import_key_set(keys), ["EdDSA"]).claims
+
+
+async def test_a_rotation_logs_nobody_out_and_others_can_verify(node: Node) -> None:
+    tokens = [await node.user()]
+    assert await key_set(node) == {"keys": []}
+    await expect_problem(await node.post(f"{KEYS}/rotate", {}, tokens[0]), 403, "forbidden")
+    await expect_problem(await node.get(KEYS, tokens[0]), 403, "forbidden")
+    for algorithm in (None, "HS256", None, "EdDSA"):
+        await rotate(node, algorithm=algorithm)
+        tokens.append((await node.tokens("alice"))["access_token"])
+    headers = [jwt.get_unverified_header(each) for each in tokens]
+    assert [each["alg"] for each in headers] == ["HS256", "EdDSA", "HS256", "HS256", "EdDSA"]
+    assert len({each["kid"] for each in headers}) == 5
+    node.replica.advance(14 * 60)
+    (user_id,) = {(await (await node.get(ME, each)).json())["id"] for each in tokens}
+    keys = await key_set(node)
+    assert [set(each) for each in keys["keys"]] == [{"kty", "crv", "alg", "use", "kid", "x"}] * 2
+    assert verified(tokens[1], keys)["sub"] == verified(tokens[4], keys)["sub"] == user_id
+    node.replica.advance(6 * 60)
+    assert (await key_set(node))["keys"] == keys["keys"][1:]
+
+
+async def test_a_repeated_log_in_gets_the_same_token_after_a_rotation(node: Node) -> None:
+    await node.register("alice")
+    answers, body = set(), {"login": "alice", "password": conftest.PASSWORD}
+    for _ in range(2):
+        node.replica.advance(1)
+        await rotate(node)
+        answers.add(
+            (await (await node.post("/api/v1/auth/login", body, Idempotency_Key="k")).json())["access_token"]
+        )
+    assert len(answers) == 1
+
+
+async def test_a_signature_is_checked_once_and_a_revoked_key_ends_all_the_same(node: Node) -> None:
+    await rotate(node)
+    await node.register("alice")
+    tokens = await node.tokens("alice")
+    with patch.object(AccessTokens, "_decode", autospec=True, side_effect=AccessTokens._decode) as decode:
+        for _ in range(3):
+            node.replica.advance(60)
+            reads = node.replica.reads
+            assert (await node.get(ME, tokens["access_token"])).ok
+            assert node.replica.reads == reads + 1
+    assert decode.call_count == 1
+    await rotate(node, revoke=True)
+    node.replica.advance(30)
+    await expect_problem(await node.get(ME, tokens["access_token"]), 401, "unauthenticated")
+    renewed = await (
+        await node.post("/api/v1/auth/refresh", {"refresh_token": tokens["refresh_token"]})
+    ).json()
+    assert (await node.get(ME, renewed["access_token"])).ok
+
+
+async def test_the_key_decides_the_algorithm(node: Node) -> None:
+    await rotate(node)
+    keys = await key_set(node)
+    claims, (public,) = verified(await node.user(), keys), keys["keys"]
+    kid, foreign = {"kid": public["kid"]}, jwk.OKPKey.generate_key("Ed25519")
+    for forged in (
+        jwt.encode(claims, base64url_decode(public["x"]), "HS256", kid),
+        jwt.encode(claims, "", "none", kid),
+        jwt.encode(
+            claims, foreign.as_pem(private=True), "EdDSA", kid | {"jwk": foreign.as_dict(private=False)}
+        ),
+    ):
+        await expect_problem(await node.get(ME, forged), 401, "unauthenticated")
+
+
+async def test_a_node_that_lags_catches_up_before_it_refuses(node: Node) -> None:
+    await rotate(node)
+    token, state = await node.user(), node.replica.state
+    ring, state.signing_keys = state.signing_keys, []
+    with patch.object(node.replica, "read_index", side_effect=lambda _: state.signing_keys.extend(ring)):
+        assert (await node.get(f"{ME}?consistency=stale", token)).ok
+
+
+async def test_an_old_key_is_renewed_by_the_leader_but_not_at_rest(node: Node) -> None:
+    services = node.client.app[SERVICES]
+    await rotate(node, max_age_days=1)
+    index = node.replica.applied_index
+    node.replica.advance(2 * 24 * 3600)
+    await maintain_keys(services)
+    assert node.replica.applied_index == index
+    for leader, expected in (
+        ("n2", ["signing"]),
+        ("n2", ["signing"]),
+        ("n1", ["signing", "next"]),
+        ("n1", ["signing", "next"]),
+    ):
+        node.replica.leader_id = leader
+        await maintain_keys(services)
+        assert await statuses(node) == expected
+    cached = await key_set(node)
+    node.replica.advance(3600)
+    assert await statuses(node) == ["retiring", "signing"]
+    assert verified(await node.user(), {"keys": cached["keys"][1:]})
+
+
+async def test_a_secret_that_is_replaced_at_once_ends_its_signing_key(node: Node) -> None:
+    services = node.client.app[SERVICES]
+    await rotate(node)
+    token = await node.user()
+    services.secret.take_over(Keyring([NEW_LINE]))
+    await expect_problem(await node.get(ME, token), 401, "unauthenticated")
+    assert (await key_set(node), await statuses(node)) == ({"keys": []}, ["lost"])
+    assert (await node.get(ME, await node.user("bob"))).ok
+    await maintain_keys(services)
+    assert verified(await node.user("carol"), await key_set(node))
+    assert await statuses(node, "data_keys") == ["lost", "current"]
+
+
+@pytest.mark.parametrize("how", ["rotation", "restore"])
+async def test_secrets_outlive_the_line_that_they_were_made_under(
+    node: Node, how: str, tmp_path: Path
+) -> None:
+    services, recovery = node.client.app[SERVICES], RecoveryKey.generate()
+    secret, kid, push = services.secret, services.secret.active_kid, PushKeys(services.secret)
+    services.config = replace(CONFIG, web=replace(CONFIG.web, public_url="https://desks.example.org"))
+    vapid, admin = to_text(push.public(kid)), await node.admin()
+    device = {"endpoint": "https://push.example.org/1", "p256dh": vapid, "auth": to_text(bytes(16))}
+    assert (await node.post(f"{ME}/devices", device, admin)).ok
+    hook = await (await node.post(HOOKS, HOOK, admin)).json()
+    box = await encrypted(services, SEED, "alice", 1)
+    await rotate(node)
+    keys = await key_set(node)
+    assert SEED not in box and await statuses(node, "data_keys") == ["current"] * 3
+    for lines in ([SECRET_LINE, NEW_LINE], [NEW_LINE, SECRET_LINE], [NEW_LINE])[
+        : 3 if how == "rotation" else 1
+    ]:
+        secret.take_over(Keyring(lines, [recovery.backup_key]))
+        await maintain_keys(services)
+    if how == "restore":
+        file, config = (
+            tmp_path / "backup",
+            replace(CONFIG, data_dir=tmp_path, secret_file=tmp_path / "secret"),
+        )
+        file.write_bytes(b"".join(backup.pieces(*node.replica.backup(), [recovery.backup_key])))
+        secret.take_over(Keyring.create(config.secret_file))
+        with patch("deskraft.node.storage.backup.make_members", wraps=make_members) as made:
+            backup.restore_cluster(file, config, recovery)
+        node.replica.state = made.call_args.args[2]
+        await maintain_keys(services)
+    state = node.replica.state
+    assert decrypt(secret, state, box, "alice") == SEED
+    assert decrypt(secret, state, box, "bob") is decrypt(Keyring([SECRET_LINE]), state, box, "alice") is None
+    assert push.authorization(kid, device["endpoint"], "me", 0, state).endswith(vapid)
+    webhook = state.outbox.sinks[hook["id"]].webhook
+    assert webhook is not None
+    assert services.webhooks.keys.shown(hook["id"], webhook.keys_at(state.now_ms)[0], state) == hook["secret"]
+    assert verified(await node.user(), await key_set(node))
+    assert (await key_set(node) == keys) == (how == "rotation")
+    index = node.replica.applied_index
+    await maintain_keys(services)
+    assert node.replica.applied_index == index
+
+
+async def test_a_webhook_of_version_1_gets_its_data_key_after_the_upgrade(node: Node) -> None:
+    node.replica.state.version = 1
+    assert (await node.post(HOOKS, HOOK, await node.admin())).ok
+    for version in (1, 2):
+        node.replica.state.version, index = version, node.replica.applied_index
+        await maintain_keys(node.client.app[SERVICES])
+        assert len(node.replica.state.data_keys) == node.replica.applied_index - index == version - 1
