@@ -6,6 +6,7 @@ security policy allows scripts and styles from the node's own files alone, and b
 **A first visit is eight requests.** The modules of the page are joined into `app.js` and `others.js` (`api/web_bundle.py`), their styles into
 `style.css` and the second of the two. Everything is compressed where that makes it smaller. `deskraft node --unbundled` serves the files as they are.
 The page names the first two reads of the API as preloads, so they travel beside the script: two round trips lead to the day.
+It also carries the name of the first space, which is painted before any script runs, and the words of `app.js` in the browser's language.
 
 **Loading again is cheap.** A file stands at `/web/<hash of its content>/<name>`, and browsers keep it for good. The pages themselves (`/`, `/docs`)
 are asked for each time, by their ETag. `/` names the members and the program, which saves the page from asking.
@@ -30,7 +31,7 @@ import aiohttp
 import msgspec
 from aiohttp import web
 
-from deskraft.api.booking.spaces import first_reads
+from deskraft.api.booking.spaces import first_reads, listed_spaces
 from deskraft.api.core.compression import takes_gzip
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
@@ -64,11 +65,14 @@ _PROBLEMS_OF_STRANGERS = frozenset({
     "invalid-login", "login-taken", "outcome-unknown", "overloaded", "password-change-needed", "too-many-attempts", "unauthenticated", "unavailable",
     "unreachable", "user-blocked", "weak-password", "wrong-credentials",
 })  # fmt: skip
-_JOINED_LANGUAGES = ("en", "ru")  # are in the scripts
+_JOINED_LANGUAGES = ("en", "ru")  # their first words come in the page, the rest in `others.js`
 _OTHERS = ' data-others="/web/others.js"'
 _LANGUAGES = 'data-languages=""'
 _STYLES_GO_HERE = "<!-- styles -->"
 _PRELOADS_GO_HERE = "<!-- preloads -->"
+_WORDS_GO_HERE = "<!-- words -->"
+_OUTLINE_GOES_HERE = "<!-- outline -->"
+_RUSSIAN = re.compile(r"(?:^|,)\s*ru\b", re.IGNORECASE)  # in `Accept-Language`; as `wished` in lib/i18n.js
 _DEMO = ' data-demo="yes"'
 _NAMED = re.compile(r'"/web/([^"]+)"')
 _FETCHED = re.compile(rf"([0-9a-f]{{{2 * HASH_BYTES}}})/[\w/-]+(\.(?:js|css|svg|json))")
@@ -130,6 +134,7 @@ class Site:
         self.worker = File.of(sources.pop("sw.js").encode(), _TYPES[".js"])
         self.files: dict[str, File] = {}
         self.policy = ""
+        self.words: dict[str, str] = {}  # by language: the element with the words of `app.js`
         if bundled:
             self._addresses = self._add_bundles(sources)
         else:
@@ -167,8 +172,13 @@ class Site:
         return address
 
     def _add_bundles(self, sources: dict[str, str]) -> dict[str, str]:
-        first = Bundle(sources, "app.js", is_late=_is_late)
+        first = Bundle(sources, "app.js", is_late=_is_late, with_words=False)
         addresses = {"app.js": self._add("app.js", minified(first.text))}
+        words = {Path(path).stem: msgspec.json.encode(said).decode() for path, said in first.words.items()}
+        served = {code: self._add(f"words/{code}.json", text) for code, text in words.items()}
+        files = " ".join(f'data-{code}="/web/{address}"' for code, address in served.items())
+        for code, text in words.items():
+            self.words[code] = f'<template id="words" {files}>{escape(text, quote=False)}</template>'
         others = Bundle(sources, "others.js", first, f"/web/{addresses['app.js']}")
         late = [name for name in sources if name.endswith(".css") and name not in (*_READER, *_FIRST_STYLES)]
         text = with_styles(others.text, joined_styles(sources[name] for name in late))
@@ -208,26 +218,36 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
     fetched: dict[str, File] = {}  # of other programs
 
     @lru_cache(maxsize=32)
-    def front(program: str, members: str, reads: tuple[str, ...], *, demo: bool) -> File:
-        told = f'data-program="{escape(program)}" data-members="{escape(members)}"{_DEMO * demo}'
+    def front(
+        program: str, members: str, language: str, reads: tuple[str, ...], outline: str, *, demo: bool
+    ) -> File:
+        told = f'lang="{language}" data-program="{escape(program)}" data-members="{escape(members)}"{_DEMO * demo}'
         links = "\n".join(
             f'<link rel="preload" href="{escape(path)}" as="fetch" crossorigin>' for path in reads
         )
         text = site.pages["/"].replace(_PRELOADS_GO_HERE, links)
-        return _html(text.replace('data-program="" data-members=""', told))
+        text = text.replace('lang="en" data-program="" data-members=""', told)
+        text = text.replace(_WORDS_GO_HERE, site.words.get(language, ""))
+        return _html(text.replace(_OUTLINE_GOES_HERE, outline))
 
     async def page(context: RequestContext, _: None) -> web.Response:
         # Made for each answer: the page may talk to the members that there are now.
         status = context.services.replica.status()
         program = next((each.program for each in status.members if each.id == status.node_id), "")
+        reads = _preloads(context)
         file = front(
             program,
             " ".join(url_of(context, member) for member in status.members),
-            _preloads(context),
+            "ru" if _RUSSIAN.search(context.request.headers.get("Accept-Language", "")) else "en",
+            reads,
+            _outline(context) if reads else "",
             demo=status.cluster == DEMO,
         )
-        policy = ("Content-Security-Policy", _policy(context.services.origins.current(), site.policy))
-        return _answer(context, file, ASK_EACH_TIME, (policy, *_HEADERS))
+        policy = (
+            "Content-Security-Policy",
+            _policy(context.services.origins.current(), site.policy),
+        )
+        return _answer(context, file, ASK_EACH_TIME, (policy, ("Vary", "Accept-Language"), *_HEADERS))
 
     async def reader(context: RequestContext, _: None) -> web.Response:
         policy = ("Content-Security-Policy", _policy(context.services.origins.current()))
@@ -275,6 +295,18 @@ def _preloads(context: RequestContext) -> tuple[str, ...]:
     if any(name.endswith(services.browser_cookies.session_name) for name in context.request.cookies):
         return ()
     return first_reads(services.replica.state, services.replica.now_ms())
+
+
+def _outline(context: RequestContext) -> str:
+    """The top of the booking screen as `date_picker.js` will draw it: where the visitor is."""
+    spaces = listed_spaces(context.services.replica.state)
+    if not spaces:
+        return ""
+    alone = " disabled" * (len(spaces) == 1)
+    return (
+        '<div id="outline" class="book-head" inert aria-hidden="true">'
+        f'<select class="book-space"{alone}><option>{escape(spaces[0].name)}</option></select></div>'
+    )
 
 
 async def _of_another_program(context: RequestContext, name: str) -> File | None:

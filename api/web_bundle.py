@@ -60,8 +60,12 @@ class Bundle:
         url: str = "",
         *,
         is_late: Callable[[str], bool] = lambda _: False,
+        with_words: bool = True,
     ) -> None:
-        """`url` is where `earlier` is served. Of keys that are put together, those that are late are left to the next bundle."""
+        """`url` is where `earlier` is served. Of keys that are put together, those that are late are left to the next bundle.
+
+        Without words its dictionaries are empty, and the caller delivers `words`.
+        """
         self._is_late = is_late
         self._sources = sources
         self._earlier = earlier
@@ -71,7 +75,10 @@ class Bundle:
         self._add(entry)
         scripts = "\n".join(self._bodies.values())
         self.words = {path: self._said(path, scripts) for path in self._dictionaries}
-        parts = [f"const {_name(path)} = {_json(words)};" for path, words in self.words.items()]
+        parts = [
+            f"const {_name(path)} = {_json(words if with_words else {})};"
+            for path, words in self.words.items()
+        ]
         parts += [f"const {_name(path)} = (() => {{\n{body}\n}})();" for path, body in self._bodies.items()]
         if earlier is None:
             parts.append(f"export {{ {', '.join(map(_name, self._bodies))} }};")

@@ -97,11 +97,7 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
     name = ("spaces", closed)  # who sees the same zones sees the same list
     content = kept.get(name, state.changes.of(SPACES), state.now_ms)
     if content is None:
-        views = [
-            space_view(space, state, reader_id)
-            for space in state.spaces.by_id.values()
-            if not is_retired(state, space.id)
-        ]
+        views = [space_view(space, state, reader_id) for space in listed_spaces(state)]
         ends_ms = min((outage.ends_at.timestamp() * 1000 for outage in _outages(views)), default=FOR_EVER)
         content = kept.keep(
             name,
@@ -138,10 +134,15 @@ async def availability(context: RequestContext, _: None) -> web.Response:
     )
 
 
+def listed_spaces(state: State) -> list[Space]:
+    """Those that are not retired, oldest first. Anybody may know them."""
+    return [space for space in state.spaces.by_id.values() if not is_retired(state, space.id)]
+
+
 def first_reads(state: State, now_ms: int) -> tuple[str, ...]:
     """What the page asks for on a first visit: the spaces, and the first day with a slot left (`firstOpen` in `date_picker.js`) of the first one."""
     listed = "/api/v1/spaces"
-    space = next((each for each in state.spaces.by_id.values() if not is_retired(state, each.id)), None)
+    space = next(iter(listed_spaces(state)), None)
     if space is None:
         return (listed,)
     now_cell = now_ms // CELL_MS

@@ -3,7 +3,7 @@
 // judges it again.
 
 import { onConnection, onRefusal, origin, preloaded } from "./lib/api.js";
-import { byId, clear, el, icon } from "./lib/dom.js";
+import { byId, clear, el, icon, nextTask } from "./lib/dom.js";
 import { beginToFollow, follow } from "./lib/event_stream.js";
 import { language, languages, onLanguage, recall, say, switchLanguage } from "./lib/i18n.js";
 import { others } from "./lib/others.js";
@@ -53,6 +53,8 @@ async function show() {
   drawNav();
   document.title = `${say(view.title)} · Deskraft`;
   const container = el("section", { class: `view view-${view.path.replaceAll("/", "-")}` });
+  // What came in the HTML stays until the screen takes its place.
+  if (view === book && !parameters.space && byId("outline")) container.append(byId("outline"));
   clear(byId("main")).append(container);
   if (view.needs !== "nobody" && !user()) {
     container.append(
@@ -235,10 +237,11 @@ async function start() {
     complete(); // meanwhile
     return openLogIn(reason);
   });
+  const words = recall();
+  await nextTask();
   drawHeader();
   onConnection(drawConnection);
   onRefusal(leadToPassword);
-  const words = recall();
   // The node saw no cookie. Links from other sites carry none, so it is asked all the same, once the day is shown.
   const isStranger = preloaded.size > 0 && !isKnown() && ["", "book"].includes(route().path);
   // A page that was kept opens at once for who was there last; who they are is asked meanwhile.
@@ -272,17 +275,20 @@ async function start() {
   onTheme(drawHeader);
   addEventListener("hashchange", show);
   drawHeader();
+  drawConnection(byId("connection").dataset.state);
   await show();
   preloaded.clear();
+  await nextTask();
   if (isStranger && !user()) busy(null, renew);
   beginToFollow();
+  keepUpToDate();
+  await nextTask();
   if (user()) await complete();
   else if (document.documentElement.dataset.demo && !localStorage.getItem("tour")) {
     localStorage.setItem("tour", "offered");
     const actions = [{ text: say("tour.begin"), act: () => go("tour") }];
     addEventListener("click", toast(say("tour.offer"), { actions }), { once: true }); // who goes ahead needs none
   }
-  keepUpToDate();
 }
 
 start();

@@ -49,7 +49,7 @@ def files() -> dict[str, tuple[str, deskraft.api.static_site.File]]:
 
 def test_the_page_stays_small() -> None:
     sizes = {name: len(file.compressed or file.body) for name, (_, file) in files().items()}
-    first = sizes["app.js"] + sizes["style.css"] + sizes["icon.svg"]
+    first = sizes["style.css"] + sizes["app.js"] + sizes["words/ru.json"] + sizes["icon.svg"]
     print(f"first visit {first}, whole {first + sizes['others.js']}")
     assert first <= MAX_FIRST_BYTES
     assert first + sizes["others.js"] <= MAX_WHOLE_BYTES
@@ -120,6 +120,28 @@ async def test_reads_are_preloaded_for_strangers_alone(node: Node) -> None:
     preloads = re.findall(r'rel="preload" href="([^"]+)"', await (await node.get("/")).text())
     assert preloads == ["/api/v1/spaces", "/api/v1/spaces/hq/availability?date=2026-11-22"]
     assert "preload" not in await (await node.get("/", Cookie="deskraft-demo=any")).text()
+
+
+@pytest.mark.parametrize(
+    ("accepted", "code", "word"),
+    [("", "en", "Log in"), ("de,rup", "en", "Log in"), ("kk, ru-RU;q=0.8", "ru", "Войти")],
+)
+async def test_the_page_carries_the_words_of_one_language(
+    node: Node, accepted: str, code: str, word: str
+) -> None:
+    answer = await node.get("/", Accept_Language=accepted)
+    text = await answer.text()
+    assert "Accept-Language" in answer.headers.getall("Vary")
+    assert f'<html lang="{code}"' in text
+    (words,) = re.findall(r'id="words"[^>]*>([^<]*)</template>', text)
+    assert json.loads(words)["app.logIn"] == word
+    assert f'"{word}"'.encode() not in files()["app.js"][1].body
+
+
+async def test_the_name_of_a_space_is_no_markup(node: Node) -> None:
+    spaces = node.replica.state.spaces.by_id
+    spaces["hq"] = replace(spaces["hq"], name="</select><b>")
+    assert "<option>&lt;/select&gt;&lt;b&gt;</option>" in await (await node.get("/")).text()
 
 
 def test_circles_are_refused() -> None:

@@ -121,6 +121,21 @@ async def test_the_day_travels_beside_the_script(node: Node, open_page: OpenPage
     await expect(page.locator(FREE).first).to_be_visible()
 
 
+async def test_the_space_is_named_before_the_script_is_there(node: Node, open_page: OpenPage) -> None:
+    """Exactly where its name stands afterwards."""
+    page = await open_page("about:blank", device="phone")
+    script: asyncio.Future[Route] = asyncio.get_running_loop().create_future()
+    await page.route("**/app.js", lambda route, _: script.set_result(route))
+    await page.goto(str(node.client.make_url("/")), wait_until="commit")
+    name = page.locator(".book-space")
+    await expect(name).to_have_text("Коворкинг")
+    await expect(name).to_have_css("font-weight", "650")  # the styles have come
+    before = await name.bounding_box()
+    await (await script).continue_()
+    await expect(page.locator(FREE).first).to_be_visible()
+    assert await name.bounding_box() == before
+
+
 async def test_a_first_visit_does_not_block(node: Node, browser: Browser, open_page: OpenPage) -> None:
     """Total blocking time by the thread's own clock, which stands still while other programs run; the best of three."""
     for _ in range(3):

@@ -54,6 +54,9 @@ export const find = (node, selector) => node.querySelector(selector);
  */
 export const findAll = (node, selector) => [...node.querySelectorAll(selector)];
 
+/** Lets the browser paint, or answer a tap, between two pieces of work, where it can. */
+export const nextTask = () => globalThis.scheduler?.postTask(() => {}, { priority: "background" });
+
 /** Remove whatever is inside. */
 export function clear(node) {
   node.replaceChildren();

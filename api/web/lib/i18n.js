@@ -2,11 +2,12 @@
 // others as files, when somebody chooses them. A key that English lacks is an error of the page.
 //
 // A dictionary maps a key to a text, or to its plural forms {one, few, many, other}. Those of the first visit
-// come with this module, the others with the screens that say them (others.js).
+// stand in the HTML, in the browser's language alone; the others come with the screens that say them (others.js).
 
 import en from "../locales/en.json" with { type: "json" };
 import ru from "../locales/ru.json" with { type: "json" };
 import { fetchFile } from "./api.js";
+import { byId } from "./dom.js";
 
 const KEPT = "language";
 // Russian lines end neither with a word of one letter nor before a dash.
@@ -17,10 +18,13 @@ const listeners = new Set();
 /** @type {[string, string, string][]} */
 const files = JSON.parse(document.documentElement.dataset.languages || "[]"); // code, name, address
 
-const kept = localStorage.getItem(KEPT) ?? "";
-const wished = navigator.languages.some((each) => each.startsWith("ru")) ? "ru" : "en";
-let now = kept in dictionaries ? kept : wished;
-document.documentElement.lang = now;
+let now = document.documentElement.lang;
+let wanted = now;
+const given = byId("words"); // none when the modules are served one by one
+Object.assign(dictionaries[now], JSON.parse(given?.content.textContent ?? "{}"));
+/** The addresses of words that are not here yet, by language. */
+const missing = { ...given?.dataset, ...Object.fromEntries(files.map(([code, , file]) => [code, file])) };
+delete missing[now];
 
 /** Have more words: `{ru: {key: text}, en: …}`. */
 export function learn(more) {
@@ -36,10 +40,12 @@ export const apiLanguage = () => (now === "ru" ? "ru" : "en");
 /** All that there are: [code, name]. */
 export const languages = () => [["en", "English"], ["ru", "Русский"], ...files];
 
-/** Speak the language that was chosen before, when its words come as a file. */
-export const recall = async () => {
-  if (files.some(([code]) => code === kept)) await switchLanguage(kept).catch(() => {}); // nobody has them now
-};
+/** Speak the language that was chosen before, or else the browser's. */
+export async function recall() {
+  const wished = navigator.languages.some((each) => each.startsWith("ru")) ? "ru" : "en";
+  const code = languages().find(([each]) => each === localStorage.getItem(KEPT))?.[0] ?? wished;
+  if (code !== now) await speak(code).catch(() => {}); // nobody has its words now
+}
 
 /**
  * By whose habits dates are written: those of the reader's own English or Russian, as the browser names it. "en"
@@ -66,9 +72,22 @@ export function say(key, values = {}) {
 
 /** Speak another language from now on; whoever listens draws anew. Throws Problem when no member has its words. */
 export async function switchLanguage(code) {
-  dictionaries[code] ??= await fetchFile(files.find((each) => each[0] === code)?.[2]);
-  now = code;
   localStorage.setItem(KEPT, code);
+  await speak(code);
+}
+
+async function fetchWords(code) {
+  if (!missing[code]) return;
+  const words = await fetchFile(missing[code]);
+  dictionaries[code] = Object.assign(dictionaries[code] ?? {}, words);
+  delete missing[code];
+}
+
+async function speak(code) {
+  wanted = code;
+  await Promise.all([...new Set([code, "en"])].map(fetchWords)); // English fills the gaps
+  if (wanted !== code) return; // another one was chosen meanwhile
+  now = code;
   document.documentElement.lang = code;
   for (const listener of listeners) listener(code);
 }

@@ -102,7 +102,7 @@ export function localText(milliseconds, zone) {
     second: "2-digit",
     timeZoneName: "longOffset",
   };
-  const format = formatOf("en-CA", { timeZone: zone, hourCycle: "h23", ...fields });
+  const format = formatOf("en-US", { timeZone: zone, hourCycle: "h23", ...fields });
   const parts = Object.fromEntries(
     format.formatToParts(new Date(milliseconds)).map((each) => [each.type, each.value]),
   );

@@ -1,7 +1,7 @@
 // Where and when: the chooser of the space, the strip of dates, the hours, the filters. Native inputs do the
 // work, so keys, thumbs and screen readers know them.
 
-import { clear, el, find, findAll, icon } from "../../lib/dom.js";
+import { clear, el, find, findAll, icon, nextTask } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { conditionText, fieldsOf, fits } from "../../lib/spaces.js";
 import { clock, dateOf, daysAfter, inWords, localText, today } from "../../lib/time.js";
@@ -108,6 +108,19 @@ export class DatePicker {
       this.quick,
       this.filters,
     );
+  }
+
+  /** The first use of each of these loads tables of locales, time zones or names: together they are a long task. */
+  async prepare({ timezone }) {
+    for (const step of [
+      () => Intl.DateTimeFormat.supportedLocalesOf("en"),
+      () => weekdayOf("2000-01-01"),
+      () => dayInWords(today(timezone)),
+    ]) {
+      await nextTask();
+      step();
+    }
+    await nextTask();
   }
 
   toggle(input) {

@@ -97,8 +97,10 @@ export class Grid {
   cell(row, column) {
     const node = this.rows[row];
     if (node && node.firstChild === node.lastChild) {
-      node.append(this.cells?.cloneNode(true));
-      for (const at of this.day.slots.keys()) this.draw(row, at);
+      // Drawn before they are in the document, where each attribute would invalidate styles.
+      const cells = this.cells?.cloneNode(true);
+      for (const [at, cell] of cells?.childNodes.entries() ?? []) this.draw(row, at, null, cell);
+      node.append(cells);
     }
     return node?.children[column + 1];
   }
@@ -111,9 +113,8 @@ export class Grid {
   }
 
   /** Show how a cell is now. `how` overrides what the day says. */
-  draw(row, column, how) {
+  draw(row, column, how, cell = this.cell(row, column)) {
     const state = how || this.day.state(row, column);
-    const cell = this.cell(row, column);
     const wait = state === "taken" && this.waiting.size && this.waiting.has(`${row}.${column}`);
     const who = state === "taken" && this.people.size && this.people.get(`${row}.${column}`);
     const words = [this.day.rows[row].seat.label, this.day.slots[column].name, this.words[state]];

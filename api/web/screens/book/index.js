@@ -11,7 +11,7 @@
 //   request (requests.js).
 
 import { ask, onConnection, Problem } from "../../lib/api.js";
-import { byId, clear, el, find } from "../../lib/dom.js";
+import { byId, clear, el, find, nextTask } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { say } from "../../lib/i18n.js";
 import { note } from "../../lib/route.js";
@@ -43,9 +43,6 @@ const PHONE = "(max-width: 40rem)"; // as in style.css
 const LOW = "(max-height: 26rem)"; // the bar would cover what is chosen
 const SPACE = "book.space";
 const LAYOUT = "book.layout";
-
-/** Lets the browser answer a tap between two long pieces of work, where it can. */
-const nextTask = () => globalThis.scheduler?.yield?.();
 
 class Screen {
   // What `frame` makes.
@@ -126,16 +123,17 @@ class Screen {
   async start() {
     this.spaces = await this.found();
     if (!this.spaces.length) {
-      this.container.append(el("h1", { text: say("book.title") }), empty(say("book.no-spaces")));
+      clear(this.container).append(el("h1", { text: say("book.title") }), empty(say("book.no-spaces")));
       return () => {};
     }
     const before = requests.chosen();
     const wanted = this.parameters.space || before?.place.space_id || localStorage.getItem(SPACE);
     this.space = this.spaces.find(({ id }) => id === wanted) || this.spaces[0];
+    await this.datePicker.prepare(this.space);
+    if (!this.container.isConnected) return () => {}; // another view is shown by now
     this.date = /^\d{4}-\d\d-\d\d$/.test(this.parameters.date)
       ? this.parameters.date
       : (before?.place.starts_at && dateOf(before.place.starts_at)) || firstOpen(this.space);
-    await nextTask(); // the first date of a page loads the time zones
     this.frame();
     const { actions } = this;
     const stops = [
@@ -157,7 +155,7 @@ class Screen {
         () => {},
       );
     await busy(null, () => this.load());
-    if (before && this.day) this.actions.goOn(before);
+    if (before && this.day && this.container.isConnected) this.actions.goOn(before);
     return () => {
       this.gone = true;
       for (const stop of stops) stop();
@@ -219,12 +217,15 @@ class Screen {
       // All is read before anything is written: each read after a write lays the page out again.
       const top = header.offsetHeight;
       const height = this.grid.rows?.find((each) => !each.hidden)?.offsetHeight;
+      const skipped = this.grid.rows?.filter(
+        (row) => !row.firstChild.checkVisibility?.({ contentVisibilityAuto: true }),
+      );
       // Then it scrolls by itself.
       table.classList.toggle("wide", this.grid.node.offsetWidth > table.clientWidth - 20);
       // What stays in sight stays below it.
       this.container.style.setProperty("--book-top", top === TOP ? "" : `${top}px`);
       // Rows out of sight are as high as the first one, or scrolling to them would move what one is about to press.
-      if (height) for (const row of this.grid.rows) row.style.containIntrinsicHeight = `auto ${height}px`;
+      if (height) for (const row of skipped) row.style.containIntrinsicHeight = `auto ${height}px`;
     });
     for (const each of [table, header]) this.fits.observe(each);
     this.nothing = el("div", { hidden: true });
@@ -266,7 +267,7 @@ class Screen {
     this.datePicker.draw(this.spaces, this.space, this.date, user());
     this.datePicker.zone.textContent = this.zoneText(null);
     this.container.classList.add("book");
-    this.container.append(
+    clear(this.container).append(
       el("h1", { class: "unseen", text: say("book.title") }),
       this.datePicker.node,
       this.usual,
@@ -315,6 +316,7 @@ class Screen {
     this.stage.setAttribute("aria-busy", "true");
     /** @type {any[]} */
     let [answer, night, own] = [null, null, { bookings: [], history: [], waiting: [] }];
+    let now;
     const read = (day) =>
       ask("GET", `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=${day}`);
     try {
@@ -324,7 +326,13 @@ class Screen {
         user() ? requests.mine(space.id, daysAfter(date, -HISTORY_DAYS), daysAfter(date, 1)) : own,
       ]);
       this.failed = false;
-      if (!this.day) await nextTask(); // a preloaded day is here at once, in the task that made the frame
+      now = new Day(
+        space,
+        night ? withNight(answer.body, night.body) : answer.body,
+        Math.min(answer.index, night?.index ?? answer.index),
+        weekdayOf,
+      );
+      if (!this.day) await this.prepare(now, () => this.missed === missed);
     } catch (problem) {
       this.failed = true;
       throw problem;
@@ -333,12 +341,6 @@ class Screen {
     }
     if (this.missed !== missed || this.gone) return; // another day was asked for meanwhile
     this.missed = null;
-    const now = new Day(
-      space,
-      night ? withNight(answer.body, night.body) : answer.body,
-      Math.min(answer.index, night?.index ?? answer.index),
-      weekdayOf,
-    );
     this.bookings = new Map(own.bookings.map((each) => [each.id, each]));
     const same = this.day?.space === space && this.day.date === date ? this.day.merge(now) : null;
     if (same) this.cellsChanged(same, false);
@@ -351,6 +353,20 @@ class Screen {
     for (const event of missed) this.told(event);
     this.planNextHour();
     this.readCompany(0);
+  }
+
+  /** Build the first day out of sight, in short tasks: code that runs for the first time is slow. */
+  async prepare(day, isWanted) {
+    for (const step of [
+      () => this.grid.render(day),
+      () => this.grid.filter((row) => row < FOLD),
+      () => this.plan.render(day),
+    ]) {
+      await nextTask();
+      if (!isWanted()) return;
+      step();
+    }
+    await nextTask();
   }
 
   /** Who is in that day. Nothing waits for it; events that come together are one reading. */
@@ -451,8 +467,8 @@ class Screen {
     this.datePicker.draw(this.spaces, this.space, this.date, user());
     this.datePicker.drawFilters(this.space);
     const open = day.slots.length > 0;
-    this.grid.render(day);
-    const planned = open ? this.plan.render(day) : 0;
+    if (hadDay) for (const each of [this.grid, this.plan]) each.render(day);
+    const planned = open ? this.plan.width : 0;
     this.stage.classList.toggle("with-plan", planned > 0);
     this.container.classList.toggle("side", planned > 0 && planned <= PLAN_BESIDE);
     this.tabs.hidden = !planned;
@@ -888,5 +904,8 @@ export default {
   path: "book",
   title: "book.title",
   needs: "nobody",
-  show: (container, parameters) => new Screen(container, parameters).start(),
+  async show(container, parameters) {
+    await nextTask();
+    return new Screen(container, parameters).start();
+  },
 };

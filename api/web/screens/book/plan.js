@@ -27,6 +27,7 @@ export class Plan {
     /** @type {any[]} */
     this.placed = [];
     this.floor = "";
+    this.width = 0; // how many seats fit beside each other; 0 when none has a place
     /** @type {any[] | null} */
     this.drawn = null; // what `draw` was last called with
     this.floors = el("div", { class: "book-floors", role: "group", "aria-label": say("book.floor") });
@@ -41,7 +42,7 @@ export class Plan {
     });
   }
 
-  /** Draw where the seats stand. How many of them fit beside each other; 0 when no seat has a place. */
+  /** Draw where the seats stand. */
   render(day) {
     this.day = day;
     this.drawn = null;
@@ -61,7 +62,7 @@ export class Plan {
         }),
       ),
     );
-    return this.lay();
+    this.width = this.lay();
   }
 
   /** Show another floor. */
