@@ -256,7 +256,7 @@ async def test_of_two_administrators_the_second_is_told_what_the_first_did(
     pages = [await as_admin(open_page, cluster) for _ in range(2)]
     for page in pages:
         await show(page, "space?id=shared&tab=hours")
-    await pages[0].get_by_label("Monday: Opens").fill("09:00")
+    await pages[0].get_by_label("Monday: Opens").fill("9")
     await pages[0].get_by_role("button", name="Save", exact=True).click()
     await expect(pages[0].locator("#toasts")).to_contain_text("Saved.")
     await pages[1].get_by_label("Sunday: Closes").fill("20:00")

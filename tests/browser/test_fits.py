@@ -181,3 +181,15 @@ async def test_tabs_of_a_phone(node: Node, open_page: OpenPage) -> None:
     manifest = await (await node.get("/manifest.json")).json()
     assert manifest["start_url"] == "/#/book"
     await expect(page.locator("link[rel=manifest]")).to_have_count(1)
+
+
+async def test_a_long_name_is_whole_and_paper_has_the_date(node: Node, open_page: OpenPage) -> None:
+    """The date as a British browser writes it."""
+    seat = {"id": "S1", "label": "Standing desk by the north window"}
+    await called(node, await node.admin(), "/api/v1/admin/spaces", {**LARGE, "seats": [seat]})
+    page = await at_home(node, open_page, "hall", TUESDAY)
+    name = page.get_by_role("rowheader").get_by_text(seat["label"])
+    await expect(name).to_be_visible()
+    assert await name.evaluate("name => name.scrollWidth <= name.parentNode.clientWidth")
+    await page.emulate_media(media="print")
+    await expect(page.get_by_text("24 November 2026")).to_be_visible()
