@@ -64,6 +64,8 @@ from deskraft.api.events.hub import EventHub
 from deskraft.api.keys import routes as keys
 from deskraft.api.keys.signing import SigningRing
 from deskraft.api.metrics import RequestMetrics
+from deskraft.api.security import log as security_log
+from deskraft.api.security.origins import FailureRecorder
 from deskraft.api.serializers import BookingTexts
 from deskraft.api.services import Services
 from deskraft.api.sso import identities, login, logout
@@ -99,6 +101,7 @@ API_CALLS = (
     *users.CALLS,
     *groups.CALLS,
     *invitations.CALLS,
+    *security_log.CALLS,
     *spaces.CALLS,
     *shaping.CALLS,
     *pictures.CALLS,
@@ -172,6 +175,7 @@ def build_app(
         fingerprint_keys=secret.keys(_FINGERPRINT_PURPOSE),
         passwords=PasswordHasher(password_cost),
         throttle=LoginThrottle(replica, secret),
+        failures=FailureRecorder(replica),
         device_tokens=DeviceTokens(secret),
         day_pages=DayPages(),
         kept_answers=KeptAnswers(),

@@ -22,6 +22,7 @@ from deskraft.api.core.rate_limit import RateLimiter
 from deskraft.api.events.hub import EventHub
 from deskraft.api.keys.signing import SigningRing
 from deskraft.api.metrics import RequestMetrics
+from deskraft.api.security.origins import FailureRecorder
 from deskraft.api.serializers import BookingTexts
 from deskraft.api.sso.relying_party import RelyingParty
 from deskraft.node.config.cluster_file import Config
@@ -58,6 +59,7 @@ class Services:
     fingerprint_keys: DerivedKeys
     passwords: PasswordHasher
     throttle: LoginThrottle
+    failures: FailureRecorder
     device_tokens: DeviceTokens
     day_pages: DayPages
     kept_answers: KeptAnswers

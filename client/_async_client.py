@@ -23,6 +23,7 @@ from deskraft.client.admin.admin_spaces import Premises
 from deskraft.client.admin.groups import Groups
 from deskraft.client.admin.keys import Keys
 from deskraft.client.admin.mail_texts import MailTexts
+from deskraft.client.admin.security_log import SecurityLog
 from deskraft.client.admin.sinks import Sinks
 from deskraft.client.admin.tables import Tables
 from deskraft.client.admin.webhooks import Webhooks
@@ -38,7 +39,9 @@ from deskraft.client.sso import SingleSignOn
 __all__ = ["Client", "new_key"]
 
 
-class Client(Browsing, Bookings, Door, Tables, Keys, MailTexts, SingleSignOn, Membership, Events):
+class Client(
+    Browsing, Bookings, Door, SecurityLog, Tables, Keys, MailTexts, SingleSignOn, Membership, Events
+):
     """A person's (or nobody's) view of the cluster. See the module for an example.
 
     `token` is an access token (`people.make_token`), for a program that acts for somebody.

@@ -178,6 +178,11 @@ class Client(Blocking):
     holidays = call(_async_client.Client.holidays)
 
     mail_texts = call(_async_client.Client.mail_texts)
+    my_security_log = call(_async_client.Client.my_security_log)
+    report_not_me = call(_async_client.Client.report_not_me)
+    security_log = call(_async_client.Client.security_log)
+    export_security_log = items(_async_client.Client.export_security_log)
+    security_receipt = call(_async_client.Client.security_receipt)
     set_mail_text = call(_async_client.Client.set_mail_text)
     preview_mail_text = call(_async_client.Client.preview_mail_text)
     jwks = call(_async_client.Client.jwks)

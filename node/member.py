@@ -39,9 +39,11 @@ from deskraft.statemachine.commands import (
     KEEP_NODE_KEY_MS,
     Command,
     Envelope,
+    attributed,
     encode_envelope,
 )
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.statemachine.versions import needed
 from deskraft.wire.cluster import ClusterStatus, MemberStatus
@@ -227,6 +229,7 @@ class Member:
         fingerprint: bytes,
         session_id: str,
         timeout_seconds: float,
+        origin: Origin | None = None,
     ) -> Outcome:
         """See `Replica.execute`."""
         self._refuse_what_cannot_be()
@@ -236,19 +239,17 @@ class Member:
         if (later := needed(command, version)) > version:
             raise NotYetError(later, upgrades.waits_for(self._driver.core, later))
         request_id = self._driver.random.getrandbits(63)
-        envelope = encode_envelope(
-            Envelope(
-                request_id,
-                scope,
-                f"node:{request_id:x}" if key is None else key,
-                fingerprint,
-                KEEP_NODE_KEY_MS if key is None else KEEP_CLIENT_KEY_MS,
-                self._driver.core.now_ms() + int(timeout_seconds * 1000) + DEADLINE_SLACK_MS,
-                session_id,
-                command,
-            ),
-            version,
+        plain = Envelope(
+            request_id,
+            scope,
+            f"node:{request_id:x}" if key is None else key,
+            fingerprint,
+            KEEP_NODE_KEY_MS if key is None else KEEP_CLIENT_KEY_MS,
+            self._driver.core.now_ms() + int(timeout_seconds * 1000) + DEADLINE_SLACK_MS,
+            session_id,
+            command,
         )
+        envelope = encode_envelope(plain if origin is None else attributed(plain, origin), version)
         if len(envelope) > MAX_COMMAND_BYTES:
             raise ValueError(f"a command of {len(envelope)} bytes is over the limit of {MAX_COMMAND_BYTES}")
         if not self._driver.core.execute(request_id, envelope, timeout_seconds):

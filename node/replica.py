@@ -17,6 +17,7 @@ from deskraft.node.storage.backup import BackupHead
 from deskraft.node.transport.certificates import Certificate
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.wire.cluster import ClusterStatus
 
@@ -118,11 +119,13 @@ class Replica(Protocol):
         fingerprint: bytes,
         session_id: str,
         timeout_seconds: float,
+        origin: Origin | None = None,
     ) -> Outcome:
         """Carry out one command exactly once and wait until this node has applied it.
 
         Without `key` the node makes one for its own retries. Raises UnavailableError (NoRoomError, NotYetError), OutcomeUnknownError or
         OverloadedError; every answer of the state machine, refusals included, is returned.
+        With `origin` (from version 2 on) what it does enters the security log.
         """
         ...
 

@@ -33,6 +33,7 @@ import aiohttp
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))  # the rooms beside this folder, whether or not they are installed
 
+from deskraft.statemachine.versions import VERSION  # noqa: E402 - needs the path above
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster  # noqa: E402 - needs the path above
 
 PAGE = ROOT / "docs" / "integrating" / "api.md"
@@ -255,6 +256,7 @@ async def record() -> dict[str, str]:
     known: dict[str, str] = {}
     with tempfile.TemporaryDirectory() as folder:
         async with running_cluster(Path(folder), spaces=SPACES, extra={"cluster": "demo"}) as cluster:
+            await cluster.wait_for_version(VERSION)
             leader = await cluster.wait_for_leader()
             # The leader is killed last of all, so the node that is left alone at the end is a follower.
             nodes = sorted(cluster.nodes.values(), key=lambda node: (node.id == leader.id, node.id))

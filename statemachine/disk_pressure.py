@@ -20,6 +20,7 @@ from deskraft.statemachine.records.kiosks import RemoveKiosk
 from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
 from deskraft.statemachine.records.pictures import RemovePicture
 from deskraft.statemachine.records.registration import SetRegistration, WithdrawInvitation
+from deskraft.statemachine.records.security_log import DisownRecord, NoteFailures
 from deskraft.statemachine.records.sso import SsoCommand
 from deskraft.statemachine.versions import HoldUpgrades, RaiseVersion
 
@@ -65,6 +66,8 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         p.RemoveDevice,
         p.CountLogIns,
         p.NoteAct,
+        NoteFailures,
+        DisownRecord,
         RaiseVersion,
         HoldUpgrades,
         ScheduleBackups,

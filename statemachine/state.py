@@ -36,6 +36,7 @@ from deskraft.statemachine.accounts import (
     own_limits,
     password_recovery,
     registration,
+    security_log,
     sso,
     sso_settings,
     users,
@@ -56,6 +57,7 @@ from deskraft.statemachine.booking import (
 from deskraft.statemachine.commands import (
     KEEP_NODE_KEY_MS,
     AnswerRequest,
+    AttributedEnvelope,
     BirthCluster,
     BookFor,
     BookSeat,
@@ -154,6 +156,7 @@ from deskraft.statemachine.records.registration import (
     SetRegistration,
     WithdrawInvitation,
 )
+from deskraft.statemachine.records.security_log import DisownRecord, NoteFailures
 from deskraft.statemachine.records.sso import (
     AnswerApplicant,
     LinkIdentity,
@@ -302,6 +305,8 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     EraseAccount: (administration.erase_account, True),
     CountLogIns: (login_throttle.count_log_ins, False),
     NoteAct: (administration.note_act, True),
+    NoteFailures: (security_log.note_failures, False),
+    DisownRecord: (security_log.disown_record, True),
     JoinWaitlist: (waitlist.join_waitlist, True),
     LeaveWaitlist: (waitlist.leave_waitlist, True),
     SetCheckIn: (checkin.set_check_in, True),
@@ -384,7 +389,7 @@ class State(Tables):
                 except ValueError:
                     envelope = None
                 # What is newer than the cluster's version is no envelope either: older programs cannot read it.
-                if envelope is None or needed(envelope.command, self.version) > self.version:
+                if envelope is None or needed(envelope, self.version) > self.version:
                     results.append((0, "", "", context.refuse("malformed")))
                     continue
                 outcome = self._decide(envelope, context)
@@ -437,7 +442,12 @@ class State(Tables):
         self.audit.token = token_id
         if token_id and not self.accounts.tokens[token_id].has_role:
             self.accounts.without_role = scope
-        outcome = rule(self, context, envelope, command)
+        if type(envelope) is AttributedEnvelope:
+            before = len(context.events), self.audit.count
+            outcome = rule(self, context, envelope, command)
+            security_log.observe(self, context, envelope, scope if needs_session else "", *before)
+        else:
+            outcome = rule(self, context, envelope, command)
         self.audit.token = self.accounts.without_role = ""  # no snapshot has them, so nothing may be left
         if (
             lasting

@@ -30,10 +30,12 @@ from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.schemas.accounts import ChangePasswordBody, EraseBody
 from deskraft.api.schemas.common import Body, EmptyBody
+from deskraft.api.security.views import security_view
 from deskraft.api.serializers import booking_view, group_names, policy_view, staff_of, status_at
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.accounts import ChangePassword, EndSessions, EraseAccount
 from deskraft.statemachine.records import Session, User
+from deskraft.statemachine.records.security_log import SecurityRecord
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import (
     BarredView,
@@ -48,6 +50,7 @@ from deskraft.wire.bookings import BookingView, SeriesRecordView, StepView
 from deskraft.wire.sso import IdentityView
 
 MAX_EXPORTED_BOOKINGS = 2_000  # in one answer; the rest follows by its cursor
+MAX_EXPORTED_RECORDS = 2_000  # the newest of the security log, which has a call of its own for all
 EXPORT_SLICE = 200  # bookings, between which others have their turn
 FRESH_LOGIN_MS = 5 * 60 * 1000  # for which a single sign-on stands for the password
 UTC = "UTC"
@@ -144,6 +147,9 @@ async def export(context: RequestContext, _: None) -> web.Response:
         *chosen,
         calendars=feeds_of(context, state, user.id),
         histories=histories,
+        security_log=[
+            security_view(each, state, user.id) for each in state.security.of(user.id)[-MAX_EXPORTED_RECORDS:]
+        ],
         identities=identities_of(state, user.id),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]
@@ -202,10 +208,12 @@ def _limits_view(state: State, user_id: str) -> LimitsView:
 def _sessions(context: RequestContext, state: State, user: User) -> list[SessionView]:
     current, now_ms = context.identity().session_id, context.services.replica.now_ms()
     living = [session for session in state.user_sessions(user.id) if session.expires_at_ms > now_ms]
-    return [_session_view(session, current) for session in living]
+    log_ins = {each.session_id: each for each in state.security.of(user.id)}
+    return [_session_view(session, current, log_ins.get(session.id)) for session in living]
 
 
-def _session_view(session: Session, current: str) -> SessionView:
+def _session_view(session: Session, current: str, log_in: SecurityRecord | None) -> SessionView:
+    origin = log_in.origin if log_in else None
     zone = zone_of(UTC)
     return SessionView(
         session.id,
@@ -213,6 +221,9 @@ def _session_view(session: Session, current: str) -> SessionView:
         instant_of_ms(session.rotated_at_ms, zone),
         instant_of_ms(session.expires_at_ms, zone),
         session.id == current,
+        address=origin.address if origin else "",
+        device=origin.device if origin else "",
+        provider=log_in.provider if log_in else "",
     )
 
 
@@ -243,6 +254,7 @@ async def confirm_identity(context: RequestContext, password: str, *, or_fresh: 
             password, user.password_hash, context.remaining_seconds(), Source(True, user.id)
         ):
             attempt.failed()
+            context.note_failure("confirmation-failed", user.id, "wrong-password")
             raise Refusal("wrong-password")
         attempt.succeeded()
     return user

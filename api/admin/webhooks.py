@@ -26,6 +26,7 @@ from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.schemas.webhooks import NewWebhookBody, RotateBody, WebhookChangeBody
 from deskraft.node.delivery.chat_messages import test_line
 from deskraft.node.delivery.cloudevents import place_text
+from deskraft.node.delivery.security_stream import SECURITY_TYPE
 from deskraft.node.delivery.transports import Delivered
 from deskraft.node.delivery.transports.webhook import Message, PostFailedError, chat_message, result_of
 from deskraft.statemachine.commands import Command
@@ -67,6 +68,7 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     """Deliver events somewhere, from now on."""
     state, _user = await administrated(context)  # before a name is looked up for anybody
     _check_spaces(state, body.space_ids)
+    _check_security(body.types, is_narrowed=bool(body.space_ids or body.chat))
     tools = context.services.webhooks
     await tools.check(body.url)
     sink_id = uuid7(context.services.replica.now_ms())
@@ -101,6 +103,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
         description = webhook.description if body.description is UNSET else body.description
         types = webhook.types if body.types is UNSET else body.types
         _check_spaces(state, space_ids)
+        _check_security(types, is_narrowed=bool(space_ids or webhook.chat))
         if url != webhook.url:
             await context.services.webhooks.check(url)
         command = ReviseWebhook(sink.id, url, description, types, space_ids)
@@ -188,6 +191,13 @@ def _found(state: State, context: RequestContext) -> tuple[Sink, Webhook]:
     if sink is None or sink.webhook is None:
         raise Refusal("sink-not-found")
     return sink, sink.webhook
+
+
+def _check_security(types: tuple[str, ...], *, is_narrowed: bool) -> None:
+    """The security log is sent whole, or its chains could not be verified."""
+    if any(each.startswith(SECURITY_TYPE) for each in types) and (is_narrowed or types != (SECURITY_TYPE,)):
+        reason = f"{SECURITY_TYPE} needs a webhook of its own, without other types, spaces or a chat"
+        raise Refusal("invalid-body", errors=[("/types", reason)])
 
 
 def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:

@@ -38,6 +38,7 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/admin/export", "admin:reports"),
     ("/api/v1/admin/reports", "admin:reports"),
     ("/api/v1/admin/audit", "admin:reports"),
+    ("/api/v1/admin/security-log", "admin:events"),
     ("/api/v1/admin/webhooks", "admin:events"),
     ("/api/v1/admin/sinks", "admin:events"),
     ("/api/v1/admin/", "admin:cluster"),

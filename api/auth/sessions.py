@@ -106,6 +106,8 @@ async def open_session(context: RequestContext, body: SignInBody, device_token: 
 
 def _note_log_in(context: RequestContext, known: User | None, attempt: Attempt, outcome: str) -> None:
     """One line for each admitted log-in, so their number is bounded. A login that nobody has is left out: people type their password there."""
+    if outcome != "ok":
+        context.note_failure("log-in-failed", known.id if known is not None else "", outcome)
     audit.info(
         "event=log-in outcome=%s user=%s address=%s device=%s",
         outcome,

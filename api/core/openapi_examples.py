@@ -16,6 +16,7 @@ PATHS: dict[str, tuple[str, str]] = {
     "applicant_id": ("The id of somebody who waits to be let in.", _BOOKING),
     "booking_id": ("The id of a booking.", _BOOKING),
     "calendar_id": ("The id of a calendar feed.", _BOOKING),
+    "number": ("The number of a record of the security log.", "42"),
     "device_id": ("The id of a browser that notifies somebody.", "1f0c5e9a7b3d2c4e6f801234"),
     "group_id": ("The id of a group.", "founders"),
     "id": ("The id of a member, as in cluster.yml.", "n4"),

@@ -28,11 +28,15 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.json_body import decode_body
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.schemas.common import Body
+from deskraft.api.security.origins import origin_of
 from deskraft.api.services import Services
+from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import User
+from deskraft.statemachine.records.security_log import Failure, Origin
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 
 MAX_KEY_CHARACTERS = 255
 MAX_INDEX_DIGITS = 18
@@ -84,6 +88,17 @@ class RequestContext:
         if self._client is None:
             self._client = client_of(self.request, self.services.config.web)
         return self._client
+
+    def _origin(self) -> Origin | None:
+        """None while the cluster's version has no security log."""
+        if self.services.replica.state.version < SINCE["security_log"]:
+            return None
+        return origin_of(self.client.address, self.request.headers.get("User-Agent", ""))
+
+    def note_failure(self, what: str, user_id: str, code: str, provider: str = "") -> None:
+        """Have a refused attempt recorded in the security log, soon and within bounds. Pass nothing that the client has typed."""
+        if (origin := self._origin()) is not None:
+            self.services.failures.note(Failure(what, user_id, code, provider, 1, origin))
 
     def read_query(self) -> None:
         """Parse the query as the call declares it. Raises `Refusal` for anything else."""
@@ -302,6 +317,7 @@ class RequestContext:
                 fingerprint=fingerprint,
                 session_id=session_id,
                 timeout_seconds=self.remaining_seconds(),
+                origin=None if type(command) in UNATTRIBUTED else self._origin(),
             )
             if outcome.code != "key-reused":
                 break

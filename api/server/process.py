@@ -267,6 +267,8 @@ async def _serve_member(
     address = config.nodes[node_id]
     birth: asyncio.Task[None] | None = None
     warning = asyncio.create_task(_warn_of_certificates(services))
+    security = asyncio.create_task(services.failures.run())
+    security.add_done_callback(raise_from_task)
     sso_upkeep = _begin_sso_upkeep(services)
     beside = web.AppRunner(metrics_app(services), handle_signals=False, access_log=None)
     try:
@@ -291,6 +293,7 @@ async def _serve_member(
     else:
         return EXIT_STOPPED
     finally:
+        security.cancel()
         warning.cancel()
         sso_upkeep.cancel()
         if birth is not None:

@@ -31,7 +31,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.sso import tickets
 from deskraft.api.sso.claims import claims_of, identifier, needs_userinfo
-from deskraft.api.sso.relying_party import ProviderDownError, SsoError
+from deskraft.api.sso.relying_party import Json, ProviderDownError, SsoError
 from deskraft.api.sso.tickets import FLOW_MS, TICKET_MS, Flow, LinkTicket, ProgramTicket, s256
 from deskraft.api.sso.upkeep import seeded_state
 from deskraft.node.config.sealing import unseal
@@ -196,14 +196,23 @@ async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> 
     grant = await services.sso.exchange(
         provider, secret.decode(errors="replace"), query["code"], flow.verifier, flow.redirect_uri
     )
-    said = await services.sso.verify(provider, grant.id_token, is_id_token=True)
-    subject = identifier(said, "sub")
-    if said.get("nonce") != flow.nonce or not subject:
-        raise SsoError("wrong in the token: nonce or sub")
+    try:
+        said = await services.sso.verify(provider, grant.id_token, is_id_token=True)
+        subject = _subject(said, flow)
+    except SsoError:  # only from here on: what comes before, a stranger can cause without the provider
+        context.note_failure("log-in-failed", "", "sso-failed", provider.id)
+        raise
     lacks = needs_userinfo(
         provider, said, is_known=(provider.id, subject) in services.replica.state.sso.identities
     )
     return claims_of(provider, said, await services.sso.userinfo(provider, grant, subject) if lacks else {})
+
+
+def _subject(said: Json, flow: Flow) -> str:
+    subject = identifier(said, "sub")
+    if said.get("nonce") != flow.nonce or not subject:
+        raise SsoError("wrong in the token: nonce or sub")
+    return subject
 
 
 async def _log_in(
@@ -227,6 +236,9 @@ async def _log_in(
         claims.provider_id,
     )
     if not isinstance(outcome.result, Session):
+        context.note_failure(
+            "log-in-failed", known.user_id if known else "", outcome.code, claims.provider_id
+        )
         raise Refusal(outcome.code)
     return outcome.result
 

@@ -8,6 +8,7 @@ import { deliver } from "./lib/others.js";
 import en from "./locales/en.json" with { type: "json" };
 import ru from "./locales/ru.json" with { type: "json" };
 import account from "./screens/account/index.js";
+import securityLog from "./screens/account/security_log.js";
 import admin from "./screens/admin/index.js";
 import cluster from "./screens/cluster/index.js";
 import desk from "./screens/desk/index.js";
@@ -24,4 +25,19 @@ import week from "./screens/week/index.js";
 learn({ en, ru });
 install();
 prepareHandOver();
-deliver([mine, history, desk, account, ...admin, cluster, ...door, week, ownWeek, tour, join, reset, sso]); // in the order of the header
+deliver([
+  mine,
+  history,
+  desk,
+  account,
+  securityLog,
+  ...admin,
+  cluster,
+  ...door,
+  week,
+  ownWeek,
+  tour,
+  join,
+  reset,
+  sso,
+]); // in the order of the header

@@ -16,6 +16,7 @@ from deskraft.wire.bookings import (
 )
 from deskraft.wire.fields import Instant, known
 from deskraft.wire.groups import GroupNameView
+from deskraft.wire.security_log import SecurityRecordView
 from deskraft.wire.spaces import PolicyView
 from deskraft.wire.sso import IdentityView, ProviderNameView
 
@@ -132,13 +133,16 @@ class InvitationsView(Struct, frozen=True):
 
 
 class SessionView(Struct, frozen=True):
-    """One log-in. `current` is the one that asks."""
+    """One log-in. `current` is the one that asks. Address, device and provider are those of the log-in; empty: not known, or none."""
 
     id: str
     created_at: Instant
     refreshed_at: Instant
     expires_at: Instant
     current: bool
+    address: str = ""
+    device: str = ""
+    provider: str = ""
 
 
 class SessionsView(Struct, frozen=True):
@@ -254,6 +258,7 @@ class ExportView(Struct, frozen=True):
     tokens: list[AccessTokenView] = []
     devices: Annotated[list[DeviceView], Meta(description="Browsers that notify the user.")] = []
     calendars: Annotated[list[CalendarView], Meta(description="Feeds, without their secret addresses.")] = []
+    security_log: Annotated[list[SecurityRecordView], Meta(description="The newest 2,000 records.")] = []
     histories: Annotated[
         dict[str, list[StepView]], Meta(description="By booking, where there is more to tell than it says.")
     ] = {}

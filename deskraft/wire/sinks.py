@@ -19,7 +19,7 @@ class SinkView(Struct, frozen=True):
     """
 
     id: str
-    kind: Annotated[str, known("mail", "webhook", "broker", "push")]
+    kind: Annotated[str, known("mail", "webhook", "broker", "push", "syslog", "security-broker")]
     state: SinkState
     created_at: Instant
     cursor: str

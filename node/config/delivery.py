@@ -1,4 +1,4 @@
-"""The keys `smtp`, `nats` and `outbox` of cluster.yml: how this node delivers events to the world.
+"""The keys `smtp`, `nats`, `syslog` and `outbox` of cluster.yml: how this node delivers events to the world.
 
 All optional. Unlike the rest of cluster.yml they do not give birth to anything: each node reads them at its start, and
 those of the node that leads count, so they should be the same everywhere. Passwords never stand in the file: `password_env` names the environment
@@ -32,6 +32,7 @@ from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 Security = Literal["none", "starttls", "tls"]
 _SECURITIES: tuple[Security, ...] = ("none", "starttls", "tls")
 DEFAULT_PORTS: dict[Security, int] = {"none": 25, "starttls": 587, "tls": 465}
+SYSLOG_PORTS = {"tcp": 514, "tls": 6514}
 MAX_ALLOWED_HOSTS = 100
 MAX_NATS_SERVERS = 9
 MAX_NATS_REPLICAS = 5  # JetStream's own limit
@@ -43,6 +44,9 @@ _HOST = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9.:-]{0,252}[A-Za-z0-9])?")
 _HOST_RULE = "a host name or an IP address expected"
 _SUBJECT = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")
 _STREAM = re.compile(r"[A-Za-z0-9_-]{1,64}")
+_SYSLOG_SERVER = re.compile(
+    r"(tcp|tls)://([\w-]{1,63}(?:\.[\w-]{1,63})*|\[[0-9A-Fa-f:]+\])(?::(\d{1,5}))?", re.ASCII
+)
 
 
 @dataclass(frozen=True)
@@ -88,23 +92,35 @@ class Nats:
     duplicate_minutes: int = 60
     replicas: int = 1
     tls: NatsTls = field(default_factory=lambda: NatsTls())
+    security_log: bool = False  # its records are published too
+
+
+@dataclass(frozen=True)
+class Syslog:
+    """The server that gets the security log. Without `tls`: plain TCP."""
+
+    host: str
+    port: int
+    tls: NatsTls | None = None
 
 
 @dataclass(frozen=True)
 class OutboxConfig:
-    """All three. `webhook_allow` are the names, addresses and networks that webhooks may lead to although they are private."""
+    """All four. `webhook_allow` are the names, addresses and networks that webhooks may lead to although they are private."""
 
     smtp: Smtp | None = None
     nats: Nats | None = None
     webhook_allow: tuple[str, ...] = ()
+    syslog: Syslog | None = None
 
 
 def take_outbox(top: Section, folder: Path) -> OutboxConfig:
-    """Take the three keys from the top of cluster.yml; relative paths count from `folder`. Raises `Mistake`."""
+    """Take the four keys from the top of cluster.yml; relative paths count from `folder`. Raises `Mistake`."""
     return OutboxConfig(
         top.optional("smtp", None, _smtp, folder),
         top.optional("nats", None, _nats, folder),
         top.optional("outbox", (), _webhook_allow),
+        top.optional("syslog", None, _syslog, folder),
     )
 
 
@@ -190,6 +206,7 @@ def _nats(key: str, value: object, folder: Path) -> Nats:
     replicas = section.optional("replicas", Nats.replicas, take_whole, 1, MAX_NATS_REPLICAS)
     user, password_env = _log_in(section)
     tls = _nats_tls(section, folder)
+    security_log = section.optional("security_log", False, _flag)
     section.close()
     plain = [server for server in servers if not server.startswith("tls://") and not _is_loopback(server)]
     if plain and (user or tls != NatsTls()):
@@ -197,8 +214,38 @@ def _nats(key: str, value: object, folder: Path) -> Nats:
             servers_key, f"neither a password nor a certificate goes without TLS; use tls:// in {plain[0]}"
         )
     return Nats(
-        servers, stream, prefix, user, password_env, duplicate_minutes=minutes, replicas=replicas, tls=tls
+        servers,
+        stream,
+        prefix,
+        user,
+        password_env,
+        duplicate_minutes=minutes,
+        replicas=replicas,
+        tls=tls,
+        security_log=security_log,
     )
+
+
+def _flag(key: str, value: object) -> bool:
+    if not isinstance(value, bool):
+        raise Mistake(key, f"true or false expected, not {shown(value)}")
+    return value
+
+
+def _syslog(key: str, value: object, folder: Path) -> Syslog:
+    section = Section(key, value)
+    server_key, given = section.take("server")
+    files = _nats_tls(section, folder)
+    section.close()
+    found = _SYSLOG_SERVER.fullmatch(take_text(server_key, given))
+    if found is None or not 0 < (port := int(found[3] or SYSLOG_PORTS[found[1]])) <= 65535:
+        raise Mistake(
+            server_key,
+            f"{shown(given)} is no address such as tls://siem.example.org:6514 or tcp://127.0.0.1:514",
+        )
+    if found[1] == "tcp" and files != NatsTls():
+        raise Mistake(server_key, "certificates need tls://")
+    return Syslog(found[2].strip("[]"), port, files if found[1] == "tls" else None)
 
 
 def _nats_tls(section: Section, folder: Path) -> NatsTls:

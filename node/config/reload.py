@@ -23,6 +23,7 @@ TAKEN_UP = frozenset(
         "outbox.webhook_allow",
         "public_url",
         "smtp",
+        "syslog",
         "trusted_proxies",
     }
 )
@@ -85,6 +86,7 @@ def _settings(config: Config, *, joined: bool) -> dict[str, object]:
         "rate_limit": web.rate_limit,
         "s3": config.s3,
         "smtp": outbox.smtp,
+        "syslog": outbox.syslog,
         "tls": config.tls,
         "tracing": web.tracing,
         "trusted_proxies": web.trusted_proxies,

@@ -35,6 +35,7 @@ from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
 from deskraft.statemachine.records.pictures import PictureChanged
+from deskraft.statemachine.records.security_log import SecurityNoted
 from deskraft.statemachine.records.waitlist import WaitlistEntry
 
 Data = dict[str, Any]
@@ -512,6 +513,9 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     RequestsWaiting: _requests_waiting,
     outbox.SinkChanged: _sink_changed,
     told.ClusterBorn: _born,
+    SecurityNoted: lambda it: EventStory(
+        "deskraft.audit.security-noted", "audit", it.at_ms, {"what": it.what}
+    ),
     people.LogInsFailed: _log_ins_failed,
     people.ActNoted: _act_noted,
 }

@@ -23,6 +23,12 @@ from dataclasses import dataclass
 from typing import Any
 
 from deskraft.node.delivery.monthly_report import month_at
+from deskraft.node.delivery.security_stream import (
+    SECURITY_KINDS,
+    has_record,
+    is_security_sink,
+    security_event,
+)
 from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, SinkScheduler
 from deskraft.node.delivery.transports import Delivery, Result
 from deskraft.statemachine.commands import Command
@@ -31,14 +37,14 @@ from deskraft.statemachine.event_log import Place
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.records.delivery import Sink, SinkKind
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 
 # Before a command of the outbox that did not succeed is followed by another one of its sink.
 FAILED_COMMAND_SECONDS = 0.5
-OPENED_BY_THE_LEADER: tuple[SinkKind, ...] = ("mail", "broker", "push")  # for what cluster.yml names
+OPENED_BY_THE_LEADER: tuple[SinkKind, ...] = ("mail", "broker", "push", *SECURITY_KINDS)  # by cluster.yml
 REPORTS = "reports"  # instead of a sink, for the command that is about none
 REPORTS_SINCE = 2  # the version
-PUSH_SINCE = 2
-FROM_BEGINNING = frozenset({"broker"})  # a broker is a copy of the feed; old mails are of no use to anybody
+FROM_BEGINNING = frozenset({"broker", *SECURITY_KINDS})  # these are copies; old mails are of no use
 
 Wants = Callable[[Sink, Place, Event, State], bool]
 Render = Callable[[Place, Event], Mapping[str, Any]]
@@ -107,7 +113,7 @@ class Outbox:
             self._confirming = True
             actions.append(Confirm())
         for kind in OPENED_BY_THE_LEADER:
-            is_known = kind != "push" or state.version >= PUSH_SINCE
+            is_known = state.version >= SINCE.get(kind, 1)
             if (
                 kind in self.wants
                 and kind not in state.outbox.sinks
@@ -121,7 +127,9 @@ class Outbox:
         for sink in state.outbox.sinks.values():
             wants = self.wants.get(sink.kind)
             if wants is not None:
-                actions += self._work(sink, wants, state, now_ms, now)
+                actions += self._work(
+                    sink, has_record if is_security_sink(sink) else wants, state, now_ms, now
+                )
         return actions
 
     def _reports(self, state: State, month: int, now: float) -> list[Action]:
@@ -144,7 +152,7 @@ class Outbox:
                     sink,
                     flight.place,
                     flight.event,
-                    self._render(flight.place, flight.event),
+                    self._cloud(sink, flight, state),
                     flight.attempt,
                     now_ms,
                     state,
@@ -157,6 +165,10 @@ class Outbox:
             if settlement is not None:
                 actions.append(self._execute(sink.id, settlement))
         return actions
+
+    def _cloud(self, sink: Sink, flight: Flight, state: State) -> Mapping[str, Any]:
+        cloud = self._render(flight.place, flight.event)
+        return security_event(cloud, flight.place, state) if is_security_sink(sink) else cloud
 
     def _step_down(self) -> list[Action]:
         if not self.leading:

@@ -36,6 +36,7 @@ def entries_between(state: State) -> int:
         + len(state.bookings.by_id)
         + len(state.idempotency.outcomes)
         + len(state.feed)
+        + len(state.security.records)
     )
     return CHECK_EVERY_ENTRIES << (rows // SMALL_ROWS).bit_length()
 

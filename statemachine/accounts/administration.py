@@ -52,6 +52,7 @@ from deskraft.statemachine.events.accounts import (
 from deskraft.statemachine.limits import MAX_TEXT_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, ERASED, LIVE, AccountStatus, Booking, Role, User
+from deskraft.statemachine.records.calendar_feed import CalendarClosed
 from deskraft.statemachine.records.spaces import OwnLimits
 from deskraft.statemachine.store.notifications import burst_name
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -97,6 +98,15 @@ def end_sessions(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if session is None or session.user_id != user_id:
         return context.refuse("session-not-found")
     return Outcome("ok", context.index, users.end_session(tables, context, session, "ended-by-user"))
+
+
+def shut_out_others(tables: Tables, context: ApplyContext, user_id: str, session_id: str) -> None:
+    """End a user's other sessions, access tokens and calendar feeds; no device is known any more."""
+    _stand(tables, context, user_id, strange_before_ms=context.now_ms)
+    end_all_sessions(tables, context, user_id, "ended-by-user", but=session_id)
+    if user_id in tables.accounts.calendars:
+        tables.accounts.drop_calendars(user_id)
+        context.record(CalendarClosed(user_id, context.now_ms))
 
 
 def end_sessions_of(
@@ -257,6 +267,7 @@ def erase_account(
     tables.bookings.forget_series(user.id)
     forget_user(tables, context, user.id)
     tables.forget_told(user.id)
+    tables.security.forget_origins(user.id)
     _put(
         tables,
         context,

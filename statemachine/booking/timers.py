@@ -23,6 +23,7 @@ from deskraft.statemachine.store.timers import (
     POSTPONED_DUE,
     REMINDER_DUE,
     REQUEST_DUE,
+    SECURITY_DUE,
     WAITER_DUE,
 )
 
@@ -44,6 +45,8 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
             remind(tables, context, subject_id)
         elif due.startswith(GUEST_DUE):
             forget_guest(tables, context, subject_id)
+        elif due.startswith(SECURITY_DUE):
+            tables.security.expire(subject_id, context.now_ms)
         elif due.startswith(REQUEST_DUE):
             lapse(tables, context, subject_id)
         elif due.startswith(BURST_DUE):

@@ -36,6 +36,7 @@ from deskraft.statemachine.records.registration import (
     WithdrawInvitation,
 )
 from deskraft.statemachine.records.seat_fields import Condition
+from deskraft.statemachine.records.security_log import DisownRecord, NoteFailures, Origin
 from deskraft.statemachine.records.spaces import Attribute, SeatDetails, SpaceRules, Then
 from deskraft.statemachine.records.sso import SsoCommand
 from deskraft.statemachine.versions import VERSION, HoldUpgrades, RaiseVersion, encode
@@ -345,6 +346,8 @@ Command = (
     | Invite
     | WithdrawInvitation
     | AskToRegister
+    | NoteFailures
+    | DisownRecord
     | AskReset
     | FinishReset
     | SsoCommand
@@ -386,6 +389,19 @@ class Envelope(Record, frozen=True):
     command: Command
 
 
+class AttributedEnvelope(Envelope, frozen=True):
+    """With where the request came from, for the security log. A type of its own, so that the envelope of a booking stays as it is."""
+
+    origin: Origin
+
+
+def attributed(envelope: Envelope, origin: Origin | None) -> Envelope:
+    """The envelope with its origin, if it has one."""
+    if origin is None:
+        return envelope
+    return AttributedEnvelope(**msgspec.structs.asdict(envelope), origin=origin)
+
+
 class Batch(Record, frozen=True):
     """One log entry: the leader's stamp and the encoded envelopes, in order.
 
@@ -399,6 +415,8 @@ class Batch(Record, frozen=True):
 
 _encoder = msgspec.msgpack.Encoder()
 _envelope_decoder = msgspec.msgpack.Decoder(Envelope)
+_attributed_decoder = msgspec.msgpack.Decoder(AttributedEnvelope)
+_ATTRIBUTED = b"\x99"  # in msgpack: an array of nine
 _batch_decoder = msgspec.msgpack.Decoder(Batch)
 
 
@@ -411,7 +429,7 @@ def decode_envelope(data: bytes | memoryview) -> Envelope:
     """Inverse of `encode_envelope`. Raises ValueError (`msgspec.DecodeError`, or UnicodeDecodeError for bad
     text).
     """
-    return _envelope_decoder.decode(data)
+    return (_attributed_decoder if data[:1] == _ATTRIBUTED else _envelope_decoder).decode(data)
 
 
 def encode_batch(stamp_ms: int, envelopes: list[bytes]) -> bytes:

@@ -13,7 +13,7 @@ from deskraft.statemachine.records.notifications import Language, MailKind, More
 
 Place = tuple[int, int]  # of an event: (index of its entry, position in it)
 Chat = Literal["", "slack", "mattermost", "teams", "telegram"]  # "": a program, which gets whole events
-SinkKind = Literal["mail", "webhook", "broker", "push"]
+SinkKind = Literal["mail", "webhook", "broker", "push", "syslog", "security-broker"]
 SinkState = Literal[
     "active", "paused", "disabled"
 ]  # paused: by an administrator; disabled: it said that it is gone

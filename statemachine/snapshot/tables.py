@@ -48,6 +48,7 @@ from deskraft.statemachine.records.notifications import CodesAsked, Declined, No
 from deskraft.statemachine.records.password_recovery import PendingReset
 from deskraft.statemachine.records.pictures import FloorPicture
 from deskraft.statemachine.records.registration import Invitation, RegistrationRule
+from deskraft.statemachine.records.security_log import ChainHead, SecurityRecord
 from deskraft.statemachine.records.spaces import OwnLimits, SeatDetails, SpaceRules, named_groups
 from deskraft.statemachine.records.sso import (
     Applicant,
@@ -208,6 +209,18 @@ def _load_series(tables: Tables, series: Series) -> None:
 def _load_audit_record(tables: Tables, record: AuditRecord) -> None:
     require(record.number > tables.audit.count, "an audit out of order")
     tables.audit.add(record)
+
+
+@_table("security_heads", ChainHead, lambda tables, _: listed(tables.security.heads.values()))
+def _load_chain_head(tables: Tables, head: ChainHead) -> None:
+    require(head.chain not in tables.security.heads, "a chain twice")
+    tables.security.heads[head.chain] = head
+
+
+@_table("security_log", SecurityRecord, lambda tables, _: listed(tables.security.records.values()))
+def _load_security_record(tables: Tables, record: SecurityRecord) -> None:
+    require(record.number > next(reversed(tables.security.records), 0), "a security log out of order")
+    tables.security.add(record)
 
 
 @_table("standings", AccountStatus, lambda tables, _: listed(tables.accounts.standings.values()))

@@ -75,6 +75,10 @@ class AuditLog:
         begin = bisect_left(numbers, number + 1)
         return [self._records[each] for each in numbers[begin : begin + limit]]
 
+    def newer(self, number: int) -> list[AuditRecord]:
+        """The few records that were made since `count` was that number."""
+        return [self._records[each] for each in range(number + 1, self.count + 1) if each in self._records]
+
     def at(self, index: int, position: int) -> AuditRecord | None:
         """The record of one change; None when it is forgotten."""
         records = list(self._records.values())

@@ -30,6 +30,7 @@ from deskraft.statemachine.store.outbox import OutboxStore
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.registration import RegistrationStore
 from deskraft.statemachine.store.requests import RequestStore
+from deskraft.statemachine.store.security_log import SecurityLog
 from deskraft.statemachine.store.spaces import SpaceStore
 from deskraft.statemachine.store.sso import SsoStore
 from deskraft.statemachine.store.timers import Timers
@@ -69,6 +70,7 @@ class Tables:
         self.idempotency = IdempotencyStore()
         self.outbox = OutboxStore()
         self.audit = AuditLog()
+        self.security = SecurityLog(self.timers)
         self.feed = EventLog()
         self.cluster_flags: list[str] = []  # of `records.cluster_flags`, sorted
         self.data_keys: dict[str, DataKey] = {}

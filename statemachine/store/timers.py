@@ -10,6 +10,7 @@ BOOKING_DUE = "b:"
 REMINDER_DUE = "r:"
 POSTPONED_DUE = "p:"
 GUEST_DUE = "g:"
+SECURITY_DUE = "s:"
 REQUEST_DUE = "q:"
 BURST_DUE = "n:"
 # Places in the heap that mean nothing any more, beyond twice the number of those that do.

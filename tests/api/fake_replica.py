@@ -31,10 +31,12 @@ from deskraft.statemachine.commands import (
     KEEP_NODE_KEY_MS,
     Command,
     Envelope,
+    attributed,
     encode_batch,
     encode_envelope,
 )
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.statemachine.versions import VERSION
 from deskraft.wire.cluster import ClusterStatus, MemberStatus
@@ -103,6 +105,7 @@ class FakeReplica:
         fingerprint: bytes,
         session_id: str,
         timeout_seconds: float,
+        origin: Origin | None = None,
     ) -> Outcome:
         if self.hang_seconds:
             await asyncio.sleep(self.hang_seconds)
@@ -121,7 +124,7 @@ class FakeReplica:
             command,
         )
         applied = self.state.apply(
-            self.state.index + 1, encode_batch(self.now_ms(), [encode_envelope(envelope)])
+            self.state.index + 1, encode_batch(self.now_ms(), [encode_envelope(attributed(envelope, origin))])
         )
         self.receipts.note(self.state.index, self.state.digest)
         await asyncio.sleep(0)

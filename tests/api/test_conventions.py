@@ -193,6 +193,7 @@ async def test_pages_lead_to_each_other(node: Node) -> None:
         body = {**AT_TEN, "starts_at": f"2026-12-01T{hour}:00:00+03:00"}
         assert (await node.post(BOOKINGS, body, token)).status == 201
     for number in range(4):
+        await node.tokens("alice")
         await node.register(f"user{number}")
         assert (await node.patch(HQ, {"name": f"Name {number}"}, admin)).status == 200
     elsewhere = (

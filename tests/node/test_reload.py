@@ -25,6 +25,7 @@ trusted_proxies: ["10.0.0.0/8"]
 smtp: {host: mail.example, from: desk@example.org, security: none}
 nats: {servers: ["nats://127.0.0.1:4222"]}
 outbox: {webhook_allow: [hooks.internal]}
+syslog: {server: "tcp://127.0.0.1:514"}
 metrics: "127.0.0.1:9101"
 snapshot_every_entries: 7
 """

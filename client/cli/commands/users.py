@@ -112,10 +112,12 @@ def sessions(session_id: str | None, end_all: bool) -> None:
         context.show({"ended": session_id}, f"Ended {session_id}.")
         return
     found = context.run(lambda client: client.people.sessions())
-    table = render.table("Session", "Since (UTC)", "Last used", "", whole="Session")
+    table = render.table("Session", "Since (UTC)", "Last used", "From", "", whole="Session")
     for each in found:
         since, used = render.utc(each.created_at), render.utc(each.refreshed_at)
-        table.add_row(each.id, since, used, "this one" if each.current else "")
+        table.add_row(
+            each.id, since, used, f"{each.address} {each.device}", "this one" if each.current else ""
+        )
     context.show({"items": found}, table)
 
 

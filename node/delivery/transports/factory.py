@@ -10,6 +10,7 @@ from deskraft.node.delivery.transports.nats import NatsTransport
 from deskraft.node.delivery.transports.push import PushTransport
 from deskraft.node.delivery.transports.push_encryption import PushKeys
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
+from deskraft.node.delivery.transports.syslog import SyslogTransport
 from deskraft.node.delivery.transports.webhook import WebhookPoster, WebhookTransport
 from deskraft.node.delivery.transports.webhook_signature import SigningKeys
 from deskraft.statemachine.records.delivery import SinkKind
@@ -28,6 +29,10 @@ def transports_of(
         couriers["mail"] = MailTransport(cluster, config.smtp, secret)
     if config.nats is not None:
         couriers["broker"] = NatsTransport(cluster, config.nats)
+        if config.nats.security_log:
+            couriers["security-broker"] = NatsTransport(cluster, config.nats)
+    if config.syslog is not None:
+        couriers["syslog"] = SyslogTransport(cluster, config.syslog)
     if can_push(public_url):
         couriers["push"] = PushTransport(
             PushKeys(secret), public_url, WebhookPoster(AllowedHosts.of(config.webhook_allow))

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from deskraft.node.config.delivery import Nats
+from deskraft.node.config.delivery import Nats, NatsTls
 from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.statemachine.events import Event
@@ -75,7 +75,7 @@ class NatsTransport:
         self._config = config
         self._subjects = f"{config.prefix}.{cluster}.>"
         self._needs_tls = any(server.startswith("tls://") for server in config.servers)
-        self._tls = _tls_context(config) if self._needs_tls else None
+        self._tls = tls_context("nats", config.tls) if self._needs_tls else None
         self._connecting = asyncio.Lock()
         self._client: Client | None = None
         self._stream: JetStreamContext | None = None
@@ -90,6 +90,8 @@ class NatsTransport:
         from nats.js.errors import APIError
 
         kind = str(delivery.cloud["type"]).removeprefix(TYPE_PREFIX)
+        # A record of the security log has the id of its event, and is no repeat of it.
+        source = self._cluster + "/security" * (delivery.sink.kind == "security-broker")
         client: Client | None = None
         try:
             client, stream = await self._connected()
@@ -99,7 +101,7 @@ class NatsTransport:
                 timeout=ACKNOWLEDGE_SECONDS,
                 stream=self._config.stream,
                 headers={
-                    MESSAGE_ID: message_id(self._cluster, delivery.event_id),
+                    MESSAGE_ID: message_id(source, delivery.event_id),
                     "Content-Type": CONTENT_TYPE,
                 },
             )
@@ -244,17 +246,17 @@ async def _closed(client: Client) -> None:
         _log.debug("closing: %s", _line(error))
 
 
-def _tls_context(config: Nats) -> ssl.SSLContext:
-    files = config.tls
+def tls_context(key: str, files: NatsTls) -> ssl.SSLContext:
+    """For a client, from the files under that key of cluster.yml. Raises `Mistake`."""
     try:
         context = ssl.create_default_context(cafile=files.ca_file)
     except OSError as error:  # SSLError is one
-        raise Mistake("nats.ca_file", f"not usable: {_line(error)}") from None
+        raise Mistake(f"{key}.ca_file", f"not usable: {_line(error)}") from None
     if files.cert_file is not None:
         try:
             context.load_cert_chain(files.cert_file, files.key_file)
         except OSError as error:
-            raise Mistake("nats.cert_file", f"not usable: {_line(error)}") from None
+            raise Mistake(f"{key}.cert_file", f"not usable: {_line(error)}") from None
     return context
 
 

@@ -394,6 +394,14 @@ class ProcessCluster:
         await self.wait_until(agreed, timeout_seconds, "nobody leads")
         return found[0]
 
+    async def wait_for_version(self, version: int) -> None:
+        """A new cluster serves a moment before its version has risen."""
+
+        async def risen() -> bool:
+            return [said.version for said in (await self.statuses()).values()] == [version] * len(self.urls)
+
+        await self.wait_until(risen, EQUAL_SECONDS, f"the version is not {version}")
+
     async def wait_until_equal(self, timeout_seconds: float = EQUAL_SECONDS) -> tuple[int, str]:
         """Wait until every running node stands at one index; fails at once when digests differ there."""
         ends: list[tuple[int, str]] = []

@@ -15,6 +15,7 @@ from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
 from deskraft.statemachine.records.pictures import PictureChanged
+from deskraft.statemachine.records.security_log import SecurityNoted
 from deskraft.statemachine.records.spaces import Policy, SeatDetails, SpaceRules
 from deskraft.statemachine.records.waitlist import WaitlistEntry
 
@@ -88,6 +89,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     events.ClusterBorn("root", AT_MS),
     events_accounts.LogInsFailed(2, AT_MS),
     events_accounts.ActNoted("backup", AT_MS),
+    SecurityNoted("log-in-failed", AT_MS),
     events_delivery.BookingReminded(_BOOKING, AT_MS),
     events_delivery.NotificationsSet("ann", True, AT_MS),
     events_delivery.AddressConfirmed("ann", AT_MS),

@@ -15,12 +15,14 @@ from deskraft.statemachine.commands import (
     OpenSession,
     RegisterUser,
     ReviseSpace,
+    attributed,
     encode_batch,
     encode_envelope,
 )
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, Seat
+from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.records.spaces import SpaceRules
 from deskraft.statemachine.state import Applied, State
 
@@ -78,6 +80,7 @@ class World:
         keep_ms: int = KEEP_NODE_KEY_MS,
         deadline_ms: int | None = None,
         session: str = "",
+        origin: Origin | None = None,
     ) -> bytes:
         self.requests += 1
         if scope is None:
@@ -85,7 +88,10 @@ class World:
         deadline_ms = self.now_ms + 2_000 if deadline_ms is None else deadline_ms
         key = f"made-{self.requests}" if key is None else key
         return encode_envelope(
-            Envelope(self.requests, scope, key, fingerprint, keep_ms, deadline_ms, session, command),
+            attributed(
+                Envelope(self.requests, scope, key, fingerprint, keep_ms, deadline_ms, session, command),
+                origin,
+            ),
             self.state.version,
         )
 

@@ -19,6 +19,7 @@ import { passwordCard, passwordField } from "./password.js";
 import { colleaguesCard, deputiesCard } from "./people.js";
 import { lookCard } from "./preferences.js";
 import { pushCard } from "./push.js";
+import { originText } from "./security_log.js";
 import { tokensCard } from "./tokens.js";
 import { visibilityCard } from "./visibility.js";
 
@@ -83,7 +84,12 @@ function sessionsCard(list) {
     say("account.sessions"),
     el("p", { class: "quiet", text: say("account.sessionsHint") }),
     list,
-    el("div", { class: "acts" }, everywhere),
+    el(
+      "div",
+      { class: "acts" },
+      el("a", { class: "button", href: "#/security", text: say("admin.security") }),
+      everywhere,
+    ),
   );
 }
 
@@ -131,6 +137,7 @@ function sessionRow(session, list) {
       { class: "what" },
       el("strong", { text: say(session.current ? "account.here" : "account.elsewhere") }),
       el("span", { text: say("account.since", { when: since }) }),
+      session.address ? el("span", { text: originText(session) }) : null,
       el("span", {
         class: "quiet",
         text: say("account.until", {

@@ -24,6 +24,7 @@ const PAGES = [
   "registration",
   "sso",
   "audit",
+  "security",
   "reports",
   "tables",
   "mails",

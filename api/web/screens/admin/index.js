@@ -6,10 +6,24 @@ import mails from "./mails.js";
 import people from "./people.js";
 import registration from "./registration.js";
 import reports from "./reports.js";
+import securityLog from "./security_log.js";
 import space from "./space.js";
 import spaces from "./spaces.js";
 import sso from "./sso.js";
 import tables from "./tables.js";
 import webhooks from "./webhooks.js";
 
-export default [spaces, space, people, groups, registration, sso, audit, reports, tables, mails, webhooks];
+export default [
+  spaces,
+  space,
+  people,
+  groups,
+  registration,
+  sso,
+  audit,
+  securityLog,
+  reports,
+  tables,
+  mails,
+  webhooks,
+];

@@ -123,6 +123,7 @@ async function person(container, id) {
     "people",
     "…",
     el("a", { class: "button", href: href("audit", { subject: id }), text: t("audit") }),
+    el("a", { class: "button", href: href("security", { user_id: id }), text: t("security") }),
   );
   const draw = () =>
     load(body, async () => {

@@ -6,7 +6,9 @@ import { apiLanguage } from "../../lib/i18n.js";
 import { toast } from "../../lib/ui.js";
 import { button, check, choice, field, fill, form, frame, here, href, load, showOnce, t } from "./common.js";
 
-const TYPES = ["booking", "waiting", "seat", "space", "user", "group"].map((each) => `deskraft.${each}`);
+const TYPES = ["booking", "waiting", "seat", "space", "user", "group", "security"].map(
+  (each) => `deskraft.${each}`,
+);
 const sinkPath = (id, more = "") => `/api/v1/admin/sinks/${encodeURIComponent(id)}${more}`;
 const hookPath = (id, more = "") => `/api/v1/admin/webhooks/${encodeURIComponent(id)}${more}`;
 const GLYPHS = { active: "●", paused: "❚❚", disabled: "✕" };

@@ -1,0 +1,1 @@
+"""The security log, and what keeps robots and unused accounts out."""

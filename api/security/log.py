@@ -1,0 +1,116 @@
+"""Reading the security log: one's own records, and for administrators all of them."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+
+from aiohttp import web
+
+from deskraft.api.admin.users import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, administrated
+from deskraft.api.booking.bookings import next_link
+from deskraft.api.booking.day_grid import instant_of_ms
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Endpoint
+from deskraft.api.core.json_encoding import encode_lines
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.request_context import MAX_INDEX_DIGITS, RequestContext
+from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.schemas.common import EmptyBody
+from deskraft.api.security.views import security_view
+from deskraft.api.sso.login import text_parameter
+from deskraft.statemachine.limits import SECURITY_LOG_DAYS
+from deskraft.statemachine.records.security_log import DisownRecord
+from deskraft.statemachine.state import State
+from deskraft.wire.security_log import ChainHeadView, SecurityLogView, SecurityReceiptView
+
+
+async def own(context: RequestContext, _: None) -> web.Response:
+    """`GET /api/v1/me/security-log`."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    return _page(context, state, user.id, user.id)
+
+
+async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
+    """`POST /api/v1/me/security-log/{number}/not-me`."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    number = _number(context.request.match_info["number"])
+    if number not in state.security.by_party.get(user.id, ()):
+        raise Refusal("not-found", "Your security log has no such record.")
+    return empty_answer((await context.carry_out(DisownRecord(number), body)).index)
+
+
+async def whole(context: RequestContext, _: None) -> web.Response:
+    """`GET /api/v1/admin/security-log`."""
+    state, _user = await administrated(context)
+    return _page(context, state, context.query.get("user_id", ""), "")
+
+
+async def export(context: RequestContext, _: None) -> web.Response:
+    """`GET /api/v1/admin/security-log/export`."""
+    state, _user = await administrated(context)
+    records = state.security.records
+    numbers = list(records)
+    begin = bisect_right(numbers, context.query.get("after", 0))
+    views = [security_view(records[each], state) for each in numbers[begin : begin + EXPORTED_RECORDS]]
+    answer = content_answer(encode_lines(views), NDJSON, context.index)
+    answer.headers["Cache-Control"] = "no-store"
+    return answer
+
+
+async def receipt(context: RequestContext, _: None) -> web.Response:
+    """`GET /api/v1/admin/security-log/receipt`."""
+    state, _user = await administrated(context)
+    heads = [
+        ChainHeadView(each.chain, each.number, instant_of_ms(each.at_ms), each.hash.hex())
+        for each in state.security.heads.values()
+    ]
+    return json_answer(SecurityReceiptView(instant_of_ms(state.now_ms), heads), context.index)
+
+
+def _page(context: RequestContext, state: State, party: str, reader_id: str) -> web.Response:
+    log, query = state.security, context.query
+    numbers = list(log.by_party.get(party, ()) if party else log.records)
+    before = _number(query["cursor"]) if "cursor" in query else log.count + 1
+    if not before:
+        raise parameter_refusal("cursor", "is not one that this call has given")
+    at = bisect_left(numbers, before)
+    last, items = max(0, at - MAX_SCANNED), []
+    while at > last:
+        at -= 1
+        record = log.records[numbers[at]]
+        address = record.origin.address if record.origin else ""
+        if query.get("what", record.what) == record.what and query.get("address", address) == address:
+            items.append(security_view(record, state, reader_id))
+            if len(items) == query.get("limit", DEFAULT_LIMIT):
+                break
+    cursor = str(numbers[at]) if at else None
+    extra = [("Link", next_link(context, cursor))] if cursor else []
+    return json_answer(SecurityLogView(items, SECURITY_LOG_DAYS, cursor), context.index, extra=extra)
+
+
+def _number(text: str) -> int:
+    """0, which no record has, for what is no number."""
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else 0
+
+
+_OWN, _ALL = "/api/v1/me/security-log", "/api/v1/admin/security-log"
+_WORD = "[!-~]{1,64}"
+_WHAT = text_parameter("what", "Only records of this kind, such as `log-in-failed`.", _WORD)
+_USER = text_parameter("user_id", "Only what this user did, and what was done to them.", _WORD)
+_ADDRESS = text_parameter("address", "Only what came from this IP address.", _WORD)
+_READ = ("invalid-parameter", "unavailable")
+_ADMIN = ("forbidden", *_READ)
+
+CALLS = (
+    Endpoint("GET", _OWN, "My security log", own, {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR), problems=_READ),
+    Endpoint(
+        "POST", _OWN + "/{number}/not-me", "This was not me", disown, {204: None}, body=EmptyBody, body_optional=True,
+        problems=("not-found", "forbidden"),
+    ),
+    Endpoint("GET", _ALL, "The security log", whole, {200: SecurityLogView}, query=(_USER, _WHAT, _ADDRESS, LIMIT, CURSOR), problems=_ADMIN),
+    Endpoint("GET", _ALL + "/export", "Export the security log", export, {200: str}, query=(AFTER,), problems=_ADMIN, media_type=NDJSON),
+    Endpoint("GET", _ALL + "/receipt", "A receipt for the security log", receipt, {200: SecurityReceiptView}, problems=_ADMIN),
+)  # fmt: skip

@@ -1,0 +1,91 @@
+// One's own security log, and the list that administrators see too.
+
+import { ask } from "../../lib/api.js";
+import { placeholder, trouble } from "../../lib/components.js";
+import { el } from "../../lib/dom.js";
+import { knows, say } from "../../lib/i18n.js";
+import { user } from "../../lib/session.js";
+import { localMoment } from "../../lib/time.js";
+import { busy, confirmDialog, toast } from "../../lib/ui.js";
+
+const PATH = "/api/v1/me/security-log";
+
+/** Where a record or a session came from. */
+export const originText = (each) => [each.device, each.address, each.provider].filter(Boolean).join(" · ");
+
+function title({ what, actor, actor_login, subject, subject_login }) {
+  if (knows(`security.what.${what}`)) return say(`security.what.${what}`);
+  const who = actor_login || (actor ? say("security.somebody") : "Deskraft");
+  return knows(`admin.did.${what}`)
+    ? say(`admin.did.${what}`, { who, subject: subject_login || subject })
+    : what;
+}
+
+function row(each, beside) {
+  const lines = [
+    el("strong", { text: title(each) + (each.count > 1 ? ` ×${each.count}` : "") }),
+    el("time", { datetime: each.at, text: localMoment(each.at) }),
+    el("span", { class: "quiet", text: originText(each) }),
+  ];
+  return el(
+    "li",
+    { class: "item", data: { what: each.what } },
+    el("div", { class: "what" }, lines),
+    beside(each),
+  );
+}
+
+/** Records, page by page. `beside` makes what stands next to each. */
+export function recordList(path, filters, beside) {
+  const rows = el("ul", { class: "items" });
+  const foot = el("div", { tabindex: -1 }, placeholder(2));
+  const draw = async (cursor = "") => {
+    const query = new URLSearchParams(Object.entries({ ...filters, cursor }).filter(([, value]) => value));
+    try {
+      const { body } = await ask("GET", `${path}?${query}`);
+      rows.append(...body.items.map((each) => row(each, beside)));
+      const more = el("button", {
+        type: "button",
+        text: say("admin.more"),
+        on: { click: () => busy(more, () => draw(body.next)) },
+      });
+      foot.replaceChildren(
+        body.next
+          ? more
+          : el("p", { class: "quiet", text: say("security.end", { days: body.retention_days }) }),
+      );
+    } catch (problem) {
+      foot.replaceChildren(trouble(problem, () => draw(cursor)));
+    }
+    if (cursor) foot.focus({ preventScroll: true });
+  };
+  draw();
+  return el("div", { class: "card security-log" }, rows, foot);
+}
+
+function notMe(each) {
+  if (each.actor !== user()?.id || each.what === "not-me") return null;
+  const text = say("security.notMe");
+  const report = async () => {
+    if (!(await confirmDialog(say("security.notMeSure"), { danger: true, confirm: text }))) return;
+    await ask("POST", `${PATH}/${each.number}/not-me`, { body: {} });
+    toast(say("security.reported"));
+    location.hash = "#/account";
+  };
+  const button = el("button", {
+    type: "button",
+    text,
+    "aria-label": `${text}: ${title(each)}, ${localMoment(each.at)}`,
+    on: { click: () => busy(button, report) },
+  });
+  return el("div", { class: "acts" }, button);
+}
+
+function show(container) {
+  container.append(
+    el("header", { class: "view-head" }, el("h1", { text: say("admin.security") })),
+    recordList(PATH, {}, notMe),
+  );
+}
+
+export default { path: "security", title: "admin.security", needs: "user", hidden: true, show };

@@ -1,0 +1,175 @@
+"""`deskraft security-log …`."""
+
+from __future__ import annotations
+
+import sys
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.private_files import PrivateFile
+from deskraft.wire.security_log import SecurityLogView, SecurityReceiptView, SecurityRecordView
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+MAX_PROBLEMS_SHOWN = 20
+_EXISTING = click.Path(exists=True, dir_okay=False, path_type=Path)
+_NEW = click.Path(dir_okay=False, path_type=Path)
+
+
+@click.group("security-log")
+@context.everywhere
+def security_log() -> None:
+    """See log-ins and changes to accounts.
+
+    \b
+    Examples:
+      deskraft security-log show
+      deskraft security-log verify
+    """
+
+
+@security_log.command()
+@click.option("--all", "everybody", is_flag=True, help="Everybody's records. For administrators.")
+@click.option("--user", "who", metavar="WHO", type=completion.USER, help="Those of WHO. For administrators.")
+@click.option("--address", default="", help="Those from an IP address. For administrators.")
+@click.option("--what", default="", help="Only this kind, such as log-in-failed.")
+@click.option("--limit", type=click.IntRange(1, 200), default=50, show_default=True)
+@click.option("--cursor", default="", help="`next` of the page before.")
+@context.everywhere
+def show(everybody: bool, who: str | None, address: str, what: str, limit: int, cursor: str) -> None:
+    """Show your records, newest first.
+
+    \b
+    Examples:
+      deskraft security-log show
+      deskraft security-log show --all --what log-in-failed
+    """
+
+    async def work(client: Client) -> SecurityLogView:
+        if not (everybody or who or address):
+            return await client.my_security_log(what=what, limit=limit, cursor=cursor)
+        user_id = await client.people.find(who) if who else ""
+        return await client.security_log(
+            user_id=user_id, what=what, address=address, limit=limit, cursor=cursor
+        )
+
+    page = context.run(work, explain=hints.advise)
+    table = render.table("No.", "At (UTC)", "What", "Whom", "By", "From")
+    for each in page.items:
+        told = " ".join(filter(None, (each.what, f"×{each.count}" * (each.count > 1), each.detail)))
+        by = "" if each.actor == each.subject else each.actor_login or each.actor
+        where = ", ".join(filter(None, (each.address, each.device, each.provider)))
+        table.add_row(
+            str(each.number), render.utc(each.at), told, each.subject_login or each.subject, by, where
+        )
+    context.show(page, table, hint=f"For older ones add: --cursor {page.next}" if page.next else "")
+
+
+@security_log.command("not-me")
+@click.argument("number", type=click.IntRange(min=1))
+@context.writing
+def not_me(number: int) -> None:
+    """Report a record as somebody else's doing.
+
+    Your other sessions, access tokens and calendar feeds end.
+
+    \b
+    Example:
+      deskraft security-log not-me 42
+    """
+    context.run(lambda client: client.report_not_me(number))
+    context.show(
+        {"reported": number},
+        "Reported. You are logged out everywhere else.",
+        hint="Now change your password: deskraft password",
+    )
+
+
+@security_log.command()
+@click.argument("file", type=_NEW)
+@click.option("--after", type=click.IntRange(min=0), default=0, help="Only records with a higher number.")
+@context.everywhere
+def export(file: Path, after: int) -> None:
+    """Write all records to a new FILE, one a line.
+
+    \b
+    Example:
+      deskraft security-log export security.ndjson
+    """
+    records = context.run(lambda client: _exported(client, after), explain=hints.advise)
+    _write(file, msgspec.json.Encoder().encode_lines(records))
+    last = records[-1].number if records else after
+    context.show(
+        {"file": str(file), "records": len(records), "last": last},
+        f"{len(records)} records written to {file}. Later ones: --after {last}",
+    )
+
+
+@security_log.command()
+@click.argument("file", type=_NEW)
+@context.everywhere
+def receipt(file: Path) -> None:
+    """Write a receipt for the log to a new FILE.
+
+    \b
+    Example:
+      deskraft security-log receipt receipt.json
+    """
+    found = context.run(lambda client: client.security_receipt(), explain=hints.advise)
+    _write(file, msgspec.json.encode(found) + b"\n")
+    context.show(found, f"Written to {file}. Keep it away from the nodes.")
+
+
+@security_log.command()
+@click.argument("file", type=_EXISTING, required=False)
+@click.option("--receipt", "kept", type=_EXISTING, help="An earlier receipt that the log has to fit.")
+@context.everywhere
+def verify(file: Path | None, kept: Path | None) -> None:
+    """Check the cluster's log, or an exported FILE.
+
+    Exits 1 when records were changed or are missing.
+
+    \b
+    Examples:
+      deskraft security-log verify --receipt receipt.json
+      deskraft security-log verify security.ndjson
+    """
+    from deskraft.client.admin import security_log as checks  # it imports the HTTP client
+
+    try:
+        receipts = [msgspec.json.decode(kept.read_bytes(), type=SecurityReceiptView)] if kept else []
+        records = msgspec.json.Decoder(SecurityRecordView).decode_lines(file.read_bytes() if file else b"")
+    except (OSError, ValueError) as error:
+        context.fail(f"not an export or a receipt of the security log: {error}")
+    if file is None:
+        receipts.append(context.run(lambda client: client.security_receipt(), explain=hints.advise))
+        records = context.run(lambda client: _exported(client, 0))
+    verdict = checks.verify(records, receipts, datetime.now(UTC))
+    told = verdict.problems[:MAX_PROBLEMS_SHOWN] or [f"{verdict.records} records are intact."]
+    told += [f"The receipt is older than all that is kept of the chain {each}." for each in verdict.unchecked]
+    context.show(
+        verdict, *told, hint="" if kept else "Only --receipt shows that the log was not rewritten as a whole."
+    )
+    if verdict.problems:
+        sys.exit(1)
+
+
+async def _exported(client: Client, after: int) -> list[SecurityRecordView]:
+    return [each async for each in client.export_security_log(after=after)]
+
+
+def _write(path: Path, data: bytes) -> None:
+    if path.exists():
+        context.fail(f"{path} already exists; choose another name")
+    try:
+        with PrivateFile(path) as private:
+            private.write(data)
+            private.publish()
+    except OSError as error:
+        context.fail(f"{path}: cannot be written: {error.strerror or error}")

@@ -1,0 +1,64 @@
+"""The security log as a stream. Its sinks walk the feed as all others do, and get the record that belongs to an event instead of the event.
+
+So addresses never enter the feed, held events or dead letters, and no other sink gets one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from deskraft.node.delivery.cloudevents import instant
+from deskraft.statemachine.events import Event
+from deskraft.statemachine.records.delivery import Place, Sink, SinkKind
+from deskraft.statemachine.records.security_log import Origin, SecurityRecord
+from deskraft.statemachine.state import State
+
+SECURITY_TYPE = "deskraft.security"
+SECURITY_KINDS: tuple[SinkKind, ...] = ("syslog", "security-broker")
+
+
+def is_security_sink(sink: Sink) -> bool:
+    """Whether it gets the security log, and nothing else."""
+    return sink.kind in SECURITY_KINDS or (
+        sink.webhook is not None and sink.webhook.types == (SECURITY_TYPE,)
+    )
+
+
+def has_record(_sink: Sink, place: Place, _event: Event, state: State) -> bool:
+    """What such a sink wants."""
+    return place in state.security.by_place
+
+
+def security_event(cloud: Mapping[str, Any], place: Place, state: State) -> dict[str, Any]:
+    """The CloudEvent of a record, from that of its event. It has the same id, and so another source."""
+    record = state.security.records.get(state.security.by_place.get(place, 0))
+    what, data = ("expired", {}) if record is None else (record.what, fields_of(record, state, instant))
+    return {**cloud, "source": f"{cloud['source']}/security", "type": f"{SECURITY_TYPE}.{what}", "data": data}
+
+
+def fields_of(record: SecurityRecord, state: State, time: Callable[[int], object]) -> dict[str, Any]:
+    """The fields of `SecurityRecordView`."""
+    origin, users = record.origin or Origin("", "", ""), state.accounts.users
+    return {
+        "number": record.number,
+        "chain": record.chain,
+        "id": f"{record.index}.{record.position}",
+        "at": time(record.at_ms),
+        "what": record.what,
+        "actor": record.actor,
+        "actor_login": users[record.actor].login if record.actor in users else "",
+        "subject": record.subject,
+        "subject_login": users[record.subject].login if record.subject in users else "",
+        "detail": record.detail,
+        "provider": record.provider,
+        "token": record.token,
+        "count": record.count,
+        "address": origin.address,
+        "device": origin.device,
+        "salt": origin.salt,
+        "origin_hash": record.origin_hash.hex(),
+        "previous_hash": record.previous_hash.hex(),
+        "previous_at": time(record.previous_at_ms) if record.previous_hash else None,
+        "hash": record.hash.hex(),
+    }

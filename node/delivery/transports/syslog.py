@@ -1,0 +1,78 @@
+"""The security log to a syslog server: RFC 5424 messages, framed by octet counting, over TCP (RFC 6587) or TLS (RFC 5425).
+
+Syslog has no acknowledgements, and what is written to a connection that has died is lost unnoticed. So each record has a connection of its own, and
+counts as delivered when the server has answered our end of the stream with its own: it has read everything then.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import socket
+import ssl
+from collections.abc import Mapping
+from typing import Any
+
+from deskraft.node.config.delivery import Syslog
+from deskraft.node.delivery.security_stream import SECURITY_TYPE, has_record
+from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
+from deskraft.node.delivery.transports.nats import tls_context
+from deskraft.statemachine.events import Event
+from deskraft.statemachine.records.delivery import Place, Sink
+from deskraft.statemachine.state import State
+
+STEP_SECONDS = 2.0  # to connect, for the handshake, to send, for the end
+AUTHPRIV, WARNING, NOTICE = 10, 4, 5
+MAX_MSGID_CHARS = 32
+
+
+def message_of(cluster: str, cloud: Mapping[str, Any]) -> bytes:
+    """One framed message. Its text is the record as JSON in ASCII, so nothing that people typed can begin another."""
+    what = cloud["type"].removeprefix(f"{SECURITY_TYPE}.")
+    severity = WARNING if what.endswith(("-failed", "-reused", "-omitted", "not-me")) else NOTICE
+    head = f"<{AUTHPRIV * 8 + severity}>1 {cloud['time']} {cluster} deskraft - {what[:MAX_MSGID_CHARS]} -"
+    message = f"{head} {json.dumps(cloud['data'], separators=(',', ':'))}".encode("ascii", "replace")
+    return b"%d %s" % (len(message), message)
+
+
+class SyslogTransport:
+    """Sends to one server."""
+
+    def __init__(self, cluster: str, config: Syslog) -> None:
+        """Raises `Mistake` when a certificate file is not usable."""
+        self._cluster = cluster
+        self._config = config
+        self._tls = None if config.tls is None else tls_context("syslog", config.tls)
+        self._turn = asyncio.Lock()  # one thread at most, whatever the server does
+
+    def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
+        """The security log."""
+        return has_record(sink, place, event, state)
+
+    async def deliver(self, delivery: Delivery) -> Result:
+        """One attempt."""
+        try:
+            async with self._turn:
+                await asyncio.to_thread(self._send, message_of(self._cluster, delivery.cloud))
+        except OSError as error:
+            return Retry(f"{self._config.host}:{self._config.port}: {error}", away=True)
+        return Delivered()
+
+    async def close(self) -> None:
+        """Nothing is kept between records."""
+
+    def _send(self, message: bytes) -> None:
+        """In a thread, since asyncio cannot half-close a TLS connection."""
+        with socket.create_connection((self._config.host, self._config.port), STEP_SECONDS) as plain:
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if self._tls is None:
+                plain.sendall(message)
+                plain.shutdown(socket.SHUT_WR)
+                if plain.recv(1):
+                    raise ConnectionError("it answers, which plain syslog never does: does it want tls://?")
+                return
+            with self._tls.wrap_socket(plain, server_hostname=self._config.host) as secure:
+                secure.sendall(message)
+                with contextlib.suppress(ssl.SSLEOFError):  # servers may close without a close_notify
+                    secure.unwrap()

@@ -1,0 +1,45 @@
+"""A real rsyslogd on loopback, which writes what it has parsed to a file."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+from scripts.environment import ensure_program
+from scripts.tools.cluster.cluster import die_with_parent
+from scripts.tools.servers.installed import program
+
+_CONFIG = """
+global(workDirectory="{folder}" {files})
+module(load="imtcp" {driver})
+input(type="imtcp" address="127.0.0.1" port="{port}" ruleset="ours")
+template(name="fields" type="string" string="%protocol-version% %pri-text% %hostname% %app-name% %msgid% %msg%\\n")
+ruleset(name="ours") {{ action(type="omfile" file="{folder}/received" template="fields") }}
+"""
+_FILES = 'defaultNetstreamDriverCAFile="{0}/ca.pem" defaultNetstreamDriverCertFile="{0}/cert.pem" defaultNetstreamDriverKeyFile="{0}/key.pem"'
+_DRIVER = 'streamDriver.name="gtls" streamDriver.mode="1" streamDriver.authMode="x509/certvalid"'
+
+
+def received(folder: Path) -> list[list[str]]:
+    """Version, priority, host, application, message id and text of each whole line."""
+    file = folder / "received"
+    return [line.split(" ", 5) for line in file.read_text().split("\n")[:-1]] if file.exists() else []
+
+
+@asynccontextmanager
+async def rsyslog(folder: Path, port: int, *, tls: bool = False) -> AsyncIterator[None]:
+    """It listens soon after. With `tls` the folder has ca.pem, cert.pem and key.pem, and clients need a certificate."""
+    await asyncio.to_thread(ensure_program, "rsyslogd", "the tests of the syslog sink", "rsyslog-gnutls")
+    config = folder / "rsyslog.conf"
+    config.write_text(
+        _CONFIG.format(folder=folder, port=port, files=_FILES.format(folder) * tls, driver=_DRIVER * tls)
+    )
+    command = (program("rsyslogd", "rsyslog-gnutls"), "-n", "-iNONE", "-f", str(config))
+    process = await asyncio.create_subprocess_exec(*command, preexec_fn=die_with_parent)
+    try:
+        yield
+    finally:
+        process.kill()
+        await process.wait()

@@ -1,0 +1,35 @@
+"""The security log in a real browser."""
+
+from __future__ import annotations
+
+import asyncio
+
+from playwright.async_api import Page, expect
+
+from tests.api.conftest import Node
+from tests.browser.pages import assert_accessible
+from tests.browser.test_admin import show
+from tests.browser.test_admin_tending import page
+
+__all__ = ["page"]
+
+
+async def test_a_log_in_is_disowned_and_administrators_find_the_report(node: Node, page: Page) -> None:
+    thief = (await node.tokens("root"))["access_token"]
+    await page.evaluate("location.hash = '#/account'")
+    await page.get_by_role("link", name="Security log").click()
+    await expect(page.locator("[data-what=logged-in]").first).to_contain_text("Python · 127.0.0.1")
+    await assert_accessible(page)
+    await page.get_by_role("button", name="This wasn’t me").first.click()
+    await page.get_by_role("dialog").get_by_role("button", name="This wasn’t me").click()
+    await expect(page.locator("[data-session]")).to_have_count(1)
+    assert (await node.get("/api/v1/me", thief)).status == 401
+    await show(page, "security")
+    await page.locator(".admin-filters select").select_option("not-me")
+    await page.locator(".admin-filters button").click()
+    await expect(page.locator(".security-log li")).to_have_count(1)
+    await assert_accessible(page)
+    async with page.expect_download() as download:
+        await page.get_by_role("button", name="Export").click()
+    lines = await asyncio.to_thread((await (await download.value).path()).read_text)
+    assert lines.count("\n") == node.replica.state.security.count

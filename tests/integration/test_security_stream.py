@@ -1,0 +1,113 @@
+"""The security log reaches a real rsyslogd, a real nats-server and a webhook."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+import msgspec
+import nats
+import pytest
+import trustme
+
+from deskraft.client._async_client import Client
+from deskraft.client.admin.security_log import verify
+from deskraft.client.errors import Refused
+from deskraft.node.config.delivery import NatsTls, Syslog, take_outbox
+from deskraft.node.config.yaml_source import Mistake, Section
+from deskraft.node.delivery.transports import Delivered, Retry
+from deskraft.node.delivery.transports.syslog import SyslogTransport
+from deskraft.statemachine.versions import VERSION
+from deskraft.wire.security_log import SecurityRecordView
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, free_ports, running_cluster
+from scripts.tools.servers.nats_server import nats_server
+from scripts.tools.servers.receiver import receiving
+from scripts.tools.servers.syslog_server import received, rsyslog
+from tests.integration.test_webhooks_and_broker import until
+from tests.node.couriers.test_broker import delivery
+
+CLOUD = {"type": "deskraft.security.not-me", "time": "2027-01-15T08:00:00.005Z", "data": {"a": "я\n9 <1>"}}
+REPORT = replace(delivery(1), cloud=CLOUD)
+TEXT = r'{"a":"\u044f\n9 <1>"}'
+
+
+@pytest.mark.parametrize("server", ["udp://host", "tcp://host:0", "tcp://a..b", "tls://host:99999", "host"])
+def test_a_wrong_server_is_named(server: str) -> None:
+    with pytest.raises(Mistake, match=r"syslog\.server"):
+        take_outbox(Section("", {"syslog": {"server": server}}), Path())
+
+
+async def test_a_record_is_delivered_only_when_the_server_has_closed() -> None:
+    connections: asyncio.Queue[asyncio.StreamWriter] = asyncio.Queue()
+    async with await asyncio.start_server(
+        lambda _, writer: connections.put_nowait(writer), "127.0.0.1"
+    ) as server:
+        result = await SyslogTransport("demo", Syslog(*server.sockets[0].getsockname())).deliver(REPORT)
+        (await connections.get()).close()
+    assert isinstance(result, Retry)
+    assert result.away
+
+
+@pytest.mark.nightly
+async def test_rsyslog_by_mutual_tls(tmp_path: Path) -> None:
+    ca, cert, key = (tmp_path / f"{name}.pem" for name in ("ca", "cert", "key"))
+    authority, (port,) = trustme.CA(), free_ports(1)
+    issued = authority.issue_cert("127.0.0.1")
+    authority.cert_pem.write_to_path(ca)
+    issued.cert_chain_pems[0].write_to_path(cert)
+    issued.private_key_pem.write_to_path(key)
+
+    async def is_sent(files: NatsTls | None) -> bool:
+        return await SyslogTransport("demo", Syslog("127.0.0.1", port, files)).deliver(REPORT) == Delivered()
+
+    async def is_written() -> bool:
+        return bool(received(tmp_path))
+
+    async with rsyslog(tmp_path, port, tls=True):
+        await until(lambda: is_sent(NatsTls(ca, cert, key)), "sent")
+        await until(is_written, "written")
+        assert received(tmp_path)[0] == ["1", "authpriv.warning", "demo", "deskraft", "not-me", TEXT]
+        assert not await is_sent(NatsTls(None, cert, key)), "the server is not trusted"
+        for _ in range(20):
+            assert not await is_sent(NatsTls(ca)), "we are not"
+        assert not await is_sent(None)
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(240)
+async def test_all_three_get_it_across_an_outage_and_a_failover(tmp_path: Path) -> None:
+    (port,) = free_ports(1)
+    async with nats_server(tmp_path) as broker, receiving() as siem:
+        extra = {
+            "syslog": {"server": f"tcp://127.0.0.1:{port}"},
+            "nats": {"servers": [broker.url], "security_log": True},
+            "outbox": {"webhook_allow": [f"127.0.0.1:{siem.port}"]},
+        }
+        async with running_cluster(tmp_path, extra=extra) as cluster, Client(cluster.urls) as admin:
+            await cluster.wait_for_version(VERSION)
+            await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            hook = await admin.webhooks.create(siem.url, types=["deskraft.security"])
+            with pytest.raises(Refused):
+                await admin.login(ADMIN_LOGIN, "not the password")
+            await siem.until(lambda: any(b"log-in-failed" in each.body for each in siem.received))
+            assert all("127.0.0.1" in str(each.verify(hook.secret)) for each in siem.received)
+            (await cluster.wait_for_leader()).kill()
+            await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            records = {each async for each in admin.export_security_log()}
+
+            def at_rsyslog() -> set[SecurityRecordView]:
+                return {msgspec.json.decode(each[5], type=SecurityRecordView) for each in received(tmp_path)}
+
+            async def has_all() -> bool:
+                return at_rsyslog() == records
+
+            async with rsyslog(tmp_path, port):
+                await until(has_all, "rsyslog has caught up", 90)
+            assert not verify(at_rsyslog(), [await admin.security_receipt()], datetime.now(UTC)).problems
+            async with await nats.connect(broker.url) as connection:
+                stream = await connection.jetstream().subscribe("deskraft.test.security.>", stream="DESKRAFT")
+                published = [msgspec.json.decode((await stream.next_msg(30)).data)["data"] for _ in records]
+            assert msgspec.convert(published, set[SecurityRecordView]) == records
+            cluster.assert_no_traceback()
