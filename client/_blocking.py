@@ -30,7 +30,7 @@ class Run(Protocol):
 
 
 class Blocking:
-    """Whose calls block. `asked` is the object whose asynchronous methods the calls are made of."""
+    """Base of the blocking wrappers. `asked` is the wrapped asynchronous object."""
 
     def __init__(self, asked: object, run: Run) -> None:
         self.asked = asked

@@ -1,21 +1,16 @@
-"""Which node to ask next.
+"""Chooses the node for the next request. No I/O and no clock: the caller passes the time.
 
-**Health.** The client stays with one node as long as that one is well. A node that fails is put aside for a while,
-longer each time; the ones put aside are asked only when nobody else answers at all. Without that rule a
-stopped process, which accepts a connection and then says nothing, would cost every call its whole timeout
-for as long as an election lasts.
+**Health.** The client stays with a healthy node. A failed node is put aside with growing backoff, and is
+tried only when no other answers. Otherwise a frozen process, which accepts connections but never replies,
+would cost every call its timeout during an election.
 
-**Distance.** A node is as far as the least of its last few measured round trips. All that are within
-`NEAR_MS` or `NEAR_SHARE` of the nearest count as near: in one data centre that is every node, and
-each client takes one of them by chance, so that clients which were all given the same address spread over the cluster.
-Once chosen, a node is left for a nearer one only when it was found far in `ROUNDS_TO_MOVE` rounds of
-measurements in a row: one slow answer moves nobody.
+**Distance.** A node's distance is the minimum of its recent round trips. Nodes within `NEAR_MS` or
+`NEAR_SHARE` of the nearest count as near. The client picks one of them at random, which spreads clients over
+the cluster. It moves to a nearer node only after `ROUNDS_TO_MOVE` consecutive rounds of measurements.
 
-**Strangers.** Given servers are never dropped. Members that a node told of are candidates: their addresses may not be
-reachable from here, or, in another network, belong to somebody else. So they are asked last, and get no
-token before they have said that they are the member they should be (`calling.Caller.visit`).
-
-No I/O and no clock here: the caller brings the time.
+**Discovery.** Configured servers are never dropped. A discovered address may be unreachable or, in another
+network, belong to somebody else. It is tried last, and gets no token until it has reported the expected
+member id (`Transport.visit`).
 """
 
 from __future__ import annotations
@@ -103,12 +98,12 @@ class _Server:
 
     @property
     def distance_ms(self) -> float:
-        """The least of the last round trips: what was above it was a queue, not the way (the windowed minimum of BBR)."""
+        """The minimum of recent round trips, which excludes queueing delay (as in BBR)."""
         return min(self.samples_ms, default=math.inf)
 
 
 class NodeSelection:
-    """The servers known, and how they fared. All times are seconds of one monotonic clock."""
+    """The known servers and their health. Times are seconds of one monotonic clock."""
 
     def __init__(self, given: Sequence[str], random: Random) -> None:
         self._random = random
@@ -169,7 +164,7 @@ class NodeSelection:
     # --- who is near -----------------------------------------------------------------------------------
 
     def measured(self, url: str, milliseconds: float) -> None:
-        """How long the way to the server and back took; so it can be reached, whatever was before."""
+        """Record a round trip, which also proves that the server is reachable."""
         if server := self._servers.get(url):
             server.failures = 0
             server.aside_until = 0.0
@@ -198,10 +193,11 @@ class NodeSelection:
     # --- who is there ----------------------------------------------------------------------------------
 
     def learn(self, teller: str, members: Mapping[str, str], *, forget: bool = True) -> None:
-        """Take the URL or `host:port` of each member, by its id, as `teller` told them; `forget` learned ones that have left.
+        """Record the URL or `host:port` of each member as reported by `teller`. `forget` drops discovered
+        members that have left.
 
-        A member on the loopback interface is only believed to a teller on it: over a network it would name
-        some other program on this very machine.
+        A loopback address is accepted only from a server on loopback. From a remote one it would name an
+        unrelated local program.
         """
         told = urlsplit(teller)
         known = dict.fromkeys(self._given, "")
@@ -229,10 +225,7 @@ class NodeSelection:
         return server
 
     def member_url(self, told: str) -> str:
-        """Where a member is asked that was told of by that URL or `host:port`.
-
-        By HTTPS once any given server is, because a token must never leave by less.
-        """
+        """The URL of a discovered member. HTTPS if any configured server uses it, so that tokens are never downgraded."""
         scheme, _, address = told.rpartition("://")
         if any(url.startswith("https:") for url in self._given):
             scheme = "https"
@@ -244,11 +237,11 @@ class NodeSelection:
         return server is not None and server.met
 
     def strangers(self) -> list[str]:
-        """Servers that were only told of: they get no token before they have been met."""
+        """Discovered servers that have not confirmed their member id. They get no token."""
         return [url for url, server in self._servers.items() if not server.met]
 
     def meet(self, url: str, member: str) -> bool:
-        """The server says which member it is; whether that is who was expected there."""
+        """Record the member id that a server reports; return whether it is the expected one."""
         server = self._servers.get(url)
         if server is None or (not server.met and server.member != member):
             return False

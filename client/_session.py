@@ -1,4 +1,4 @@
-"""The ground under every call: which node is asked, who asks, and what has been seen.
+"""The base of both clients: node selection, session renewal, read-your-writes.
 
 `BaseClient` is what the groups of calls (`bookings`, `spaces`, `cluster`, `accounts`, `admin_spaces`) stand on, and `AsyncClient` is
 all of them together. It keeps three promises for every call, so that none of them has to think of it:

@@ -88,7 +88,7 @@ _name_decoder = msgspec.json.Decoder(_Name)
 
 
 class Answer(Struct, frozen=True):
-    """What a node said. `index` is its Deskraft-Index, 0 when it gave none."""
+    """A node's response. `index` is its Deskraft-Index, 0 when absent."""
 
     server: str
     status: int
@@ -98,7 +98,7 @@ class Answer(Struct, frozen=True):
     digest: str = ""
 
     def problem(self) -> Problem:
-        """The body as a problem; a body that is none becomes one that says so."""
+        """The body as a problem document, or a substitute if it is not one."""
         try:
             problem = _problem_decoder.decode(self.body)
         except msgspec.DecodeError:
@@ -107,7 +107,7 @@ class Answer(Struct, frozen=True):
 
 
 class _Course:
-    """How far one call has come: what each server said, and whether the write may have been carried out."""
+    """The retry state of one call: each server's failure, and whether the write may have been applied."""
 
     def __init__(self, call: Call, gives_up_at: float) -> None:
         self.call = call
@@ -186,10 +186,10 @@ class Transport:
             pause_seconds = min(pause_seconds * 2, MAX_PAUSE_SECONDS)
 
     async def visit(self, url: str, timeout_seconds: float) -> Answer:
-        """Ask a server who it is and whom it knows; how long that took tells how far it is.
+        """Ask a server for its id and its members, without a token, and measure the round trip.
 
-        A server that was only told of is met by this: no token was sent, and it has to say that it is the member that it
-        was told to be. Raises NoNodeAnswers, also when it is somebody else, and puts it aside then.
+        A discovered server must report the expected id. If it does not, or is unreachable, it is put aside
+        and NoNodeAnswers is raised.
         """
         begun = time.monotonic()
         answer: Answer | None = None
@@ -206,7 +206,7 @@ class Transport:
         raise NoNodeAnswers({url: f"is {name}, another member than expected" if name else wrong})
 
     async def _meet(self, url: str, call: Call, timeout_seconds: float) -> None:
-        """A server that was only told of is asked who it is, and nothing else: no token, no password is sent to a stranger."""
+        """Confirm the id of a discovered server before any token or password is sent to it."""
         if (call.path != WHO.path or call.token is not None) and not self.servers.is_met(url):
             await self.visit(url, timeout_seconds)
 
@@ -341,7 +341,7 @@ class Transport:
             yield answer, response.content if stays else None
 
     async def first_bytes(self, url: str, call: Call, timeout_seconds: float) -> bytes:
-        """What a stream begins with that stays open. Raises NoNodeAnswers, also when nothing of it comes in time."""
+        """The first bytes of an open stream. Raises NoNodeAnswers, also on a timeout."""
         try:
             async with (
                 asyncio.timeout(timeout_seconds),

@@ -1,9 +1,7 @@
-"""What a member has seen happen to its cluster since its process began: who came to lead, who fell silent, who came back.
+"""Recent changes of leader and of peer reachability, as this process observed them.
 
-For people who look at a cluster and ask what has just happened. It is what this member saw, in memory, and the last SIGHTINGS_KEPT of
-it: two members may have seen different things, and a process that starts has seen nothing. Nothing is decided by it.
-
-Each look is compared with the one before, so it tells changes and no states; whoever was never heard is not told to be silent.
+For diagnosis only. The last SIGHTINGS_KEPT are kept in memory, so members may differ and a restart clears
+them. A peer that was never reachable gets no `silent` event.
 """
 
 from __future__ import annotations
@@ -29,7 +27,7 @@ class ObservedEvent(Struct, frozen=True):
 
 
 class ObservedEvents:
-    """The last changes. Looked at in every turn of the member, so a look that finds nothing new does next to nothing."""
+    """The latest changes. Updated every turn, so the case without a change must be cheap."""
 
     def __init__(self, node_id: str, now_ms: Callable[[], int]) -> None:
         self._now_ms = now_ms

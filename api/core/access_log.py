@@ -1,11 +1,10 @@
-"""The access log: one line for each request, or only for those that were refused or failed (`access_log` in cluster.yml).
+"""The access log: one line per request, or only for refused and failed ones (`access_log` in cluster.yml).
 
-A line names the route and never the path or the query: those hold secrets of calendars and whom people look for. Tokens, bodies and logins are
-not told either; a person is an id.
+A line has the route, never the path or query, which can hold calendar secrets and search terms. Tokens,
+bodies and logins are omitted; users appear by id.
 
-Requests do not wait for it. They leave a line in memory; several times a second one thread hands what has come to `logging` (logger
-`deskraft.access`), so a slow disk or a full pipe behind standard error holds up no answer. What comes faster than MAX_WAITING lines between
-two turns is counted and left out.
+Lines are buffered in memory. A thread passes them to `logging` (logger `deskraft.access`) several times a
+second, so a slow disk or a full pipe delays no response. Lines beyond MAX_WAITING are counted and dropped.
 """
 
 from __future__ import annotations
@@ -34,13 +33,13 @@ log = logging.getLogger("deskraft.access")
 
 
 class Told(NamedTuple):
-    """What the gate knows of a request. `id` stands in the answer, too."""
+    """What the dispatcher records about a request. `id` is also in the response."""
 
     id: str
     route: str
 
 
-_BROKEN = Told("-", "-")  # HTTP that cannot be read never comes to a gate, and has no headers
+_BROKEN = Told("-", "-")  # HTTP that cannot be read never reaches a dispatcher, and has no headers
 TOLD = web.RequestKey("told", Told)
 PERSON = web.RequestKey("person", str)  # the id of the user whom the access token speaks for
 _ID = web.RequestKey("id", str)
@@ -66,18 +65,18 @@ class AccessLog:
 
     @property
     def enabled(self) -> bool:
-        """Whether anything is told at all."""
+        """Whether the access log is on."""
         return self.config.access_log != "off"
 
     def tells(self, route: str, status: int) -> bool:
-        """Whether such an answer gets a line. That a node is not ready is an answer to those who ask for it all the time, and no failure."""
+        """Whether such a response is logged. "Not ready" in reply to a probe does not count as a failure."""
         kind = self.config.access_log
         if kind == "errors":
             return status in REFUSED or (status >= 500 and route != "/readyz")
         return kind == "all"
 
     def note(self, request: web.BaseRequest, response: web.StreamResponse, seconds: float) -> None:
-        """Tell of a request that has been answered, if the gate has found that it `tells` of it."""
+        """Buffer the line of a finished request, if the dispatcher marked it for logging."""
         told = request.get(TOLD, _BROKEN)
         if told is _BROKEN and self.config.access_log != "all":
             return
@@ -108,7 +107,7 @@ class AccessLog:
         return taken
 
     def close(self) -> None:
-        """Have the rest written; nobody waits for it."""
+        """Flush the remaining lines without waiting."""
         if self._turn is not None:
             self._turn.cancel()
             self._turn = None
@@ -127,7 +126,7 @@ def _write(lines: list[tuple[float, str]], left_out: int) -> None:
 
 
 class AccessLogger(AbstractAccessLogger):
-    """What aiohttp makes for each connection and tells when an answer has ended; `logger` is the node's `AccessLog`."""
+    """The hook that aiohttp calls after each response. `logger` is the node's `AccessLog`."""
 
     def log(self, request: web.BaseRequest, response: web.StreamResponse, time: float) -> None:
         """Pass it on; `time` is how many seconds it took."""
@@ -135,5 +134,5 @@ class AccessLogger(AbstractAccessLogger):
 
     @property
     def enabled(self) -> bool:
-        """Whether aiohttp has to tell."""
+        """Whether the access log is on."""
         return cast("AccessLog", self.logger).enabled

@@ -1,18 +1,17 @@
-"""What is answered before any call is found: to one connection too many, and to HTTP that cannot be parsed.
+"""Connection limits, backpressure, and responses to malformed HTTP.
 
-Connections are files, and the journal needs files too: without a limit a stranger could stop the node by
-connecting often enough. A connection over the limit gets a short 503 and is closed.
+Connections and the journal share file descriptors, so unlimited connections could stop the node. One over the
+limit gets a short 503 and is closed. One address may hold half of the connections (or what `limits` sets),
+unless it is local or a trusted proxy.
 
-Who asks and does not read costs memory: what a connection has not taken yet is kept for it. So a connection has no further request
-handled while earlier answers wait above the transport's limit (`Gate.handle`), one that takes nothing for UNREAD_SECONDS is cut, and when all
-that waits is more than MAX_UNSENT_BYTES, those with most are cut first. The system is given no more than MAX_QUEUED_BYTES before they
-are sent: by itself it would keep up to 4 MiB for each connection, out of an allowance that the links between members need as well.
-One address may hold half of the connections (or what `limits` says), unless it is this machine's own or a trusted proxy's.
+A client that does not read costs memory. Its next request waits while the write buffer is full
+(`Dispatcher.handle`). It is disconnected after UNREAD_SECONDS without progress. When all buffers together
+exceed MAX_UNSENT_BYTES, the largest are dropped first. The kernel queues at most MAX_QUEUED_BYTES per
+connection; by default it would take up to 4 MiB from memory that peer links also need.
 
-aiohttp's own answer to broken HTTP is plain text with its version, and logs a traceback for every stranger who speaks
-garbage to the port. Here it is a problem like any other, logged for debugging only. The library offers no
-hook for it; the smallest seam is to give its server another class, which adds behaviour and no state that its
-constructor would have to make.
+On malformed HTTP, aiohttp replies with plain text and its version, and logs a traceback. Here the reply is a
+problem document, logged at debug level. aiohttp has no hook for this, so its server's class is replaced by a
+subclass that needs no constructor.
 """
 
 from __future__ import annotations
@@ -83,15 +82,13 @@ class _Protocol(web.RequestHandler):
         super().connection_lost(exc)
 
     def close(self) -> None:
-        """Take no further request. Who has asked for nothing yet is let go: aiohttp would keep a connection that has just been made, drop what it
-        asks for, and hold up the end of the node by it.
-        """
+        """Accept no further request. Close an unused connection at once: aiohttp would keep it, drop its request, and delay shutdown."""
         super().close()
         if self._current_request is None and not self._messages and self.transport is not None:
             self.transport.close()
 
     def resume_writing(self) -> None:
-        """Most of what waited has been taken."""
+        """The write buffer has drained below its low-water mark."""
         self._taken_at = self._loop.time()
         super().resume_writing()
 
@@ -120,7 +117,7 @@ class _Protocol(web.RequestHandler):
         exc: BaseException | None = None,
         message: str | None = None,
     ) -> web.StreamResponse:
-        """The answer to a request that could not be parsed, or (which the gate prevents) to a failed handler."""
+        """The response to an unparsable request, or to a failed handler (which the dispatcher prevents)."""
         code = "bad-request" if status < 500 else "internal"
         log.log(logging.DEBUG if status < 500 else logging.ERROR, "event=bad-request", exc_info=exc)
         if request.writer.output_size > 0:
@@ -144,7 +141,7 @@ class _Server(web.Server):
         return self.by_address[address] < self.max_per_address or self.trusted(address)
 
     def sweep(self, now: float) -> None:
-        """Cut who does not read. Called every SWEEP_SECONDS."""
+        """Disconnect clients that do not read. Called every SWEEP_SECONDS."""
         waiting = [
             (unsent_bytes, number, handler)
             for number, handler in enumerate(self.connections)

@@ -1,8 +1,8 @@
-"""Who asks, and by which address: what stands behind a proxy is told by the proxy, and believed from trusted ones alone.
+"""Finds the client's address behind trusted proxies.
 
-Anybody can write `Forwarded` (RFC 7239) or `X-Forwarded-For`. So they count only when the connection comes from a network of
-`trusted_proxies` in cluster.yml, and are read from the right, where the last proxy wrote: the first hop that is not trusted is the client.
-When a request has headers of both families, one of them was not written by the proxy, and neither counts.
+Anybody can send `Forwarded` (RFC 7239) or `X-Forwarded-For`, so they count only on connections from
+`trusted_proxies` in cluster.yml. They are read from the right: the first untrusted hop is the client. If both
+header families are present, one is not the proxy's, and both are ignored.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ def client_of(request: web.BaseRequest, config: WebConfig) -> Client:
 
 
 def _hops(request: web.BaseRequest) -> Iterator[_Hop]:
-    """What the proxies say, the nearest one first; nothing when it cannot be told who has said it."""
+    """The forwarded hops, nearest first; empty if their source is ambiguous."""
     standard = request.headers.getall(_FORWARDED, [])
     usual = request.headers.getall(_X_FOR, [])
     if bool(standard) == bool(usual):
@@ -76,7 +76,7 @@ def _standard_hops(text: str) -> Iterator[_Hop]:
 
 
 def _elements_from_right(text: str) -> Iterator[str]:
-    """What stands between the commas that are in no quotes. From the right, so that a quote which a client leaves open stays in its own part."""
+    """Split at unquoted commas from the right, so that a client's unclosed quote affects only its own element."""
     pieces: list[str] = []  # of the element at hand, the last one first
     quotes = 0
     for piece in reversed(text.split(",")):
@@ -137,7 +137,7 @@ def is_loopback(address: str) -> bool:
 
 
 def is_from_this_machine(request: web.BaseRequest) -> bool:
-    """Whether a program on this machine asks for itself, and is no proxy that passes on what somebody else asks."""
+    """Whether the request is local and was not forwarded by a proxy."""
     passed_on = any(name in request.headers for name in (_FORWARDED, _X_FOR, "Via"))
     return not passed_on and is_loopback(request.remote or "")
 
@@ -153,7 +153,7 @@ def network_of(address: str | None) -> str:
 
 
 def address_of(address: str | None) -> str:
-    """What one client can be told by: an address of IPv4, a /64 of IPv6, which one machine can fill alone."""
+    """The key of one client: an IPv4 address, or an IPv6 /64, which a single machine can own."""
     return _prefix_of(address, IPV4_CLIENT, IPV6_CLIENT)
 
 

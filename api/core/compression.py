@@ -1,7 +1,7 @@
-"""Answers by gzip, for whoever takes that: lists and days repeat themselves, and a phone waits for bytes.
+"""Gzip compression of responses, for endpoints that opt in (`Endpoint.compressed`).
 
-Only the calls that say so (`Endpoint.compressed`). What holds a secret, or repeats what somebody else has put into the request, is never compressed:
-its length would tell of the secret (BREACH).
+A response that holds a secret or reflects foreign input is never compressed: its length would leak the secret
+(BREACH).
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ def takes_gzip(request: web.Request) -> bool:
 
 
 def is_shortened(request: web.Request, answer: web.Response) -> bool:
-    """Whether the answer goes out compressed: then its ETag is a weak one, and `shorten` is to be called when it goes out at all."""
+    """Whether the response will be compressed. If so its ETag is weak, and `shorten` must be called before sending it."""
     answer.headers.add("Vary", "Accept-Encoding")
     return isinstance(answer, Answer) and len(answer.content.body) >= MIN_BYTES and takes_gzip(request)
 
 
 def shorten(answer: web.Response) -> None:
-    """The same answer with fewer bytes."""
+    """Compress the response."""
     if isinstance(answer, Answer):
         answer.body = answer.content.short
         answer.headers["Content-Encoding"] = "gzip"

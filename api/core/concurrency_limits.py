@@ -1,4 +1,4 @@
-"""What a node has under way that takes longer than other requests: each kind is bounded, so that chores cannot crowd out bookings."""
+"""Concurrency limits for reports and backups, so that they cannot crowd out bookings."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ MAX_REPORTS = 2  # at work at a time
 
 @dataclass
 class ConcurrencyLimits:
-    """Of one node."""
+    """The slow requests running on one node."""
 
     backup: bool = False  # one is being sent
     reports: int = 0
 
     @contextmanager
     def report(self) -> Iterator[None]:
-        """While a report is made. Raises `Refusal` when enough are."""
+        """Hold a slot while a report is built. Raises `Refusal` when none is free."""
         if self.reports >= MAX_REPORTS:
             raise Refusal(
                 "overloaded", "This node is busy with other reports. Ask another node, or try again later."

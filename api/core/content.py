@@ -1,8 +1,8 @@
-"""Bodies of answers that are sent more than once, with what is made of each of them once: its hash and its short form.
+"""A cache of encoded response bodies, each with its hash and gzip form.
 
-`KeptAnswers` keeps those that everybody looks at. Whoever keeps one says what it was made from: the entry of the log that the state had applied, and
-the time within which the words in it are right (a booking is `completed` once its end is past). Whoever asks for it knows when that was last changed
-(`statemachine.store.last_changes`). So what is read is the state of this moment, as ever; only the writing is spared.
+An entry of `KeptAnswers` records the log index it was built from, and the interval in which it is valid (a
+booking becomes `completed` when it ends). A lookup passes the index of the last relevant change
+(`statemachine.store.last_changes`). So a hit is never stale, and saves only the encoding.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class _Kept(NamedTuple):
 
 
 class KeptAnswers:
-    """Who was asked for last is kept for longest, within MAX_KEPT_BYTES."""
+    """An LRU cache of at most MAX_KEPT_BYTES."""
 
     def __init__(self, max_bytes: int = MAX_KEPT_BYTES) -> None:
         self._max_bytes = max_bytes
@@ -62,7 +62,7 @@ class KeptAnswers:
         self._size_bytes = 0
 
     def get(self, name: Hashable, changed_index: int, now_ms: int) -> Content | None:
-        """The content under that name, unless what it shows was changed by a later entry than it was made from, or the time has gone on."""
+        """The cached content, unless a later entry changed its source or it has expired."""
         kept = self._kept.get(name)
         if kept is None or kept.made_from < changed_index or not kept.from_ms <= now_ms < kept.until_ms:
             return None
@@ -72,7 +72,7 @@ class KeptAnswers:
     def keep(
         self, name: Hashable, content: Content, index: int, *, from_ms: int = 0, until_ms: int = FOR_EVER
     ) -> Content:
-        """Keep what was made from the state as entry `index` left it, and say it again from one instant to another; the content."""
+        """Cache content built at `index`, valid for the given interval, and return it."""
         before = self._kept.pop(name, None)
         if before is not None:
             self._size_bytes -= _size_bytes(before.content)
@@ -84,5 +84,5 @@ class KeptAnswers:
 
 
 def _size_bytes(content: Content) -> int:
-    """About what it takes: the short form, made later, is a tenth; each has about 1 KB of objects around it."""
+    """Estimated memory: the body, a tenth more for gzip, and about 1 KB of objects."""
     return len(content.body) * 11 // 10 + 1_000

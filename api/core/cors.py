@@ -1,7 +1,7 @@
-"""The origins of the members' pages: who may call this node from a browser, and whom this node's page may call.
+"""The members' origins: which pages may call this node, and which nodes its page may call.
 
-The cluster's own record of its members decides, so a member that joins is let in without a restart of the others. The
-record is looked at once a second at most, and at once when an origin is not known: the page of a member that has just been added.
+They come from the replicated membership, so adding a member needs no restart. They are refreshed at most once
+a second, and promptly for an unknown origin, which may be a new member's.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The time limit of requests, by one timer for all of them.
+"""Request timeouts on one shared timer.
 
-`asyncio.timeout` does the same with a timer for each block, which is a tenth of what a small read costs. Here every block has the same time, so who
-came first is late first: one look at the oldest is enough, and the next look is due when that one is late.
+`asyncio.timeout` makes a timer per block, a tenth of the cost of a small read. Here all blocks have the same
+duration and expire in order, so only the oldest needs a timer.
 """
 
 from __future__ import annotations

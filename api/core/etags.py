@@ -1,9 +1,8 @@
-"""Reading again what one has: ETag, `If-None-Match`, 304 (RFC 9110, 8.8.3 and 13.1.2), for every call whose answer can be compared.
+"""Conditional reads: ETag, `If-None-Match` and 304 (RFC 9110, 8.8.3 and 13.1.2).
 
-A handler that knows the revision of what it shows names it (`api.serializers.etag`). Where there is none, as for a list or a day, the ETag is
-a hash of the bytes. It is strong, and weak for a compressed answer, whose bytes are not those of the plain one.
-
-A 304 saves the way, and hardly any work: whether the reader may still see it, and whether it is still so, is judged as ever.
+The ETag is the resource's revision where it has one (`api.serializers.etag`), else a hash of the body. It is
+weak for a compressed response and strong otherwise. A 304 saves bandwidth only: authorization and the read
+itself still run.
 """
 
 from __future__ import annotations
@@ -16,9 +15,10 @@ _OF_THE_BODY = frozenset({"Content-Type", "Content-Length", "Content-Disposition
 
 
 def tagged(request: web.Request, answer: web.Response, *, shared: bool, weak: bool = False) -> web.Response:
-    """The answer with its ETag, or 304 when the client has it already.
+    """The response with its ETag, or 304 if the client's copy matches.
 
-    `shared`: strangers may see it, so that a browser may keep it, to ask again each time; all else is kept nowhere. `weak`: it goes out compressed.
+    `shared`: public, so a browser may store and revalidate it; other responses are not stored. `weak`: it
+    will be compressed.
     """
     if answer.status != 200 or not isinstance(answer, Answer) or not isinstance(answer.body, bytes):
         return answer

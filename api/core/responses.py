@@ -1,4 +1,4 @@
-"""Answers as bytes with their headers. The fixed headers are prepared once; a request adds its own few."""
+"""Builds HTTP responses. Constant headers are prepared once."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _PROBLEM_HEADERS = _prepared_data(problems.MEDIA_TYPE)
 
 
 class Answer(web.Response):
-    """An answer with a body, which may be one that is kept."""
+    """A response whose body may come from the cache."""
 
     def __init__(self, content: Content, status: int, headers: CIMultiDict[str]) -> None:
         super().__init__(body=content.body, status=status, headers=headers)

@@ -1,7 +1,7 @@
-"""Events of the feed as bytes: each is made once for those who see it in full and once for everybody else.
+"""Encodes each event once in its full form and once in its public form.
 
-`EventEncoder` remembers what it has made for the newest places, so that ten thousand streams and pages that look at the same
-events share one text of each. What it remembers is bounded, and never looked at by anything that decides.
+`EventEncoder` caches the newest events, so that ten thousand streams share one copy. The cache is bounded,
+and no decision depends on it.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class View(Struct, frozen=True):
 
 
 class EncodedEvent:
-    """One event at its place, and its texts as far as somebody has asked for them."""
+    """An event, its position, and its lazily encoded forms."""
 
     __slots__ = ("_cluster", "_full", "_public", "event", "place", "story")
 
@@ -65,7 +65,7 @@ class EncodedEvent:
 
 
 class EventEncoder:
-    """Makes tales. Two generations of at most MAX_REMEMBERED_EVENTS each are kept."""
+    """Encodes events, and caches two generations of at most MAX_REMEMBERED_EVENTS each."""
 
     def __init__(self, cluster: str) -> None:
         self._cluster = cluster
@@ -73,15 +73,13 @@ class EventEncoder:
         self._old: dict[Place, EncodedEvent] = {}
 
     def after(self, feed: EventLog, place: Place, limit: int) -> list[EncodedEvent]:
-        """The next events after a place."""
+        """The next events after a position."""
         return [self._tale(told) for told in feed.after(place, limit)]
 
     def page(
         self, feed: EventLog, place: Place, view: View, limit: int, examined: int
     ) -> tuple[list[bytes], Place]:
-        """Up to `limit` texts after a place, after a look at no more than about `examined` events; and the place that the
-        look has reached.
-        """
+        """Up to `limit` encoded events after a position, scanning about `examined` at most; and the position reached."""
         texts: list[bytes] = []
         while len(texts) < limit and examined > 0:
             tales = self.after(feed, place, min(limit, examined))

@@ -1,18 +1,17 @@
-"""The open event streams of a node: one hub that writes to all of them, and what bounds them.
+"""Writes server-sent events to all open streams of a node.
 
-**One writer.** A stream has no task and no queue. It is a place in the feed and a connection; what it has not been sent yet
-is in the feed, which every node keeps anyway. A single task waits until something has been applied, takes the events
-once, and writes the same bytes to every connection whose reader sees the same. What is written is applied, and what is applied
-is committed: nothing is ever taken back.
+**One writer.** A stream is a connection and a position in the event log, with no task or queue of its own.
+One task waits for applied entries, reads the events once, and writes the same bytes to all readers with the
+same view. Only committed events are sent.
 
-**A slow reader** is left alone while STREAM_BUFFER_BYTES wait in its connection, and cut off after STALLED_SECONDS of that;
-it comes back with the place that it has reached. So a stream costs at most its buffer and one batch.
+**Slow readers** are skipped while STREAM_BUFFER_BYTES are unsent, and disconnected after STALLED_SECONDS.
+They resume from their position. A stream costs at most its buffer and one batch.
 
-**Bounds.** MAX_STREAMS in all, half of them for readers without a log-in, MAX_STREAMS_PER_USER: 429. After a pass over the
-streams the hub rests for as long as the pass took, and within a pass it lets others have their turn: requests come first.
+**Limits.** MAX_STREAMS in all, half of them for anonymous readers, and MAX_STREAMS_PER_USER; beyond that 429.
+Requests come first: the hub yields during a pass, and then sleeps as long as the pass took.
 
-**Who may read on** is asked again whenever something has happened to the user, and at least every HEARTBEAT_SECONDS: a stream ends with
-the token, the session or the role that it was opened with; and all of them when the node has lost the cluster.
+**Authorization** is rechecked after each event about the user, and at least every HEARTBEAT_SECONDS. A stream
+ends with its token, session or role. All streams end when the node loses the cluster.
 """
 
 from __future__ import annotations
@@ -279,7 +278,7 @@ class EventHub:
             stream.end()
 
     def _beat(self, stream: Stream, now: float) -> None:
-        """A sign of life that also moves the reader's place: an `id` without data is remembered and told to nobody."""
+        """A heartbeat that also advances the reader's position: an `id` without data dispatches no event."""
         if now - stream.written_at < HEARTBEAT_SECONDS:
             return
         stream.write(b": alive\n" + place_message(stream.place), now)
@@ -294,12 +293,12 @@ class EventHub:
 
 
 def here(feed: EventLog) -> Place:
-    """The newest place of a feed."""
+    """The newest position of the event log."""
     return feed.last or feed.lost_through
 
 
 def place_message(place: Place) -> bytes:
-    """Tells a reader where it stands, and nothing else."""
+    """A message that only sets the reader's position."""
     return b"id: %s\n\n" % place_text(place).encode()
 
 

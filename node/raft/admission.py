@@ -1,12 +1,13 @@
-"""What the others say when this member dials them, and what follows when they do not want it.
+"""Tracks the admission verdicts of peers, and stops this member once the cluster has excluded it.
 
-A member that was removed, or that comes back with another disk under the old name, is refused by everybody who has applied the
-configuration that says so. Most refusals prove little: the one who refuses may lag behind a configuration that lets us in. So a member stops when
-it has been refused for REFUSED_SECONDS by a leader whose configuration is newer than any in which it knows its place, and nobody with one at
-least as new has let it in. A refusal by anybody else counts after DOUBTED_SECONDS: there may never be a leader, as when two disks of three
-are lost, and the operator has to be told. Stopping without need costs a restart and no data.
+A member that was removed, or returns with another disk, is refused by every peer that has applied that
+configuration. One refusal proves little, because the peer may lag. So the member stops after REFUSED_SECONDS
+only if a leader refused it, by a configuration newer than any known to include it, and no peer admitted it by
+one at least as new. Other peers' refusals count after DOUBTED_SECONDS: there may never be a leader (two of
+three disks lost), and the operator has to know. A needless stop costs a restart and no data.
 
-Who is told that the cluster works by a version that its program does not know stops at once: whoever says so has applied the entry that raised it.
+A member stops at once if a peer reports a cluster version that it cannot run: that peer has applied the
+upgrade.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ DOUBTED_SECONDS = 4.0  # several elections
 
 
 class NoPlaceError(FailStopError):
-    """This member is none any more. `removed`: an operator wanted it so, and its end is a normal one."""
+    """This node is not a member. `removed`: an operator removed it, so the exit is a normal one."""
 
     def __init__(self, message: str, *, removed: bool) -> None:
         super().__init__(message)
@@ -29,7 +30,7 @@ class NoPlaceError(FailStopError):
 
 
 class Admission:
-    """The verdicts that came, newest configuration first."""
+    """The verdicts received; the one from the newest configuration wins."""
 
     def __init__(self) -> None:
         self._welcome_index = -1
@@ -37,9 +38,10 @@ class Admission:
         self._version = 0  # by which the cluster works, when we were refused for that
 
     def note(self, verdict: Verdict, now: float, last_index: int = 0) -> None:
-        """A member that we dialled has answered.
+        """Record the verdict of a peer that we dialled.
 
-        A follower's refusal by an entry up to our own `last_index` is no news: the leader that sent us those entries knew more.
+        A follower's refusal by an entry up to our `last_index` is ignored: the leader that sent us those
+        entries knew more.
         """
         if verdict.code == "":
             self._welcome_index = max(self._welcome_index, verdict.index)
@@ -53,7 +55,7 @@ class Admission:
 
     @property
     def refused(self) -> bool:
-        """Whether somebody did not want us, so that `tick` has something to look at."""
+        """Whether a refusal is pending for `tick`."""
         return self._refused is not None or self._version > 0
 
     def tick(self, node_id: str, known_index: int, versions: range, now: float) -> None:

@@ -1,18 +1,21 @@
-"""Whether a member may vote and acknowledge though its disk is empty: no empty cluster ever begins beside the data of another.
+"""Bootstrap safety: when a member with an empty disk may vote and acknowledge.
 
-An empty disk belongs to a newborn cluster, or it was wiped and has forgotten votes and acknowledgements. Those that were wiped must not elect
-each other and begin anew beside a log that they do not know of. So an empty disk promises nothing until either
+An empty disk is either new, or was wiped and has lost its votes and acknowledgements. Wiped members must not
+elect each other and start a second cluster beside an existing log. So an empty disk promises nothing until
+one of these holds:
 
-- all voters of cluster.yml are connected at once, and all logs are empty. Whatever the disk may have acknowledged then rests on no other disk,
-  and it moves to a term in which it has not voted. The member writes down that it may promise (`RaftJournal.promise`) before it does, and
-  from there on its journal knows of every promise;
-- or a leader says that its cluster is founded (`node.raft.membership`), which it was without this disk.
+- All voters of cluster.yml are connected at once, and all logs are empty. Then no other disk holds anything
+  that this one acknowledged. The member moves to a term in which it cannot have voted. It persists this
+  permission (`RaftLog.promise`) before its first promise.
+- A leader reports that its cluster is already founded (`node.raft.membership`), which happened without this
+  disk.
 
-Entries that were never committed block no birth unless a disk is lost: a leader wrote them, whose voters have that certainty on their disks and
-are a majority. If one of them is lost, what it acknowledged may have been committed, and the others may have to wait for ever.
+Uncommitted entries block the bootstrap only if a disk is lost: the majority that elected their leader has
+persisted its permission. If one of those disks is lost, what it acknowledged may have been committed, and the
+others may wait forever.
 
-What cannot be known: when *all* machines that cluster.yml names have lost their disks, only members that joined later can tell them, and only
-those that are running.
+Limit: if *all* machines in cluster.yml lose their disks, only a running member that joined later can reveal
+the old cluster.
 """
 
 from __future__ import annotations
@@ -24,7 +27,7 @@ from deskraft.node.raft.membership import Introduction
 
 
 class Birth:
-    """See the module. Lives in every core; says something only while that core's disk is empty."""
+    """The bootstrap check of one core. It matters only while the disk is empty."""
 
     def __init__(
         self,
@@ -41,7 +44,7 @@ class Birth:
         self._adopt_term = adopt_term  # as if that member had told of that term
 
     def awaits(self) -> list[str]:
-        """Whom a member with an empty disk waits for: who is not here, and who has a log. Nobody when it may promise."""
+        """The members that block the bootstrap: absent voters and peers with a log. Empty when this member may promise."""
         journal = self._journal
         if journal.may_promise or journal.last_index > 1 or journal.placed.configuration.founded:
             return []
@@ -49,11 +52,11 @@ class Birth:
         return sorted(absent | self._holders())
 
     def _holders(self) -> set[str]:
-        """Whose log was not empty when it introduced itself; it need not be named in cluster.yml."""
+        """Peers whose log was not empty at their handshake, whether or not cluster.yml names them."""
         return {id_ for id_, each in self._introductions.items() if each.last_index > 1}
 
     def why_waiting(self) -> str:
-        """The same in words; "" when nobody is waited for."""
+        """`awaits` as a message for the operator; "" when nothing blocks."""
         awaited, holders = self.awaits(), self._holders()
         if not awaited:
             return ""
@@ -61,9 +64,11 @@ class Birth:
         return f"this disk is empty, and a cluster is born when all its nodes have met with empty disks: {listed}"
 
     def may_promise(self) -> bool:
-        """Whether this member may vote, stand for election and acknowledge. Written down as soon as it is so, and before the first of these.
+        """Whether this member may vote, campaign and acknowledge. The permission is persisted before its
+        first use.
 
-        Whether it is a voter is the candidate's to judge: the entry that makes it one may not have arrived here yet.
+        The candidate checks whether this member is a voter: the entry that promotes it may not have arrived
+        here yet.
         """
         journal = self._journal
         if journal.may_promise:
@@ -76,15 +81,15 @@ class Birth:
         return True
 
     def _leave_terms_behind(self) -> None:
-        """This disk may have voted in any term that the others have reached: it votes in later ones."""
+        """Skip every term that a peer has reached: a wiped disk may have voted in any of them."""
         introductions = self._introductions
         newest = max(introductions, key=lambda id_: introductions[id_].term, default="")
         if newest and introductions[newest].term > 0:
             self._adopt_term(newest, introductions[newest].term + 1)
 
     def may_acknowledge(self, leader_id: str) -> bool:
-        """Whether to take entries of that leader.
+        """Whether to accept entries from that leader.
 
-        One that has not noticed its successor could else found another cluster with a disk that has forgotten the successor's.
+        Without this check a stale leader could found a second cluster with a wiped disk.
         """
         return self.may_promise() or self._introductions[leader_id].founding != ""

@@ -1,13 +1,13 @@
 """The cluster's clock: the median of the voters' wall clocks.
 
-One leader with a clock a day ahead would expire every session and every idempotency key for good, because log time never goes back.
-So entries are stamped with a median. Each member estimates how far every other's wall clock is from its own *monotonic* one, which keeps
-the estimates right when its own wall clock jumps. Of several recent heartbeats the largest difference counts: a late
-message can only make the other's clock look behind. Only differences near the newest one are compared, so a clock that has
-been set right is believed at the next heartbeat.
+Log time never goes back, so one leader whose clock is a day ahead would expire every session and idempotency
+key. Entries are therefore stamped with a median. Each member estimates the offset of every peer's wall clock
+from its own *monotonic* clock, so a local clock jump does not affect the estimates. The largest offset of
+recent heartbeats counts, because delay only makes a peer's clock seem behind. Samples far from the newest are
+ignored, so a corrected clock counts from its next heartbeat.
 
-A majority of wrong clocks is a wrong median, and log time follows it: no member can tell it from a machine that was suspended or switched off for
-as long. But what no absence explains is refused (`leap_days`): the leader stamps nothing until the clocks are right.
+If a majority of the clocks is wrong, log time follows them: that is indistinguishable from a long shutdown.
+An implausible jump (`leap_days`) is refused, and the leader stamps nothing until the clocks are corrected.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _DAY_MS = 86_400_000
 
 
 def leap_days(log_ms: int, now_ms: int) -> int:
-    """By how many days the cluster's clock is ahead of the log, when that cannot be believed; else 0."""
+    """Days by which the cluster's clock is ahead of log time, if that is implausible; else 0."""
     days = (now_ms - log_ms) // _DAY_MS
     return days if days > MAX_LEAP_DAYS and log_ms >= CLOCKLESS_BEFORE_MS else 0
 
@@ -50,12 +50,12 @@ class ClusterClock:
         self.count(voter_ids)
 
     def count(self, voter_ids: Collection[str]) -> None:
-        """These are the voters now."""
+        """Set the voters whose clocks count."""
         self._voters = frozenset(voter_ids)
         self.refresh()
 
     def note(self, peer_id: str, peer_wall_ms: int) -> None:
-        """A heartbeat said what that member's wall clock showed."""
+        """Record the wall clock in a peer's heartbeat."""
         now = self._monotonic()
         samples = self._offsets.setdefault(peer_id, deque(maxlen=SAMPLES))
         samples.append((now, peer_wall_ms - now * 1000))
@@ -84,13 +84,13 @@ class ClusterClock:
         return largest
 
     def refresh(self) -> None:
-        """Look at the wall clock and at how old the samples are; called a few times a second."""
+        """Recompute the median from fresh samples. Called a few times a second."""
         offsets = self._known()
         self._known_count = len(offsets)
         self._median_offset_ms = offsets[(len(offsets) - 1) // 2]
 
     def knows_majority(self) -> bool:
-        """Whether a majority of the clocks has been heard lately; before that a leader stamps nothing."""
+        """Whether a majority of the clocks has fresh samples. Until then a leader stamps nothing."""
         return self._known_count >= len(self._voters) // 2 + 1
 
     def now_ms(self) -> int:
@@ -106,7 +106,7 @@ class ClusterClock:
         return self._can_judge() and abs(self.skew_ms()) > TOLERATED_SKEW_MS
 
     def peer_is_outlier(self, peer_id: str) -> bool:
-        """The same of another voter, as far as its heartbeats tell: it will refuse to lead."""
+        """Whether a peer's clock is an outlier by its heartbeats. Such a peer refuses to lead."""
         offset = self._offset_of(peer_id, self._monotonic())
         return (
             self._can_judge()

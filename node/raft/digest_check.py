@@ -1,14 +1,12 @@
-"""Members compare values that must be equal at equal log indexes (design invariant 7).
+"""Detects divergence: members compare values that must be equal at equal log indexes.
 
-There are two of them, with the same rules for a disagreement:
+- The *digest*, every CHECKPOINT_EVERY entries, is a hash chain over commands and outcomes. It is cheap, but
+  does not cover table rows.
+- The *state hash* (`node.raft.consistency_check`) covers all rows, and finds one that changed without an
+  entry.
 
-- the *digest* of the state's chain, every CHECKPOINT_EVERY entries. It covers what was done, payloads and outcomes, so it costs nothing
-  and tells soon that members carried out different commands or answered differently. It does not cover the rows of the tables;
-- the *state hash*, a checksum over all rows (`node.raft.consistency_check`), which finds a row that changed without an entry.
-
-Each member keeps its own values and those that the others tell in their heartbeats. Whoever differs from a majority of the voters
-stops; the majority goes on and hears no alarm for the one that does not. When no value can have a majority any more, all raise the alarm,
-and none guesses.
+Heartbeats carry both. A member that differs from a majority of the voters stops, and the majority continues
+without an alarm. If no value can reach a majority, all members raise the alarm and none stops.
 """
 
 from __future__ import annotations
@@ -24,7 +22,7 @@ INDEXES_KEPT = 64
 
 
 class DigestCheck:
-    """One kind of value: by index, what each member has told, this one included."""
+    """One kind of value, by index and by member, this one included."""
 
     def __init__(
         self,
@@ -42,12 +40,12 @@ class DigestCheck:
         self.alarm = ""
 
     def reached(self, index: int, digest: bytes) -> None:
-        """This member has its value at that index, or has it again. Raises FailStopError."""
+        """Record this member's value at an index. Raises FailStopError."""
         self.newest = (index, digest)
         self.said(self._node_id, index, digest)
 
     def said(self, member_id: str, index: int, digest: bytes) -> None:
-        """A member has that value at that index. Raises FailStopError."""
+        """Record a member's value at an index, and compare it with ours. Raises FailStopError."""
         told = self._told.setdefault(index, {})
         told[member_id] = digest
         if len(self._told) > INDEXES_KEPT:
@@ -56,7 +54,7 @@ class DigestCheck:
             self._compare(index, told)
 
     def forget(self, member_id: str) -> None:
-        """What a member told is worth nothing any more: it was removed, or has another disk."""
+        """Drop the values of a member that was removed or has another disk."""
         for told in self._told.values():
             told.pop(member_id, None)
 

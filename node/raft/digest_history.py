@@ -1,13 +1,13 @@
-"""Receipts: the digest of the state's chain at each of the last indexes, so that anybody can compare.
+"""The state digests of recent indexes, for checking receipts.
 
-The digest at an index is a hash over everything applied up to it (`statemachine.state`). An answer that carries index and
-digest is therefore evidence: whoever keeps the two can later ask any member what *its* digest at that index is. The same one
-proves that the member's whole history up to there, commands and outcomes, is the one that the answer was given in; another one,
-that something was lost or changed. It proves nothing about the rows of the tables: `node.raft.consistency_check` compares those.
-(The idea of a hash-linked log as a witness: Haber & Stornetta, "How to Time-Stamp a Digital Document", 1991.)
+The digest at an index hashes everything applied up to it (`statemachine.state`). A client that keeps the
+index and digest of a response can later ask any member for its digest there. Equal digests prove an equal
+history of commands and outcomes; different ones prove a loss or a change. Table rows are not covered:
+`node.raft.consistency_check` compares those. (Hash-linked logs: Haber & Stornetta, "How to Time-Stamp a
+Digital Document", 1991.)
 
-Kept in memory, RECEIPTS_KEPT of them; after a restart from where the member's snapshot stands. So members differ in how far
-back they can confirm, never in what. Entries that carry no commands leave the digest as it was.
+The last RECEIPTS_KEPT digests are kept in memory. After a restart they begin at the snapshot, so members
+differ in how far back they reach. An entry without commands leaves the digest unchanged.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class DigestHistory:
         self._digests[self._place(index)] = digest
 
     def note(self, index: int, digest: bytes) -> None:
-        """The next entry has been applied."""
+        """Record the digest after the next entry."""
         assert index == self.newest + 1, "receipts have no gaps"
         self._put(index, digest)
         self.newest = index

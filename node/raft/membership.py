@@ -50,7 +50,7 @@ class MemberEntry(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tr
     given_up: str = ""
 
     def welcomes(self, incarnation: str) -> bool:
-        """Whether that disk is the member's, or may become it."""
+        """Whether that incarnation is this member's, or may become it."""
         return self.incarnation in ("", incarnation) and incarnation not in self.given_up.split(",")
 
     def vacated(self) -> MemberEntry:
@@ -82,7 +82,7 @@ class Configuration(Struct, frozen=True, array_like=True, forbid_unknown_fields=
 
     @property
     def majority(self) -> int:
-        """How many voters decide."""
+        """The size of a quorum."""
         return len(self.voters) // 2 + 1
 
     @property
@@ -236,7 +236,7 @@ def _with(old: Configuration, member_id: str, member: MemberEntry | None) -> Con
 
 
 class Introduction(Struct, frozen=True, array_like=True):
-    """What a member says of itself when it dials another."""
+    """A member's self-description in the handshake."""
 
     member_id: str
     incarnation: str
@@ -259,12 +259,12 @@ class Verdict(Struct, frozen=True, array_like=True):
 
 
 def judge(latest: ConfigurationAt, applied: ConfigurationAt, introduction: Introduction) -> Verdict:
-    """Whether a listener lets that member in.
+    """Decide whether a listener admits a peer. Refusal codes: `other-founding`, `not-a-member`, `other-disk`.
 
-    `latest` is the newest configuration in the listener's log, `applied` the newest it has applied. Codes: `other-founding`,
-    `not-a-member`, `other-disk`. Who has a place in either is let in: an uncommitted removal may yet be undone, perhaps by the very
-    member whom it names, when that one leads. (Whether it *counts* is asked of the latest alone.) Who has the newer configuration
-    in its log vouches with that: after a start it does not know yet how much of it is committed.
+    `latest` is the newest configuration in the listener's log, `applied` the newest applied one. A peer in
+    either is admitted: an uncommitted removal may still be undone, even by the removed member as leader.
+    (Only `latest` decides whether its vote counts.) A peer with a newer configuration in its log is admitted
+    too: after a start it does not know yet what is committed.
     """
     ours, theirs = applied.configuration, introduction
     if ours.founded and theirs.founding not in ("", ours.founding):
@@ -286,7 +286,7 @@ def _place_for(configuration: Configuration, introduction: Introduction) -> str:
 
 
 def why_stopped(member_id: str, verdict: Verdict, *, had_data: bool) -> str:
-    """The line that a member stops with."""
+    """The exit message of an excluded member."""
     if verdict.code == "not-a-member":
         if had_data:
             return (

@@ -1,17 +1,18 @@
-"""The gate through which the cluster's configuration changes, on the leader (design: "Membership, made safe").
+"""Single-server membership changes and leadership transfer, on the leader.
 
-PySyncObj accepts two changes at once (H13), and two leaders follow. Here one change is made at a time, and only
+PySyncObj accepts two changes at once (H13), which can produce two leaders. Here a change is proposed only
+when:
 
-    * by a leader that has applied an entry of its own term (otherwise an entry of its predecessor may still be undone: Ongaro's note of 2015
-      on the bug in single-server changes),
-    * when the newest configuration in the log has been applied,
-    * when the voters that are heard of would be a majority of the voters afterwards,
-    * for a promotion: when the learner has nearly everything and sits there with the disk that is meant.
+- the leader has applied an entry of its own term (Ongaro's note of 2015 on the bug in single-server changes);
+- the newest configuration in the log has been applied;
+- the reachable voters would be a majority of the new configuration;
+- for a promotion: the learner has caught up, and has the recorded incarnation.
 
-A member that leads hands over before it is removed or replaced: the change is asked for again at the next leader.
+A leader transfers leadership before it is removed or replaced; the request is then retried on the next
+leader.
 
-By itself a leader writes three kinds of configuration: the founding one, the disk that first comes as an open member, and the promotion of
-a learner that wants a vote and has caught up.
+A leader makes three changes unasked: it writes the founding configuration, records the first incarnation of
+an open member, and promotes a learner that wants to vote and has caught up.
 """
 
 from __future__ import annotations
@@ -56,7 +57,7 @@ class _Transfer:
 
 
 class Leader(Protocol):
-    """What a change of members needs to know of the core it happens in, and what it may do there."""
+    """The part of the core that membership changes use."""
 
     @property
     def node_id(self) -> str: ...
@@ -87,7 +88,7 @@ class Leader(Protocol):
 
 
 class MembershipChanges:
-    """See the module. Lives in every core; does something only while that core leads."""
+    """The membership changes of one core; idle unless it leads."""
 
     def __init__(self, core: Leader, founding: str) -> None:
         self._core = core
@@ -101,7 +102,7 @@ class MembershipChanges:
     # Asked for.
 
     def ask(self, change: Change, on_answer: OnAnswer, now: float) -> None:
-        """Begin the change, or say at once why not. `on_answer` is called exactly once, perhaps at once."""
+        """Start the change or refuse it. `on_answer` is called exactly once, possibly before this returns."""
         core = self._core
         if not core.own_term_applied():
             on_answer(NOT_LEADER, "this member does not lead, or not long enough", 0)
@@ -151,7 +152,7 @@ class MembershipChanges:
             )
 
     def _refuse_unless_safe(self, old: Configuration, new: Configuration) -> None:
-        """Refuse what would leave the voters that are heard of without a majority, and promotions that come too early."""
+        """Refuse a change that leaves no reachable quorum, or promotes a lagging learner."""
         core = self._core
         promoted = set(new.voters) - set(old.voters)
         for member_id in promoted:
@@ -194,7 +195,7 @@ class MembershipChanges:
         )
 
     def _propose(self, configuration: Configuration) -> bool:
-        """Whether it is in the log now: the same tick may have noticed that leadership is gone, and then it is nowhere."""
+        """Append the configuration. False if leadership was lost in the same tick, and nothing was appended."""
         core = self._core
         core.guard.engine.propose(encode_entry(configuration))
         core.guard.engine.tick()
@@ -269,7 +270,7 @@ class MembershipChanges:
                 self._waiting.append((index, term, on_answer))
 
     def _give_up(self) -> None:
-        """Leadership is gone: what was under way may come to be or not, and is asked for again."""
+        """After losing leadership: pending changes may or may not commit, so their callers must retry."""
         waiting, self._waiting = self._waiting, []
         for _, _, on_answer in waiting:
             on_answer(NOT_LEADER, CHANGED_MEANWHILE, 0)
@@ -282,7 +283,7 @@ class MembershipChanges:
     # Handing over.
 
     def hand_over(self, now: float) -> None:
-        """This leader had better not lead: give the place away as an operator would, without a command that waits or gets lost meanwhile."""
+        """Start a leadership transfer unasked. Commands are drained first, as in a transfer by an operator."""
         if self._transfer is not None or now < self._hand_over_at:
             return
         try:

@@ -1,14 +1,14 @@
-"""Commands on their way into the log, on the node that took them and on the leader.
+"""Forwarding and batching of commands on their way into the log.
 
-`PendingCommands` keeps what this node has promised to carry out. A command goes to the leader (here or one hop away), and is *sent again
-to the next leader* whenever leadership or the connection changes: the idempotency key inside it makes that safe. Its answer is not sent back:
-this node applies the same entry itself and finds its own request id in it, which is also what makes the caller's
-next read see the write. At its deadline a command that may be in some log ends as *unknown*, one that was refused everywhere as *unavailable*.
+`PendingCommands` holds the commands of this node's clients. Each goes to the leader, and is resent whenever
+the leader or the connection changes; its idempotency key makes that safe. The leader sends no result: this
+node applies the entry and finds its request id there, so the caller's next read sees the write. At its
+deadline a command ends as *unknown* if it may be in a log, else as *unavailable*.
 
-`ProposalQueue` is where commands wait on the leader until the next entry is made: one entry carries what waited, up to the limits of a batch
-(`take_batch`; `Core.propose` says when). What has waited there for MAX_QUEUED_SECONDS is given back. Otherwise a queue that has once become longer
-than callers are patient stays so: they have all given up and asked again when their commands are carried out, the leader is busy with those, and
-nobody gets an answer any more. (Bronson et al., "Metastable Failures in Distributed Systems", HotOS 2021.)
+`ProposalQueue` holds commands on the leader until `Core.propose` puts a batch of them (`take_batch`) into one
+entry. A command that has waited MAX_QUEUED_SECONDS is refused. Otherwise a long queue sustains itself:
+callers time out and retry while the leader works on abandoned requests. (Bronson et al., "Metastable Failures
+in Distributed Systems", HotOS 2021.)
 """
 
 from __future__ import annotations
@@ -153,7 +153,7 @@ class PendingCommands:
         self.failed.extend((request_id, self.give_up(request_id)) for request_id in over)
 
     def give_up(self, request_id: int) -> Failure:
-        """End a command now; how it has ended, "unknown" too when it has an answer already that has not left."""
+        """End a command now and return its failure. "unknown" also covers a result that has not been delivered yet."""
         pending = self._pending.get(request_id)
         if (
             not self.done(request_id)
@@ -166,7 +166,7 @@ class PendingCommands:
 
 
 class ProposalQueue:
-    """Commands that wait on the leader for the next entry, with whom to tell when leadership goes first."""
+    """Commands waiting on the leader for the next entry, each with the member that sent it."""
 
     def __init__(self) -> None:
         self._queue: deque[tuple[str, int, bytes, float]] = deque()  # the last is when it was taken
@@ -202,11 +202,11 @@ class ProposalQueue:
         return batch
 
     def refuse_all(self) -> list[tuple[str, Refused]]:
-        """Leadership went: who must be told about which commands."""
+        """Empty the queue after losing leadership; return the refusal for each sender."""
         return self._refuse(float("inf"), overloaded=False)
 
     def refuse_overdue(self, now: float, *, overloaded: bool) -> list[tuple[str, Refused]]:
-        """The same for those that have waited for too long; `overloaded` when it was for others, and not for something that is missing."""
+        """Refuse commands that have waited too long. `overloaded`: load caused the wait."""
         return self._refuse(now - MAX_QUEUED_SECONDS, overloaded=overloaded)
 
     def _refuse(self, taken_before: float, *, overloaded: bool) -> list[tuple[str, Refused]]:

@@ -1,10 +1,10 @@
-"""A member's directory opened for looking: every way of writing to it is shut.
+"""A read-only `Disk` for offline verification.
 
-Verification must not change what it verifies, so it does not go through `storage.open_storage`, which erases torn ends
-and unfinished snapshots. It does keep the member from starting meanwhile: a shared lock on the file that a member
-locks for itself.
+Opening storage the normal way truncates torn writes and deletes unfinished snapshots; verification must
+change nothing. A shared lock keeps the member from starting meanwhile.
 
-It reads the medium, not the page cache, which after a failed sync shows what was never written (`node.storage.wal`).
+Reads bypass the page cache, which after a failed sync can show data that was never written
+(`node.storage.wal`).
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""The certificates of a node, read and tried before they are used.
+"""Loads and validates a node's certificates.
 
-Between members both sides show one, by TLS 1.3: of an authority in `ca_file`, for the host that the member is reached at. Before a node relies on
-its own it shakes hands with itself, so a certificate that the others would refuse (expired, of another authority, for another host, for servers
-alone) is refused here first, in one line.
+Peers use mutual TLS 1.3. A peer certificate must be issued by an authority in `ca_file`, for the member's
+host. A node first runs a handshake with itself, so a certificate that peers would reject (expired, wrong
+authority, wrong host, server-only) fails at once with a one-line error.
 
-What is in force changes as a whole (`api.admin.reload`): connections that stand keep what they began with.
+A reload (`api.admin.reload`) replaces all certificates together. Open connections keep the old ones.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ log = logging.getLogger("deskraft.certificates")
 
 
 class Context(ssl.SSLContext):
-    """It knows the SHA-256 of the certificate that it shows."""
+    """An SSL context with the SHA-256 of its certificate."""
 
     shown: bytes = b""
 
@@ -47,7 +47,7 @@ class Certificate:
 
 
 class Certificates(NamedTuple):
-    """What clients are shown, and what the other members are; None: no TLS there."""
+    """The certificates for clients and for peers; None where TLS is off."""
 
     api: Certificate | None = None
     peers: Certificate | None = None
@@ -61,16 +61,16 @@ class Certificates(NamedTuple):
         return cls(api, peers)
 
     def there(self) -> Iterator[Certificate]:
-        """Those that there are."""
+        """The configured certificates."""
         yield from (each for each in self if each is not None)
 
     def differing_from(self, former: Certificates) -> list[str]:
-        """The settings whose certificate is another one now."""
+        """The settings whose certificate has changed."""
         shown = {each.setting: each.server.shown for each in former.there()}
         return [each.setting for each in self.there() if each.server.shown != shown.get(each.setting)]
 
     def ending(self) -> list[str]:
-        """A line for each that ends within WARN_SECONDS, or has ended."""
+        """A warning for each certificate that has expired, or expires within WARN_SECONDS."""
         now = time.time()
         return [
             f"the certificate of {each.setting} {'ends' if each.ends_at > now else 'ended'} on "

@@ -1,6 +1,4 @@
-"""The two ends of one link between members on asyncio transports. What is said over it, and when it ends, is decided by
-`node.transport.handshake`.
-"""
+"""The asyncio protocols for both ends of a peer link. The wire protocol is in `node.transport.handshake`."""
 
 from __future__ import annotations
 
@@ -33,7 +31,7 @@ class _Seal:
 
 
 class LinkOwner(Protocol):
-    """Whoever keeps the links, and is told what becomes of them."""
+    """Owns the links and receives their callbacks."""
 
     @property
     def party(self) -> Party: ...
@@ -67,7 +65,7 @@ class DialledLink(asyncio.Protocol):
 
     @property
     def verdict(self) -> Verdict | None:
-        """What the listener said, once it is known to be the listener."""
+        """The listener's verdict, once authenticated."""
         return self._end.verdict
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -138,7 +136,7 @@ class AcceptedLink(asyncio.Protocol):
 
     @property
     def introduction(self) -> Introduction:
-        """Of a member that was let in."""
+        """The introduction of the admitted peer."""
         assert self._end.introduction is not None
         return self._end.introduction
 

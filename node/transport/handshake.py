@@ -43,11 +43,11 @@ _HELLO_BEGINS = b"\x96"  # an array of six, in msgpack
 
 
 class LinkError(Exception):
-    """The other side broke the protocol, or somebody between the two did; the link ends. The text says what it did."""
+    """The peer or an intermediary violated the protocol. The link is closed."""
 
 
 class StrangerError(LinkError):
-    """A hello of nobody who holds the secret and means us. It is told nothing."""
+    """A hello that is not authentic, or not addressed to this member. It gets no reply."""
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class Party:
 
 
 class Hello(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=True):
-    """The first thing on a link."""
+    """The first message on a link."""
 
     version: int
     cluster: str
@@ -73,7 +73,7 @@ class Hello(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=
 
 
 class Answer(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=True):
-    """All that a listener ever says."""
+    """The listener's only message."""
 
     nonce: bytes
     verdict: Verdict
@@ -170,7 +170,7 @@ class Dialler:
 
 
 class Listener:
-    """The receiving end: a stranger until its first frame has been verified."""
+    """The receiving end. The peer is unauthenticated until its first frame is verified."""
 
     def __init__(self, party: Party, nonce: bytes, binding: bytes = b"") -> None:
         self._party = party

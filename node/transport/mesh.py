@@ -1,19 +1,19 @@
-"""Links between members: one TCP connection from each to each, `node.transport.connection` end by end.
+"""A full mesh of peer links: one TCP connection in each direction (`node.transport.connection`).
 
-Whom this member dials is told from outside (`set_peers`, from the configuration in force) and may change at any time. Whom it listens to is
-judged from outside as well (`judge`): when a link is greeted, when its first frame has come, and again whenever the configuration has
-changed (`rejudge`). A peer that was let in and is not among those to dial is one that knows a newer configuration than we do: it
-is dialled at the address that it gave, for as long as its own link stands.
+`set_peers` sets whom to dial, from the current configuration. `judge` decides whom to admit: at the hello, at
+the first frame, and after each configuration change (`rejudge`). An admitted peer that is not on the dial
+list has a newer configuration. It is dialled at its advertised address while its own link is up.
 
-**TLS.** With `peer_tls` both ends show a certificate. Where it is required, nobody is spoken to in clear. Where it is accepted, one port takes
-both, and a peer is dialled with TLS first: only when that has just failed, the next attempt is one in clear. So a cluster turns it on member by
-member, and until it is required it protects from who listens, not from who interferes. It is required by this node's file, or by
-the log (`follow_log`), so that one old file does not open a member again.
+**TLS.** `peer_tls` means mutual TLS. When it is required, plaintext is refused. When it is accepted, one port
+serves both, and dialling falls back to plaintext for one attempt after TLS fails. This allows a rolling
+switch, and stops only passive attackers. The node's file or the log (`follow_log`) can require TLS, so one
+stale file cannot turn it off.
 
-Strangers cost one small buffer for at most HANDSHAKE_SECONDS, and at most MAX_STRANGERS of them exist at a time. A member that is refused tries
-again, ever more calmly: what refused it may be undone, or not have been heard of yet.
+At most MAX_STRANGERS unauthenticated connections exist, each with one small buffer for at most
+HANDSHAKE_SECONDS. A refused member redials with backoff, because the refusal may be stale or undone.
 
-A link that overflows or misbehaves is closed, never thinned out: the consensus core may rely on "in order and without gaps, or broken".
+A link that overflows or misbehaves is closed and never drops single frames: the core relies on "in order and
+without gaps, or broken".
 """
 
 from __future__ import annotations
@@ -136,12 +136,12 @@ class Mesh:
 
     @property
     def must_be_sealed(self) -> bool:
-        """Whether no member is spoken to in clear."""
+        """Whether TLS is required on all links."""
         by_log = self._log_requires and not self._lifted
         return self.certificate is not None and (self.certificate.required or by_log)
 
     def follow_log(self, *, required: bool) -> None:
-        """Take up whether the log requires TLS; then links in clear end."""
+        """Apply the replicated TLS requirement. If it is set, close plaintext links."""
         self._log_requires = required
         self._lifted = self._lifted and required
         if self.must_be_sealed:
@@ -202,7 +202,7 @@ class Mesh:
         self._settle_dialling()
 
     def rejudge(self) -> None:
-        """The configuration has changed: close the links of those who are no longer let in. They are told when they dial again."""
+        """After a configuration change, close the links of excluded peers. They get the verdict when they redial."""
         for link in list(self._accepted.values()):
             self._judge_again(link)
 
@@ -214,7 +214,7 @@ class Mesh:
         return not verdict.code
 
     def _settle_dialling(self) -> None:
-        """Make the dialling tasks those that are wanted now."""
+        """Start and stop dialling tasks to match the current peers."""
         if self._server is None or self._closing:
             return
         wanted = dict(self._peers)
@@ -229,7 +229,7 @@ class Mesh:
                 self._dialling[peer_id] = _Dialling(self, peer_id, address)
 
     def said_by(self, peer_id: str) -> Address | None:
-        """Where a peer whose link to us stands says that it listens."""
+        """The advertised address of a peer with an inbound link."""
         link = self._accepted.get(peer_id)
         return None if link is None else parse_address(link.introduction.raft)
 
@@ -255,13 +255,13 @@ class Mesh:
                 link.flush()
 
     def redial(self, peer_id: str) -> None:
-        """The peer seems gone although its connection stands: start anew."""
+        """Reconnect to a peer that is silent on an open connection."""
         link = self._dialled.get(peer_id)
         if link is not None:
             link.abort()
 
     def drop(self, peer_id: str, why: str) -> None:
-        """Break the link *from* a peer that sent what no correct member sends."""
+        """Close the inbound link of a peer that violated the protocol."""
         link = self._accepted.get(peer_id)
         if link is not None:
             link.close(why)
@@ -288,7 +288,7 @@ class Mesh:
             self._on_down(peer_id)
 
     def stranger_came(self, link: AcceptedLink) -> None:
-        """A new connection; the oldest stranger makes room."""
+        """Track a new unauthenticated connection. At the limit the oldest is closed."""
         if len(self._strangers) >= MAX_STRANGERS:
             oldest = next(iter(self._strangers))
             del self._strangers[oldest]
@@ -297,7 +297,7 @@ class Mesh:
         self._strangers[link] = None
 
     def stranger_refused(self, why: str = "") -> None:
-        """A hello that is not authentic, or a handshake of TLS that failed. Logged once in a while: the log is no place to fill for strangers."""
+        """Note a failed hello or TLS handshake. Logging is rate-limited, so that outsiders cannot flood the log."""
         self.refused += 1
         if self.refused & (self.refused - 1) == 0:
             log.warning(
@@ -307,7 +307,7 @@ class Mesh:
             )
 
     def note_refusal(self, introduction: Introduction, verdict: Verdict) -> None:
-        """A member that is not let in. Logged once for each disk and reason: it will try again and again."""
+        """Log a refused member once per incarnation and reason, because it keeps retrying."""
         refusal = (introduction.member_id, introduction.incarnation, verdict.code)
         if refusal not in self._refusals_logged:
             self._refusals_logged.add(refusal)  # bounded by what holders of the secret have made
@@ -463,7 +463,7 @@ class _Dialling:
             link.abort()
 
     def _look_back(self, verdict: Verdict | None, *, in_time: bool, sealed: bool) -> None:
-        """What came of the last connection, which ended before or after HANDSHAKE_SECONDS."""
+        """Record the result of the last connection attempt, and whether it ended within HANDSHAKE_SECONDS."""
         where = (self._peer_id, *self.address)
         self._tls_failed = sealed and verdict is None  # perhaps it does not take our certificate
         if verdict is None:

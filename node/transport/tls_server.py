@@ -1,7 +1,8 @@
-"""A port where TLS and clear text are told apart by how a connection begins, so that a cluster can turn TLS on while it runs.
+"""Serves TLS and plaintext on one port, so that a running cluster can switch to TLS.
 
-The first bytes are looked at and left where they are (MSG_PEEK); then the connection goes to asyncio, which does TLS or does not. Whoever says
-nothing, or does not finish its handshake, costs a socket for twice `seconds`; at most `most` of them exist, and the oldest makes room.
+The first bytes are peeked (MSG_PEEK), then asyncio takes the connection with or without TLS. A silent client
+or an unfinished handshake holds a socket for twice `seconds`. At most `most` are pending; beyond that the
+oldest is closed.
 """
 
 from __future__ import annotations
@@ -140,7 +141,7 @@ class TlsServer:
         return first[0] == _TLS and (len(first) < 3 or first[2] <= _LARGEST_VERSION)
 
     def close(self) -> None:
-        """Listen no more, and end what is beginning; connections that stand are their protocols' business."""
+        """Stop listening and abort pending handshakes. Established connections stay open."""
         for listening in self._listening:
             self._loop.remove_reader(listening)
             listening.close()
@@ -149,5 +150,5 @@ class TlsServer:
             task.cancel()
 
     async def wait_closed(self) -> None:
-        """Until nothing is left that was beginning."""
+        """Wait until all pending handshakes have ended."""
         await asyncio.gather(*self._beginning, return_exceptions=True)
