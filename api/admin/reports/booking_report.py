@@ -6,8 +6,8 @@ from datetime import date, timedelta
 
 from aiohttp import web
 
-from deskraft.api.admin.users import administrated
 from deskraft.api.admin.reports.utilisation import MAX_REPORT_DAYS, span_of
+from deskraft.api.admin.users import administrated
 from deskraft.api.core.endpoint import SPACE, Endpoint, choice, day_parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext

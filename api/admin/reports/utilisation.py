@@ -1,7 +1,7 @@
 """Reports for administrators: how much of the open time of seats is taken, as JSON or CSV.
 
-`api.admin.reports.utilisation_tally` counts. Here are the call, its limits, and the rows: by hour of the day, by day, by seat, zone, group or space, or by
-weekday and hour, which are the numbers behind a heat map.
+`api.admin.reports.utilisation_tally` counts. Here are the call, its limits, and the rows: by hour of the day, by day,
+by seat, zone, group or space, or by weekday and hour, which are the numbers behind a heat map.
 """
 
 from __future__ import annotations
