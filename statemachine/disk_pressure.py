@@ -1,4 +1,4 @@
-"""Which commands go on when the members' disks are nearly full: see `node.raft.disk_space`.
+"""Which commands go on when the members' disks are nearly full: see `node.storage.disk_space`.
 
 Whatever is not named here may make the state grow, so a new command is refused then until somebody has thought about it. What is named
 takes nothing that lasts, gives something back, or is bounded (`statemachine.limits`) and needed by those who do that.

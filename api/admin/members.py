@@ -178,7 +178,7 @@ def _audited(user: User, change: str, member_id: str) -> Iterator[None]:
     except UnavailableError:
         _note(user, change, member_id, "unavailable")
         raise
-    except (OutcomeUnknownError, asyncio.CancelledError):  # the gate's time limit cancels
+    except (OutcomeUnknownError, asyncio.CancelledError):  # the dispatcher's time limit cancels
         _note(user, change, member_id, "outcome-unknown")
         raise
 

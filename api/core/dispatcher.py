@@ -1,6 +1,6 @@
 """The one dispatcher in front of all calls: from an HTTP request to an answer, whatever happens.
 
-A gate stands at one path and knows its calls by method. There are no middlewares; what every request needs is done
+A dispatcher serves the endpoints of one path, by method. There are no middlewares; what every request needs is done
 here, once: the time limit, `Deskraft-Min-Index`, the body, the mapping of errors, `Deskraft-Index`, CORS, metrics.
 
 Every request is answered within REQUEST_SECONDS. What an answer means when time runs out depends on how far the

@@ -1,6 +1,6 @@
 """One request on its way through the node: what a handler may ask for.
 
-The order is always the same. The gate (`dispatcher.py`) has found the call; a handler gets the decoded body, asks for the
+The order is always the same. The dispatcher has found the endpoint; a handler gets the decoded body, asks for the
 identity or the state, and answers. A linearizable read takes a read index first and judges the session on that
 state, so that a log-out holds everywhere at once; a write is judged inside `apply`.
 

@@ -13,7 +13,7 @@ The library's rules have gaps that lose acknowledged writes. Each guard closes o
     F11  a follower that needs a snapshot is taken out of the library's sight until it has one
     F13  no more than a window of entries is on the way to a follower; its answers open it
 
-(F6 and F12, elections, are in `node.raft.election`; F7, durable before visible, is the gate in `node.raft.core`; F8, reads, is
+(F6 and F12, elections, are in `node.raft.election`; F7, durable before visible, is the gate in `node.pipeline`; F8, reads, is
 `node.raft.read_index`.)
 """
 

@@ -1,0 +1,74 @@
+"""Checks of the product's source: references in docstrings and comments resolve, and imports form no cycle."""
+
+from __future__ import annotations
+
+import re
+from functools import cache
+from graphlib import TopologicalSorter
+from pathlib import Path
+
+import grimp
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+ROOMS = ("statemachine", "node", "api", "client")
+FILES = [file for room in ROOMS for file in sorted((ROOT / room).rglob("*.py"))]
+REFERENCE = re.compile(r"`(\w+(?:[./]\w+)+)`")
+
+
+@cache
+def words(file: Path) -> frozenset[str]:
+    """The words of a file outside backquotes, so that a reference cannot satisfy itself."""
+    return frozenset(re.findall(r"\w+", re.sub(r"`[^`\n]*`", "", file.read_text(encoding="utf-8"))))
+
+
+def is_stale(reference: str) -> bool:
+    """For paths, `room.module.name` and `Class.member`. Other references may be to libraries or settings."""
+    first, *rest = re.split(r"[./]", reference)
+    if "/" in reference:
+        return first in (*ROOMS, "docs", "scripts", "tests") and not (ROOT / reference).exists()
+    if first in ROOMS:
+        path = ROOT / first
+        while rest and (path / rest[0] / "__init__.py").exists():
+            path /= rest.pop(0)
+        module = rest.pop(0) if rest and (path / f"{rest[0]}.py").exists() else "__init__"
+        if (first, module) == ("client", "__init__"):  # the instance in a usage example
+            module = "_sync_client"
+        return not words(path / f"{module}.py") >= set(rest)
+    if re.match(r"[A-Z][a-z]", first):
+        # A member may be inherited, or the class a library's: then it is enough that one file uses both.
+        return not any(words(file) >= {first, rest[0]} for file in FILES)
+    return False
+
+
+def test_references_resolve() -> None:
+    stale = [
+        f"{file.relative_to(ROOT)}: {reference}"
+        for file in FILES
+        for reference in REFERENCE.findall(file.read_text(encoding="utf-8"))
+        if is_stale(reference)
+    ]
+    assert not stale, "\n".join(stale)
+
+
+@pytest.mark.parametrize("reference", ["node.core", "node.raft.core.Kernel", "Core.misspelt", "api/gate.py"])
+def test_a_stale_reference_is_found(reference: str) -> None:
+    assert is_stale(reference)
+
+
+def test_imports_form_no_cycle() -> None:
+    """Imports for types and inside functions count. `prepare` raises CycleError with the modules."""
+    graph = grimp.build_graph("deskraft", cache_dir=None)
+    assert "deskraft.node.raft.core" in graph.modules
+    TopologicalSorter(
+        {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
+    ).prepare()
+
+
+def test_the_map_names_definitions() -> None:
+    text = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
+    places = re.findall(r"`(\w+)` in `([\w/]+\.(?:py|js))`", text)
+    assert places
+    for name, file in places:
+        source = (ROOT / file).read_text(encoding="utf-8")
+        assert re.search(rf"(^|def |class |function ){name}\b", source, re.MULTILINE), f"{file}: {name}"
