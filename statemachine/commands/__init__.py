@@ -416,7 +416,6 @@ class Batch(Record, frozen=True):
 _encoder = msgspec.msgpack.Encoder()
 _envelope_decoder = msgspec.msgpack.Decoder(Envelope)
 _attributed_decoder = msgspec.msgpack.Decoder(AttributedEnvelope)
-_ATTRIBUTED = b"\x99"  # in msgpack: an array of nine
 _batch_decoder = msgspec.msgpack.Decoder(Batch)
 
 
@@ -429,7 +428,10 @@ def decode_envelope(data: bytes | memoryview) -> Envelope:
     """Inverse of `encode_envelope`. Raises ValueError (`msgspec.DecodeError`, or UnicodeDecodeError for bad
     text).
     """
-    return (_attributed_decoder if data[:1] == _ATTRIBUTED else _envelope_decoder).decode(data)
+    try:
+        return _envelope_decoder.decode(data)
+    except msgspec.ValidationError:
+        return _attributed_decoder.decode(data)
 
 
 def encode_batch(stamp_ms: int, envelopes: list[bytes]) -> bytes:

@@ -7,7 +7,6 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from scripts.environment import ensure_program
 from scripts.tools.cluster.cluster import die_with_parent
 from scripts.tools.servers.installed import program
 
@@ -31,7 +30,6 @@ def received(folder: Path) -> list[list[str]]:
 @asynccontextmanager
 async def rsyslog(folder: Path, port: int, *, tls: bool = False) -> AsyncIterator[None]:
     """It listens soon after. With `tls` the folder has ca.pem, cert.pem and key.pem, and clients need a certificate."""
-    await asyncio.to_thread(ensure_program, "rsyslogd", "the tests of the syslog sink", "rsyslog-gnutls")
     config = folder / "rsyslog.conf"
     config.write_text(
         _CONFIG.format(folder=folder, port=port, files=_FILES.format(folder) * tls, driver=_DRIVER * tls)
