@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import contextlib
 
+from deskraft.client._proof_of_work import proven
 from deskraft.client._session import new_key, not_logged_in
 from deskraft.client.accounts import People
 from deskraft.client.admin.admin_spaces import Premises
@@ -54,12 +55,14 @@ class Client(
         self, login: str, password: str, *, invitation: str = "", key: str | None = None
     ) -> User:
         """Make a user; `invitation` is the code of one. Raises Refused: "login-taken", what is wrong with login or password, or who may
-        not: "registration-closed", "invitation-needed", "invitation-ended".
+        not: "registration-closed", "invitation-needed", "invitation-ended", "too-many-registrations". A proof of work is solved when asked for.
         """
         body = {"login": login, "password": password}
         if invitation:
             body["invitation"] = invitation
-        return await self._write("/api/v1/auth/register", body, User, key=key, signed=False)
+        return await proven(
+            lambda it: self._write("/api/v1/auth/register", it, User, key=key, signed=False), body
+        )
 
     async def auth_options(self) -> AuthOptions:
         """Who may make an account here, and how."""
@@ -68,7 +71,9 @@ class Client(
     async def ask_for_invitation(self, address: str, language: str = "en", *, key: str | None = None) -> None:
         """Have an invitation mailed, where people register with an address. Raises Refused: "address-not-welcome", "invitation-needed"."""
         body = {"address": address, "language": language}
-        await self._done("/api/v1/auth/invitation", body, key or self.make_key(), signed=False)
+        await proven(
+            lambda it: self._done("/api/v1/auth/invitation", it, key or self.make_key(), signed=False), body
+        )
 
     async def forgot_password(self, login: str, *, key: str | None = None) -> None:
         """Have a link mailed to the confirmed address of a login. Whether there is one is told nobody."""

@@ -225,6 +225,10 @@ class People:
         """Log a user out everywhere; they may log in again."""
         await self._act(user_id, "end-sessions")
 
+    async def delete(self, user_id: str, *, key: str | None = None) -> None:
+        """Erase another user's account. It cannot be undone."""
+        await self._client.tell("DELETE", f"{_USERS}/{quote(user_id, safe='')}", None, key=key)
+
     async def promote(self, user_id: str) -> None:
         """Make a user an administrator."""
         await self._act(user_id, "promote")
@@ -332,6 +336,7 @@ class BlockingPeople(Blocking):
     find = call(People.find)
     block = call(People.block)
     unblock = call(People.unblock)
+    delete = call(People.delete)
     end_sessions = call(People.end_sessions)
     promote = call(People.promote)
     demote = call(People.demote)

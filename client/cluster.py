@@ -88,10 +88,20 @@ class Membership(BaseClient):
         *,
         mail_domains: Sequence[str] | None = None,
         confirm_by_mail: bool | None = None,
+        registrations_per_network: int | None = None,
+        proof_of_work_bits: int | None = None,
+        lapse_days: int | None = None,
         key: str | None = None,
     ) -> Settings:
         """Say who may make an account: "open", "invitation", "domain" or "closed". None: as before. Raises Refused: "no-mail"."""
-        given = {"registration": who, "mail_domains": mail_domains, "confirm_by_mail": confirm_by_mail}
+        given = {
+            "registration": who,
+            "mail_domains": mail_domains,
+            "confirm_by_mail": confirm_by_mail,
+            "registrations_per_network": registrations_per_network,
+            "proof_of_work_bits": proof_of_work_bits,
+            "lapse_days": lapse_days,
+        }
         body = {name: value for name, value in given.items() if value is not None}
         return await self.send("PATCH", "/api/v1/admin/settings", body, Settings, key=key)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import contextlib
 import hashlib
 import secrets
 from collections.abc import Callable, Sequence
@@ -12,11 +13,12 @@ from urllib.parse import quote
 
 from deskraft.client._session import BaseClient, decoded
 from deskraft.client._transport import Call
-from deskraft.client.errors import Refused
+from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import AuthOptions, Me, Problem, Session, Tokens
 from deskraft.wire.sso import IdentitiesView, ProviderView, SsoView
 
 BROWSER_SECONDS = 600.0
+RETRY_SECONDS = (1.0, 3.0, 3.0)  # before each new beginning, while the cluster or the provider is away
 
 _OIDC, _ADMIN, _MINE = "/api/v1/auth/oidc", "/api/v1/admin/sso", "/api/v1/me/identities"
 
@@ -47,10 +49,23 @@ class SingleSignOn(BaseClient):
         challenge = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest()).rstrip(b"=").decode()
         brought: asyncio.Future[dict[str, str]] = asyncio.get_running_loop().create_future()
 
+        pauses = list(RETRY_SECONDS)
+
+        def start_at(server: str) -> str:
+            return (
+                f"{server}{_OIDC}/{_part(provider)}/start?port={runner.addresses[0][1]}&challenge={challenge}"
+            )
+
         async def take(request: web.BaseRequest) -> web.Response:
             if request.query.get("state") != challenge or brought.done():
                 return web.Response(status=404)
-            brought.set_result(dict(request.query))
+            if pauses and request.query.get("error") in ("unavailable", "provider-unavailable"):
+                await asyncio.sleep(pauses.pop(0))
+                with contextlib.suppress(NoNodeAnswers):  # then the first error is told
+                    alive = await self._decided(Call("GET", "/api/v1/auth/options"), signed=False)
+                    return web.Response(status=302, headers={"Location": start_at(alive.server)})
+            if not brought.done():
+                brought.set_result(dict(request.query))
             return web.Response(
                 text="Deskraft: close this tab and return to the terminal.\nЗакройте вкладку и вернитесь в терминал.\n"
             )
@@ -59,9 +74,7 @@ class SingleSignOn(BaseClient):
         await runner.setup()
         try:
             await web.TCPSite(runner, "127.0.0.1", 0).start()
-            open_url(
-                f"{answer.server}{_OIDC}/{_part(provider)}/start?port={runner.addresses[0][1]}&challenge={challenge}"
-            )
+            open_url(start_at(answer.server))
             result = await asyncio.wait_for(brought, wait_seconds)
         except TimeoutError:
             raise _refused(

@@ -19,7 +19,7 @@ from deskraft.statemachine.records.key_ring import KeyCommand
 from deskraft.statemachine.records.kiosks import RemoveKiosk
 from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
 from deskraft.statemachine.records.pictures import RemovePicture
-from deskraft.statemachine.records.registration import SetRegistration, WithdrawInvitation
+from deskraft.statemachine.records.registration import DeleteAccount, SetRegistration, WithdrawInvitation
 from deskraft.statemachine.records.security_log import DisownRecord, NoteFailures
 from deskraft.statemachine.records.sso import SsoCommand
 from deskraft.statemachine.versions import HoldUpgrades, RaiseVersion
@@ -68,6 +68,7 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         p.NoteAct,
         NoteFailures,
         DisownRecord,
+        DeleteAccount,
         RaiseVersion,
         HoldUpgrades,
         ScheduleBackups,

@@ -106,6 +106,7 @@ Code = Literal[
     "too-many-addresses",  # codes mailed for one user in a day
     "too-many-codes",  # mailed to one address in a day, whoever asked
     "too-many-from-network",  # codes that one network asked for in a day
+    "too-many-registrations",
     "address-declined",  # whoever reads it has said that they want no codes
     "address-changed",  # the address is not the one that the code was mailed to
     "duplicate-id",  # an identifier made outside exists already

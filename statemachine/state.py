@@ -30,6 +30,7 @@ from deskraft.statemachine.accounts import (
     address_consent,
     administration,
     calendar_feed,
+    deletion,
     groups,
     login_throttle,
     own_choices,
@@ -152,6 +153,7 @@ from deskraft.statemachine.records.password_recovery import AskReset, FinishRese
 from deskraft.statemachine.records.pictures import PutPicture, RemovePicture
 from deskraft.statemachine.records.registration import (
     AskToRegister,
+    DeleteAccount,
     Invite,
     SetRegistration,
     WithdrawInvitation,
@@ -208,6 +210,7 @@ _NOT_REMEMBERED: frozenset[Code] = frozenset(
         "too-many-addresses",
         "too-many-codes",
         "too-many-from-network",
+        "too-many-registrations",
         "too-many-attempts",
         "user-blocked",
         "password-change-needed",
@@ -307,6 +310,7 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     NoteAct: (administration.note_act, True),
     NoteFailures: (security_log.note_failures, False),
     DisownRecord: (security_log.disown_record, True),
+    DeleteAccount: (deletion.delete_account, True),
     JoinWaitlist: (waitlist.join_waitlist, True),
     LeaveWaitlist: (waitlist.leave_waitlist, True),
     SetCheckIn: (checkin.set_check_in, True),

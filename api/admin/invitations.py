@@ -19,8 +19,9 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.api.schemas.common import Body, EmptyBody
+from deskraft.api.schemas.common import Body, EmptyBody, ProvenBody
 from deskraft.api.schemas.spaces import GroupId
+from deskraft.api.security.proof_of_work import require_proof
 from deskraft.api.serializers import group_names
 from deskraft.api.sso.upkeep import seeded_state
 from deskraft.node.config.derived_secrets import hash_of
@@ -65,7 +66,7 @@ class InviteBody(Body, frozen=True, omit_defaults=True):
     language: Annotated[Language, Meta(description="Of the mail.")] = "en"
 
 
-class AskForInvitationBody(Body, frozen=True, omit_defaults=True):
+class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
     """Where somebody without an account reads mail."""
 
     address: Address
@@ -94,6 +95,7 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
         raise Refusal(why_not(state, b"") or "invitation-not-needed")
     if not is_welcome(rule, body.address):
         raise Refusal("address-not-welcome")
+    require_proof(context, body.proof, f"mail:{body.address}")
     now_ms, network = services.replica.now_ms(), services.throttle.name_of_client(context.client.address)
     if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
         return empty_answer(context.index, status=202)  # whoever asks without end costs no entries
@@ -184,7 +186,7 @@ CALLS = (
         "POST", "/api/v1/auth/invitation", "Have an invitation mailed to me", ask, {202: None}, access="public",
         body=AskForInvitationBody,
         problems=(
-            "registration-closed", "invitation-needed", "invitation-not-needed", "address-not-welcome", "no-room", *_PROBLEMS,
+            "registration-closed", "invitation-needed", "invitation-not-needed", "address-not-welcome", "proof-needed", "no-room", *_PROBLEMS,
         ),
     ),
     Endpoint(

@@ -21,8 +21,12 @@ from deskraft.statemachine.limits import (
     MAX_BACKUP_FOLDER_CHARS,
     MAX_BACKUP_MINUTES,
     MAX_BACKUPS_KEPT,
+    MAX_LAPSE_DAYS,
     MAX_MAIL_DOMAINS,
+    MAX_PROOF_BITS,
+    MAX_USERS,
     MIN_BACKUP_MINUTES,
+    MIN_LAPSE_DAYS,
 )
 from deskraft.statemachine.records.backups import LOCATION_PATTERN, ScheduleBackups
 from deskraft.statemachine.records.registration import Registration, RegistrationRule, SetRegistration
@@ -56,6 +60,21 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
         Registration | UnsetType, Meta(description="Who may make an account; `domain`: who reads mail there.")
     ] = UNSET
     mail_domains: Annotated[tuple[MailDomain, ...], Meta(max_length=MAX_MAIL_DOMAINS)] | UnsetType = UNSET
+    registrations_per_network: (
+        Annotated[int, Meta(ge=0, le=MAX_USERS, description="In a day; 0: no limit.")] | UnsetType
+    ) = UNSET
+    proof_of_work_bits: (
+        Annotated[int, Meta(ge=0, le=MAX_PROOF_BITS, description="0: no proof.")] | UnsetType
+    ) = UNSET
+    lapse_days: (
+        Annotated[
+            int,
+            Meta(
+                ge=0, le=MAX_LAPSE_DAYS, description="Unused accounts are erased then: 30 or more; 0: never."
+            ),
+        ]
+        | UnsetType
+    ) = UNSET
     confirm_by_mail: Annotated[
         bool | UnsetType, Meta(description="Also where anybody may, they confirm an address first.")
     ] = UNSET
@@ -87,7 +106,14 @@ async def change(context: RequestContext, body: SettingsBody) -> web.Response:
 
 def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
     """Who may make an account from now on; None when nothing is said of that. Raises `Refusal`."""
-    given = (body.registration, body.mail_domains, body.confirm_by_mail)
+    given = (
+        body.registration,
+        body.mail_domains,
+        body.confirm_by_mail,
+        body.registrations_per_network,
+        body.proof_of_work_bits,
+        body.lapse_days,
+    )
     if all(each is UNSET for each in given):
         return None
     before = state.registration.rule
@@ -101,7 +127,12 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         before.registration if body.registration is UNSET else body.registration,
         domains,
         before.by_mail if body.confirm_by_mail is UNSET else body.confirm_by_mail,
+        before.per_network if body.registrations_per_network is UNSET else body.registrations_per_network,
+        before.proof_bits if body.proof_of_work_bits is UNSET else body.proof_of_work_bits,
+        before.lapse_days if body.lapse_days is UNSET else body.lapse_days,
     )
+    if 0 < rule.lapse_days < MIN_LAPSE_DAYS:
+        raise Refusal("invalid-body", errors=[("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")])
     if rule.registration == "domain" and not domains:
         raise Refusal("invalid-body", errors=[("/mail_domains", "names none")])
     if asks_for_address(rule) and not sends_mail(state):
@@ -116,7 +147,15 @@ def _view(state: State) -> SettingsView:
         if schedule is None
         else BackupScheduleView(schedule.every_minutes, schedule.keep, schedule.folder)
     )
-    return SettingsView(backups, rule.registration, list(rule.domains), rule.by_mail)
+    return SettingsView(
+        backups,
+        rule.registration,
+        list(rule.domains),
+        rule.by_mail,
+        rule.per_network,
+        rule.proof_bits,
+        rule.lapse_days,
+    )
 
 
 _PATH = "/api/v1/admin/settings"

@@ -36,6 +36,7 @@ from deskraft.statemachine.commands.accounts import (
     SetStaff,
 )
 from deskraft.statemachine.records import CELL_SECONDS, Role, User
+from deskraft.statemachine.records.registration import DeleteAccount
 from deskraft.statemachine.records.spaces import OwnPolicy
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.audit_log import AuditRecord
@@ -159,6 +160,13 @@ async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
 async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response:
     """Log a user out everywhere."""
     return await _decided(context, body, EndSessionsOf(_subject(context)))
+
+
+async def delete(context: RequestContext, _: None) -> web.Response:
+    """Erase another user's account."""
+    if _subject(context) == context.identity().user_id:
+        raise Refusal("forbidden", "To delete your own account, use DELETE /api/v1/me or deskraft erase.")
+    return await _decided(context, EmptyBody(), DeleteAccount(_subject(context)))
 
 
 async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
@@ -359,6 +367,14 @@ CALLS = (
         {200: BookingsView},
         query=PAGE_PARAMETERS,
         problems=("user-not-found", *_READ_PROBLEMS),
+    ),
+    Endpoint(
+        "DELETE",
+        _USER_PATH,
+        "Delete an account",
+        delete,
+        {204: None},
+        problems=(*_PROBLEMS, "last-administrator"),
     ),
     _act("block", "Block a user", block, ("last-administrator",)),
     _act("unblock", "Unblock a user", unblock),

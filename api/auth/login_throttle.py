@@ -122,6 +122,10 @@ class LoginThrottle:
         """The client address as the state may know it, for counts of other things than log-ins."""
         return self._name("c", "", address_of(address))
 
+    def name_of_network(self, address: str | None) -> str:
+        """The same of its coarse network, for counts of registrations."""
+        return self._name("r", "", network_of(address))
+
     async def _admit(self, keys: tuple[str, ...], timeout_seconds: float) -> Attempt:
         # Nothing may be awaited between looking at the counts and adding to them.
         self._refuse_early(keys)

@@ -21,9 +21,10 @@ from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import EmptyBody, LoginBody, RefreshBody, RegisterBody, SignInBody
+from deskraft.api.security.proof_of_work import require_proof
 from deskraft.api.serializers import me_view, user_view
 from deskraft.node.config.derived_secrets import hash_of
-from deskraft.statemachine.accounts.registration import why_not
+from deskraft.statemachine.accounts.registration import is_counted, network_wait_ms, why_not
 from deskraft.statemachine.commands import CloseSession, OpenSession, RegisterUser, RotateSession
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import Session, User
@@ -45,6 +46,13 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     repeated = key is not None and state.outcome_of(scope, key) is not None
     if not repeated and (obstacle := why_not(state, invitation)) is not None:
         raise Refusal(obstacle)
+    network = (
+        services.throttle.name_of_network(context.client.address) if is_counted(state, invitation) else ""
+    )
+    if not repeated and network and (wait_ms := network_wait_ms(state, network, services.replica.now_ms())):
+        raise Refusal("too-many-registrations", headers={"Retry-After": str(-(-wait_ms // 1000))})
+    if not repeated and not invitation:
+        require_proof(context, body.proof, scope)
     if not repeated and state.user_by_login_key(login_key) is not None:
         # Refused without the log, so that strangers can neither spend the keys of a user nor the time of hashing.
         raise Refusal("login-taken")
@@ -52,7 +60,7 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     await services.passwords.refuse_weak(body.password, login, words, context.remaining_seconds(), source)
     password_hash = await services.passwords.hash(body.password, context.remaining_seconds(), source)
     user_id = uuid7(services.replica.now_ms())
-    command = RegisterUser(user_id, login, login_key, password_hash, invitation=invitation)
+    command = RegisterUser(user_id, login, login_key, password_hash, invitation=invitation, network=network)
     outcome = await context.execute(command, scope=scope, key=key, body=body, session_id="")
     if not outcome.ok:
         raise Refusal(outcome.code)
@@ -203,6 +211,8 @@ CALLS = (
             "registration-closed",
             "invitation-needed",
             "invitation-ended",
+            "proof-needed",
+            "too-many-registrations",
             "invalid-login",
             "weak-password",
             "too-many-users",

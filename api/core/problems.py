@@ -182,6 +182,17 @@ KINDS: dict[str, Kind] = {
         403, "This invitation no longer works", "It was used, withdrawn, or is too old. Ask for a new one."
     ),
     "invitation-not-needed": Kind(409, "You need no invitation", "Register with a login and a password."),
+    "proof-needed": Kind(
+        403,
+        "A proof of work is needed",
+        "Send the request again with proof: challenge:N, whose SHA-256 begins with `bits` zero bits.",
+    ),
+    "too-many-registrations": Kind(
+        429,
+        "Too many accounts were made from your network",
+        "Try again tomorrow, or ask an administrator for an invitation.",
+        retry=True,
+    ),
     "address-not-welcome": Kind(
         403,
         "People with this address cannot register",

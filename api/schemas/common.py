@@ -27,7 +27,20 @@ class Body(Struct, frozen=True, forbid_unknown_fields=True, dict=True):
         return self.__dict__.get("sent", {})
 
 
-class RegisterBody(Body, frozen=True, omit_defaults=True):
+class ProvenBody(Body, frozen=True, kw_only=True):
+    """A body that may need a proof of work."""
+
+    proof: Annotated[
+        Annotated[str, Meta(max_length=200)] | None, Meta(description="After a 403 `proof-needed`.")
+    ] = None
+
+    @property
+    def sent(self) -> Any:
+        """Without the proof: a request that is repeated with another one is the same request."""
+        return {name: value for name, value in super().sent.items() if name != "proof"}
+
+
+class RegisterBody(ProvenBody, frozen=True, omit_defaults=True):
     """A new user."""
 
     login: Annotated[str, Meta(description="3 to 64 letters of one script, digits and . _ @ + -")]

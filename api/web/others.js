@@ -4,7 +4,8 @@
 import { prepareHandOver } from "./lib/hand_over.js";
 import { learn } from "./lib/i18n.js";
 import { install } from "./lib/install.js";
-import { deliver } from "./lib/others.js";
+import { deliver, late } from "./lib/others.js";
+import { solve } from "./lib/proof_of_work.js";
 import en from "./locales/en.json" with { type: "json" };
 import ru from "./locales/ru.json" with { type: "json" };
 import account from "./screens/account/index.js";
@@ -24,6 +25,7 @@ import week from "./screens/week/index.js";
 
 learn({ en, ru });
 install();
+late.solve = solve;
 prepareHandOver();
 deliver([
   mine,

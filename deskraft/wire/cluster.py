@@ -163,6 +163,9 @@ class SettingsView(Struct, frozen=True):
     registration: Registration = "open"
     mail_domains: list[str] = []
     confirm_by_mail: bool = False
+    registrations_per_network: int = 0
+    proof_of_work_bits: int = 0
+    lapse_days: int = 0
 
 
 class CertificateView(Struct, frozen=True):

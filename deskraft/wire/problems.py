@@ -73,3 +73,5 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     groups: Annotated[list[GroupNameView], Meta(description="Whose the seat is, until then.")] = []
     newest: Annotated[int | None, Meta(description="The newest index that the node knows.")] = None
     oldest: Annotated[int | None, Meta(description="The oldest index that the node remembers.")] = None
+    challenge: Annotated[str, Meta(description="Of the proof of work that is needed.")] = ""
+    bits: Annotated[int, Meta(description="With how many zero bits its hash has to begin.")] = 0

@@ -9,7 +9,7 @@ from deskraft.node.delivery.localization import Language, length
 from deskraft.node.delivery.mail_content import Fact, MailContent
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.events.accounts import PasswordChanged, PasswordReset
-from deskraft.statemachine.limits import RESET_MS
+from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS, RESET_MS
 from deskraft.statemachine.records.access_tokens import TokenMade
 from deskraft.statemachine.records.password_recovery import AddressReplaced
 
@@ -23,6 +23,7 @@ class _Words(NamedTuple):
     ignore: str
     not_me: tuple[str, str]  # what the link does, what it is called
     reset: tuple[str, str]
+    lapsing: tuple[str, str]
     choose: str
     reset_once: str
     reset_command: str
@@ -41,6 +42,7 @@ _WORDS: dict[Language, _Words] = {
         ignore="If that was not you, do nothing: no account will be created.",
         not_me=("If that was not you, say so, and we will not write here for half a year.", "That was not me"),
         reset=("Choose a new password", "Somebody, probably you, has forgotten the password of {login}."),
+        lapsing=("Your account will be deleted", "The account {login} has not been used for a long time. To keep it, log in within {days} days."),
         choose="Choose a new password",
         reset_once="The link works once, for {time}. You will be logged out everywhere.",
         reset_command="Run: deskraft forgot --code {code}",
@@ -62,6 +64,7 @@ _WORDS: dict[Language, _Words] = {
         ignore="Если это были не вы, ничего не делайте: без вас аккаунт никто не создаст.",
         not_me=("Если это были не вы, сообщите нам, и полгода мы сюда писать не будем.", "Это не я"),
         reset=("Придумайте новый пароль", "Кто-то — скорее всего, вы — забыл пароль от аккаунта {login}."),
+        lapsing=("Ваш аккаунт будет удалён", "Аккаунтом {login} давно не пользовались. Чтобы сохранить его, войдите в течение {days} дней."),
         choose="Придумать новый пароль",
         reset_once="Ссылка действует один раз. Срок: {time}. Все сеансы будут завершены.",
         reset_command="Выполните команду: deskraft forgot --code {code}",
@@ -121,6 +124,12 @@ def resetting(language: Language, secret: str, login: str, page_url: str) -> Mai
     return MailContent(
         language, subject, opening, remarks=tuple(remarks), code="" if page else secret, page=page
     )
+
+
+def lapsing(language: Language, login: str) -> MailContent:
+    """That an unused account will be erased. Without a link, as a warning."""
+    subject, opening = _WORDS[language].lapsing
+    return MailContent(language, subject, opening.format(login=login, days=LAPSE_NOTICE_DAYS))
 
 
 def warning(event: Event, language: Language, login: str) -> MailContent:

@@ -35,6 +35,7 @@ from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
 from deskraft.statemachine.records.pictures import PictureChanged
+from deskraft.statemachine.records.registration import AccountLapsing
 from deskraft.statemachine.records.security_log import SecurityNoted
 from deskraft.statemachine.records.waitlist import WaitlistEntry
 
@@ -493,6 +494,7 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     people.Invited: _invited,
     people.GroupRemoved: _group_removed,
     people.AccountErased: lambda event: _user_story("erased", event),
+    AccountLapsing: lambda event: _user_story("lapsing", event),
     ResetAsked: _reset_asked,
     AddressReplaced: lambda event: _user_story("address-replaced", event),
     TokenMade: lambda event: _user_story("token-made", event, "token_id"),

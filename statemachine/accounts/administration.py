@@ -252,6 +252,11 @@ def erase_account(
         return context.refuse("credentials-changed")
     if is_last_administrator(tables, user):
         return context.refuse("last-administrator")
+    return erase(tables, context, user, ERASED, "account-erased")
+
+
+def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what: str) -> Outcome:
+    """Erase an account that may go; `what` is the act in the audit."""
     scopes = [user.id, f"login:{user.login_key}"]
     scopes += [f"session:{session_id}" for session_id in tables.accounts.sessions_by_user.get(user.id, ())]
     end_all_sessions(tables, context, user.id, "erased")
@@ -268,6 +273,7 @@ def erase_account(
     forget_user(tables, context, user.id)
     tables.forget_told(user.id)
     tables.security.forget_origins(user.id)
+    tables.registration.note_use(user.id)
     _put(
         tables,
         context,
@@ -281,7 +287,7 @@ def erase_account(
     if user.id in tables.bookings.by_user:
         tables.accounts.erasing[user.id] = None
     position = context.record(AccountErased(user.id, context.now_ms))
-    audit.record(tables, context.index, position, ERASED, "account-erased", user.id)
+    audit.record(tables, context.index, position, actor_id, what, user.id)
     erase_bookings(tables, context)
     return Outcome("ok", context.index, position)
 

@@ -24,15 +24,19 @@ from deskraft.statemachine.events.accounts import ActNoted, GroupsChanged, Invit
 from deskraft.statemachine.events.delivery import AddressConfirmed
 from deskraft.statemachine.limits import (
     ASKED_INVITATION_MS,
+    MAX_CODE_ROWS,
     MAX_GROUP_MEMBERS,
     MAX_GROUPS_PER_USER,
     MAX_ID_CHARS,
     MAX_INVITATION_MS,
     MAX_INVITATION_USES,
     MAX_INVITATIONS,
+    MAX_LAPSE_DAYS,
     MAX_MAIL_DOMAINS,
     MAX_NOTIFICATIONS,
+    MAX_PROOF_BITS,
     MAX_USERS,
+    MIN_LAPSE_DAYS,
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.records import User
@@ -41,6 +45,7 @@ from deskraft.statemachine.records.registration import (
     AskToRegister,
     Invitation,
     Invite,
+    LapseSweep,
     RegistrationRule,
     SetRegistration,
     WithdrawInvitation,
@@ -68,6 +73,11 @@ def register_user(
         return context.refuse("duplicate-id")
     if len(tables.accounts.users) >= MAX_USERS:
         return context.refuse("too-many-users")
+    if is_counted(tables, command.invitation):
+        network = command.network[:MAX_ID_CHARS]
+        if network_wait_ms(tables, network, context.now_ms):
+            return context.refuse("too-many-registrations")
+        address_consent.count_key(tables, network, context.now_ms)
     invitation = tables.registration.find(command.invitation)
     user = User(
         command.user_id,
@@ -94,6 +104,23 @@ def why_not(tables: Tables, secret_hash: bytes) -> Code | None:
         return None if rule.registration == "open" and not rule.by_mail else "invitation-needed"
     invitation = tables.registration.find(secret_hash)
     return None if invitation is not None and is_good(tables, invitation) else "invitation-ended"
+
+
+def is_counted(tables: Tables, secret_hash: bytes) -> bool:
+    """Whether a registration with this invitation counts against its network. An administrator's invitation does not."""
+    invitation = tables.registration.find(secret_hash)
+    return bool(tables.registration.rule.per_network) and (invitation is None or not invitation.by_user_id)
+
+
+def network_wait_ms(tables: Tables, network: str, now_ms: int) -> int:
+    """How long until a network may register again; 0: it may. Nobody registers uncounted when the table of counts is full."""
+    if len(tables.notifications.codes_asked) >= MAX_CODE_ROWS + address_consent.ROWS_BESIDE:
+        return address_consent.DAY_MS
+    return max(
+        0,
+        address_consent.spent_until_ms(tables, network, tables.registration.rule.per_network, now_ms)
+        - now_ms,
+    )
 
 
 def is_good(tables: Tables, invitation: Invitation) -> bool:
@@ -127,14 +154,23 @@ def set_registration(
         or len(set(rule.domains)) < len(rule.domains)
         or not all(address_consent.is_address(f"x@{each}") and each == each.lower() for each in rule.domains)
         or (rule.registration == "domain" and not rule.domains)
+        or rule.per_network < 0
+        or not 0 <= rule.proof_bits <= MAX_PROOF_BITS
+        or (rule.lapse_days and not MIN_LAPSE_DAYS <= rule.lapse_days <= MAX_LAPSE_DAYS)
     ):
         return context.refuse("malformed")
     if rule == tables.registration.rule:
         return Outcome("ok", context.index, len(context.events))
     tables.registration.rules = [] if rule == RegistrationRule() else [rule]
+    tables.registration.put_sweep(LapseSweep(context.now_ms, 0) if rule.lapse_days else None)
     position = context.record(ActNoted("registration-changed", context.now_ms))
     by_mail = ("by-mail",) if rule.by_mail else ()
-    detail = " ".join((rule.registration, *by_mail, *rule.domains))
+    numbers = [
+        f"{name}={value}"
+        for name in ("per_network", "proof_bits", "lapse_days")
+        if (value := getattr(rule, name))
+    ]
+    detail = " ".join((rule.registration, *by_mail, *numbers, *rule.domains))
     audit.record(tables, context.index, position, actor_id, "registration-changed", "", detail)
     return Outcome("ok", context.index, position)
 

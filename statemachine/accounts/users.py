@@ -152,6 +152,7 @@ def begin_session(
     expires_at_ms = min(now_ms + lifetime_ms, session_end_ms(user, now_ms))
     session = Session(session_id, user.id, 0, now_ms, now_ms, expires_at_ms, context.revision)
     tables.accounts.add_session(session)
+    tables.registration.note_use(user.id)
     position = context.record(SessionOpened(session, now_ms))
     return Outcome("ok", context.index, position, session)
 

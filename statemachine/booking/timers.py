@@ -8,6 +8,7 @@ things are done in one entry; what is left is due still, and the leader makes an
 
 from __future__ import annotations
 
+from deskraft.statemachine.accounts import deletion
 from deskraft.statemachine.booking.approval import lapse
 from deskraft.statemachine.booking.checkin import nobody_came
 from deskraft.statemachine.booking.front_desk import forget_guest
@@ -20,6 +21,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import (
     BURST_DUE,
     GUEST_DUE,
+    LAPSE_DUE,
     POSTPONED_DUE,
     REMINDER_DUE,
     REQUEST_DUE,
@@ -47,6 +49,8 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
             forget_guest(tables, context, subject_id)
         elif due.startswith(SECURITY_DUE):
             tables.security.expire(subject_id, context.now_ms)
+        elif due == LAPSE_DUE:
+            deletion.sweep(tables, context)
         elif due.startswith(REQUEST_DUE):
             lapse(tables, context, subject_id)
         elif due.startswith(BURST_DUE):

@@ -31,6 +31,7 @@ from deskraft.statemachine.records.password_recovery import AskReset, FinishRese
 from deskraft.statemachine.records.pictures import PutPicture, RemovePicture
 from deskraft.statemachine.records.registration import (
     AskToRegister,
+    DeleteAccount,
     Invite,
     SetRegistration,
     WithdrawInvitation,
@@ -76,6 +77,7 @@ class RegisterUser(Record, frozen=True, tag=2):
     password_hash: str
     role: Role = "user"
     invitation: bytes = b""
+    network: str = ""  # a keyed hash, where registrations are counted
 
 
 class OpenSession(Record, frozen=True, tag=3):
@@ -348,6 +350,7 @@ Command = (
     | AskToRegister
     | NoteFailures
     | DisownRecord
+    | DeleteAccount
     | AskReset
     | FinishReset
     | SsoCommand

@@ -19,6 +19,7 @@ from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
 from deskraft.statemachine.records.pictures import PictureChanged
+from deskraft.statemachine.records.registration import AccountLapsing
 from deskraft.statemachine.records.security_log import SecurityNoted
 from deskraft.statemachine.records.spaces import SeatDetails, SpaceRules
 from deskraft.statemachine.records.waitlist import WaitlistEntry
@@ -262,6 +263,7 @@ Event = (
     | KioskAdded
     | KioskRemoved
     | SecurityNoted
+    | AccountLapsing
     | MailTextSet
     | ColleagueBooked
     | RequestsWaiting

@@ -1,4 +1,4 @@
-"""Who may make an account: the setting, the invitations, and the commands 100 to 103 of the log that are about them. The rules:
+"""Who may make an account: the setting, the invitations, and the commands 100 to 103 and 202 of the log that are about them. The rules:
 `accounts/registration.py`.
 """
 
@@ -16,11 +16,43 @@ class RegistrationRule(Record, frozen=True):
     """Who may make an account: anybody, who was invited, who reads mail at one of the `domains`, or nobody.
 
     `by_mail`: also where anybody may, they show first that they read mail at some address.
+    Each off at 0: `per_network` accounts a day from one network, a proof of work of `proof_bits`, erasure after `lapse_days` without use.
     """
 
     registration: Registration = "open"
     domains: tuple[str, ...] = ()
     by_mail: bool = False
+    per_network: int = 0
+    proof_bits: int = 0
+    lapse_days: int = 0
+
+
+class UnusedAccount(Record, frozen=True):
+    """Since when a sweep has found an account unused, and when its user was warned; 0: not yet."""
+
+    user_id: str
+    since_ms: int
+    warned_at_ms: int
+
+
+class LapseSweep(Record, frozen=True):
+    """When the search for unused accounts goes on, and after how many users."""
+
+    due_ms: int
+    position: int
+
+
+class AccountLapsing(Record, frozen=True, tag="account-lapsing"):
+    """An unused account will be erased in 14 days, unless its user logs in."""
+
+    user_id: str
+    at_ms: int
+
+
+class DeleteAccount(Record, frozen=True, tag=202):
+    """An administrator erases another user's account."""
+
+    user_id: str
 
 
 class Invitation(Record, frozen=True, tag="invitation"):

@@ -47,7 +47,7 @@ from deskraft.statemachine.records.mail_texts import MailText
 from deskraft.statemachine.records.notifications import CodesAsked, Declined, Notifications, Reminder
 from deskraft.statemachine.records.password_recovery import PendingReset
 from deskraft.statemachine.records.pictures import FloorPicture
-from deskraft.statemachine.records.registration import Invitation, RegistrationRule
+from deskraft.statemachine.records.registration import Invitation, LapseSweep, RegistrationRule, UnusedAccount
 from deskraft.statemachine.records.security_log import ChainHead, SecurityRecord
 from deskraft.statemachine.records.spaces import OwnLimits, SeatDetails, SpaceRules, named_groups
 from deskraft.statemachine.records.sso import (
@@ -426,6 +426,18 @@ def _load_request(tables: Tables, request: OpenRequest) -> None:
 def _load_registration(tables: Tables, rule: RegistrationRule) -> None:
     require(not tables.registration.rules, "two rules of registration")
     tables.registration.rules = [rule]
+
+
+@_table("lapse_sweep", LapseSweep, lambda tables, _: listed(tables.registration.sweeps))
+def _load_lapse_sweep(tables: Tables, sweep: LapseSweep) -> None:
+    require(tables.registration.rule.lapse_days > 0, "a sweep although no account lapses")
+    tables.registration.put_sweep(sweep)
+
+
+@_table("unused_accounts", UnusedAccount, lambda tables, _: listed(tables.registration.unused.values()))
+def _load_unused_account(tables: Tables, unused: UnusedAccount) -> None:
+    require(unused.user_id in tables.accounts.users, "an unused account of nobody")
+    tables.registration.unused[unused.user_id] = unused
 
 
 @_table("invitations", Invitation, lambda tables, _: listed(tables.registration.invitations.values()))

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.records.registration import Invitation, RegistrationRule
+from deskraft.statemachine.records.registration import Invitation, LapseSweep, RegistrationRule, UnusedAccount
+from deskraft.statemachine.store.timers import LAPSE_DUE, Timers
 
 
 class RegistrationStore:
     """The setting, and the invitations that are good still."""
 
-    def __init__(self) -> None:
+    def __init__(self, timers: Timers) -> None:
+        self._timers = timers
         self.rules: list[RegistrationRule] = []  # one, or none while anybody may
         self.invitations: dict[str, Invitation] = {}  # by id, in the order in which they were made
+        self.sweeps: list[LapseSweep] = []  # one, or none while no account lapses
+        self.unused: dict[str, UnusedAccount] = {}  # by user
         # Derived from here on.
         self.by_hash: dict[bytes, str] = {}
         self._first_end_ms = 0  # no invitation ends before it
@@ -19,6 +23,19 @@ class RegistrationStore:
     def rule(self) -> RegistrationRule:
         """Who may make an account."""
         return self.rules[0] if self.rules else RegistrationRule()
+
+    def put_sweep(self, sweep: LapseSweep | None) -> None:
+        """Say when the sweep goes on; None: never, and all that it has found is forgotten."""
+        if sweep is None:
+            self.sweeps, self.unused = [], {}
+            self._timers.cancel(LAPSE_DUE)
+        else:
+            self.sweeps = [sweep]
+            self._timers.set(LAPSE_DUE, sweep.due_ms)
+
+    def note_use(self, user_id: str) -> None:
+        """An account is in use, or gone."""
+        self.unused.pop(user_id, None)
 
     def put(self, invitation: Invitation) -> None:
         """Add an invitation, or replace the record under the same id."""

@@ -58,7 +58,7 @@ class Tables:
         self.timers = Timers()
         self.sso = SsoStore()
         self.accounts = AccountStore(self.views, self.changes, self.sso)
-        self.registration = RegistrationStore()
+        self.registration = RegistrationStore(self.timers)
         self.spaces = SpaceStore(self.changes)
         self.occupancy = Occupancy()
         self.alternatives = Finder(self.occupancy)

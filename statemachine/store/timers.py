@@ -11,6 +11,7 @@ REMINDER_DUE = "r:"
 POSTPONED_DUE = "p:"
 GUEST_DUE = "g:"
 SECURITY_DUE = "s:"
+LAPSE_DUE = "u:"
 REQUEST_DUE = "q:"
 BURST_DUE = "n:"
 # Places in the heap that mean nothing any more, beyond twice the number of those that do.

@@ -12,7 +12,14 @@ PATH = "/api/v1/admin/settings"
 NIGHTLY = {"every_minutes": 1_440, "keep": 7, "folder": "/var/backups/deskraft"}
 
 
-OPEN = {"registration": "open", "mail_domains": [], "confirm_by_mail": False}
+OPEN = {
+    "registration": "open",
+    "mail_domains": [],
+    "confirm_by_mail": False,
+    "registrations_per_network": 0,
+    "proof_of_work_bits": 0,
+    "lapse_days": 0,
+}
 
 
 async def test_backups_are_scheduled_and_ended(node: Node) -> None:

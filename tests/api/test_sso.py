@@ -243,6 +243,7 @@ async def test_the_command_line(
     async def browse(url: str) -> None:
         while url:
             url = (await visitor.ask("GET", url)).headers.get("Location", "")
+            idp.trouble = ""
 
     async def run(words: str, status: int = 0) -> str:
         result = await asyncio.to_thread(CliRunner().invoke, main, words.split(), env=environment)
@@ -250,8 +251,10 @@ async def test_the_command_line(
         return result.output
 
     monkeypatch.setattr("webbrowser.open", lambda url: asyncio.run_coroutine_threadsafe(browse(url), loop))
+    monkeypatch.setattr("deskraft.client.sso.RETRY_SECONDS", (0.0,))
     await idp.configure(admin_group="root")
     idp.claims["groups"] = ["root"]
+    idp.trouble = "down"  # for the first request: the flow begins again by itself
     assert "Logged in as ada" in await run("login --sso")
     assert "s-ada" in await run("sso links")
     assert "/corp/callback" in await run("sso set corp --first-login approve --secret-env SECRET")
@@ -268,4 +271,15 @@ async def test_the_command_line(
     assert not node.replica.state.sso.identities
     idp.claims["nonce"] = "wrong"
     assert "sso-failed" in await run("login --sso", 1)
+    await node.client.app[SERVICES].failures.flush()
+    recorded = {
+        (each.what, each.detail)
+        for each in node.replica.state.security.records.values()
+        if each.provider == "corp"
+    }
+    assert recorded >= {
+        ("logged-in", ""),
+        ("log-in-failed", "sso-failed"),
+        ("log-in-failed", "sso-approval-needed"),
+    }
     assert "corp" in await run("login --sso --provider other", 1)

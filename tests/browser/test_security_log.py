@@ -1,4 +1,4 @@
-"""The security log in a real browser."""
+"""The security log, the proof of work and deleting an account, in a real browser."""
 
 from __future__ import annotations
 
@@ -6,7 +6,8 @@ import asyncio
 
 from playwright.async_api import Page, expect
 
-from tests.api.conftest import Node
+from tests.api.conftest import PASSWORD, Node
+from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible
 from tests.browser.test_admin import show
 from tests.browser.test_admin_tending import page
@@ -33,3 +34,26 @@ async def test_a_log_in_is_disowned_and_administrators_find_the_report(node: Nod
         await page.get_by_role("button", name="Export").click()
     lines = await asyncio.to_thread((await (await download.value).path()).read_text)
     assert lines.count("\n") == node.replica.state.security.count
+
+
+async def test_a_browser_proves_work_and_its_account_is_deleted(
+    node: Node, page: Page, open_page: OpenPage
+) -> None:
+    await show(page, "registration")
+    await page.get_by_label("Proof of work").fill("12")
+    await page.get_by_role("button", name="Save").click()
+    await expect(page.locator(".toast")).to_be_visible()
+    assert node.replica.state.registration.rule.proof_bits == 12
+    guest = await open_page(str(node.client.make_url("/")))
+    await guest.locator("#login").click()
+    await guest.get_by_role("button", name="Create an account").click()
+    await guest.locator("[name=username]").fill("bobby")
+    await guest.locator("[name=password]").fill(PASSWORD)
+    await guest.get_by_role("button", name="Register").click()
+    await expect(guest.locator("#account")).to_be_visible()
+    await guest.close()
+    await show(page, f"people?id={node.replica.state.accounts.users_by_login['bobby']}")
+    await page.get_by_role("button", name="Delete account").click()
+    await page.get_by_role("button", name="Delete for good").click()
+    await page.wait_for_url("**/admin/people")
+    assert node.replica.state.user_by_login_key("bobby") is None

@@ -139,6 +139,7 @@ METHODS = {
     "POST /api/v1/bookings/{booking_id}/decline": how("decline", "b1", command="space decline"),
     "POST /api/v1/admin/users/{user_id}/reset-password": how("people.reset_password", "u1", command="user reset"),
     "GET /api/v1/admin/audit": how("people.audit_page", command="audit"),
+    "DELETE /api/v1/admin/users/{user_id}": how("people.delete", "u1", command="user delete"),
     "GET /api/v1/admin/audit/export": how("people.export_audit", command="audit"),
     "GET /api/v1/me/security-log": how("my_security_log", command="security-log show"),
     "POST /api/v1/me/security-log/{number}/not-me": how("report_not_me", 1, command="security-log not-me"),

@@ -16,6 +16,9 @@ const views = new Promise((done) => {
 /** @type {Promise<void> | null} */
 let fetching = null;
 
+/** @type {Record<string, Function>} Functions that come with others.js. */
+export const late = {};
+
 /** Called by others.js with its views. */
 export const deliver = (found) => arrived(found);
 

@@ -4,6 +4,7 @@
 // Views ask `user()` and `needLogIn()`.
 
 import { ask, forgetPending, origin, origins, Problem, signWith } from "./api.js";
+import { late, others as loadOthers } from "./others.js";
 
 export const PAGE = { "Deskraft-Page": "1" }; // what another site's form cannot send
 const EARLY_MS = 30_000; // a token is renewed so long before it runs out
@@ -156,9 +157,17 @@ export async function logIn(login, password) {
   others.postMessage("changed");
 }
 
+/** Send a stranger's request, with a proof of work where one is asked for; throws Problem. */
+export const askProven = (path, body) =>
+  ask("POST", path, { body, signed: false }).catch(async (problem) => {
+    if (problem.code !== "proof-needed" || body.proof) throw problem;
+    await loadOthers();
+    return askProven(path, { ...body, proof: await late.solve(problem) });
+  });
+
 /** Make an account, with the code of an invitation where one is needed, and log in; throws Problem. */
 export async function register(login, password, invitation = undefined) {
-  await ask("POST", "/api/v1/auth/register", { body: { login, password, invitation }, signed: false });
+  await askProven("/api/v1/auth/register", { login, password, invitation });
   await logIn(login, password);
 }
 

@@ -397,6 +397,27 @@ def reset(who: str) -> None:
     context.show({"user": who, "one_time_password": secret}, f"One-time password of {who}: {secret}")
 
 
+@user.command()
+@click.argument("who", type=completion.USER)
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.writing
+def delete(who: str, yes: bool) -> None:
+    """Delete the account of WHO for good.
+
+    \b
+    Example:
+      deskraft user delete annie
+    """
+    if not yes:
+        click.confirm(f"Delete {who} and cancel their bookings?", abort=True, err=True)
+
+    async def work(client: Client) -> None:
+        await client.people.delete(await client.people.find(who))
+
+    context.run(work, explain=hints.advise)
+    context.show({"user": who, "done": "delete"}, f"{who} is deleted.")
+
+
 def _export_audit(path: Path, after: int) -> None:
     async def work(client: Client, write: Callable[[bytes], object]) -> tuple[int, int]:
         count, last = 0, after

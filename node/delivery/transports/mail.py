@@ -50,13 +50,14 @@ from deskraft.statemachine.records.bursts import ColleagueBooked
 from deskraft.statemachine.records.delivery import Place, Sink
 from deskraft.statemachine.records.notifications import Notifications
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
+from deskraft.statemachine.records.registration import AccountLapsing
 from deskraft.statemachine.state import State
 
 _CHANGING = (
     SeatBooked, BookingRequested, BookingApproved, BookingDeclined, WaiterPromoted, BookingMoved, BookingCancelled, BookingReleased,
 )  # fmt: skip
 """Events after which a calendar has to show something else."""
-_COMPLETE = (Invited, ResetAsked, AddressReplaced, PasswordChanged, PasswordReset, TokenMade)
+_COMPLETE = (AccountLapsing, Invited, ResetAsked, AddressReplaced, PasswordChanged, PasswordReset, TokenMade)
 """Events whose letters say nothing of notifications at their end: their readers have turned none on."""
 
 
@@ -135,6 +136,10 @@ class MailTransport:
             case AddressReplaced() | PasswordChanged() | PasswordReset() | TokenMade():
                 user = delivery.state.accounts.users[settings.user_id]
                 return account_letters.warning(delivery.event, settings.language, user.login)
+            case AccountLapsing(user_id=user_id):
+                return account_letters.lapsing(
+                    settings.language, delivery.state.accounts.users[user_id].login
+                )
             case BookingReminded(booking=booking):
                 return mail_content.reminding(booking, delivery.state, settings.language, delivery.now_ms)
             case event:

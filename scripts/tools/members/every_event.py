@@ -15,6 +15,7 @@ from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
 from deskraft.statemachine.records.pictures import PictureChanged
+from deskraft.statemachine.records.registration import AccountLapsing
 from deskraft.statemachine.records.security_log import SecurityNoted
 from deskraft.statemachine.records.spaces import Policy, SeatDetails, SpaceRules
 from deskraft.statemachine.records.waitlist import WaitlistEntry
@@ -73,6 +74,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     events_accounts.Invited("i1", "root", AT_MS),
     events_accounts.LimitsChanged("ann", "root", AT_MS),
     events_accounts.ChoicesChanged("ann", AT_MS),
+    AccountLapsing("ann", AT_MS),
     events_accounts.AccountErased("ann", AT_MS),
     ResetAsked("ann", AT_MS),
     AddressReplaced("ann", "ann@example.com", "en", AT_MS),

@@ -7,6 +7,7 @@ import re
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecrets, hash_of
 from deskraft.node.delivery.transports.mail import MailTransport
+from deskraft.statemachine.commands import CloseSession
 from deskraft.statemachine.commands.accounts import ChangePassword
 from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
@@ -66,6 +67,22 @@ async def test_who_asks_can_say_that_it_was_somebody_else() -> None:
                 assert f"--invitation {secrets.new('a1')}" in mail.body("plain"), (
                     "there is no page to lead to"
                 )
+
+
+async def test_who_is_about_to_lapse_is_warned() -> None:
+    async with mail_server() as server:
+        post = post_of(server)
+        await post.do(SetRegistration(RegistrationRule(lapse_days=30)), "root")
+        for command in (
+            SetNotifications("ann@example.com", "en", (), 0),
+            ConfirmAddress("ann@example.com"),
+            CloseSession(),
+        ):
+            await post.do(command)
+        for days in (1, 16):
+            post.world.now_ms += days * 24 * HOUR_MS
+            mails = await post.do(RaiseVersion(2), "bob")  # any entry
+        assert [each.message["Subject"] for each in mails] == ["Your account will be deleted"]
 
 
 async def test_a_forgotten_password_and_what_its_owner_should_know() -> None:

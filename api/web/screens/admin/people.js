@@ -117,6 +117,17 @@ function list(container) {
   };
 }
 
+async function erase({ id, login }) {
+  const done = await form({
+    title: say("account.eraseTitle"),
+    content: [el("p", { text: t("eraseHint", { login }) })],
+    send: say("account.eraseDo"),
+    danger: true,
+    work: () => ask("DELETE", pathOf(id)),
+  });
+  if (done) location.hash = href("people");
+}
+
 async function person(container, id) {
   const body = frame(
     container,
@@ -173,6 +184,7 @@ async function person(container, id) {
             act("reset", post("reset-password")),
             who.role === "admin" ? act("demote", post("demote")) : act("promote", post("promote")),
             who.sessions > 0 && act("endSessions", post("end-sessions")),
+            user()?.id !== id && button(say("account.eraseTitle"), () => erase(who), "danger"),
           ),
           user()?.id === id && el("p", { class: "warn", text: t("yourself") }),
         ),

@@ -22,6 +22,7 @@ import {
 const SETTINGS = "/api/v1/admin/settings";
 const ALL = "/api/v1/admin/invitations";
 const WHO = ["open", "invitation", "domain", "closed"];
+const MAXIMA = { registrations_per_network: 1_000_000, proof_of_work_bits: 22, lapse_days: 3650 };
 
 function rule(now) {
   const who = choice(
@@ -38,6 +39,10 @@ function rule(now) {
   });
   const byMail = el("input", { type: "checkbox", checked: now.confirm_by_mail });
   const parts = [field(t("mailDomains"), domains), check(t("confirmByMail"), byMail)];
+  const numbers = Object.entries(MAXIMA).map(([name, max]) =>
+    el("input", { type: "number", name, min: 0, max, value: String(now[name] ?? 0) }),
+  );
+  parts.push(...numbers.map((each) => field(t(`door.${each.name}`), each, t(`doorHint.${each.name}`))));
   const look = () => {
     parts[0].hidden = who.value !== "domain";
     parts[1].hidden = who.value !== "open";
@@ -47,7 +52,12 @@ function rule(now) {
   return settings([field(t("whoRegisters"), who), ...parts], async () => {
     const named = domains.value.split(/[\s,;]+/).filter(Boolean);
     await ask("PATCH", SETTINGS, {
-      body: { registration: who.value, mail_domains: named, confirm_by_mail: byMail.checked },
+      body: {
+        registration: who.value,
+        mail_domains: named,
+        confirm_by_mail: byMail.checked,
+        ...Object.fromEntries(numbers.map((each) => [each.name, Number(each.value)])),
+      },
     });
     toast(t("saved"));
   });

@@ -6,7 +6,7 @@ import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { apiLanguage, say } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
-import { register, user } from "../../lib/session.js";
+import { askProven, register, user } from "../../lib/session.js";
 import { toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
 import { formCard } from "./form.js";
@@ -80,7 +80,7 @@ function mailCard() {
     say("join.send"),
     async () => {
       const body = { address: address.value.trim(), language: apiLanguage() };
-      await ask("POST", "/api/v1/auth/invitation", { body, signed: false });
+      await askProven("/api/v1/auth/invitation", body);
       clear(made).append(el("p", { role: "status", text: say("join.sent", { address: body.address }) }));
     },
   );

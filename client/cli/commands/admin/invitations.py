@@ -31,8 +31,18 @@ _WHO = {
     default=None,
     help="With open: people confirm their mail address first.",
 )
+@click.option("--per-network", type=int, metavar="N", help="Accounts a day from one network; 0: any.")
+@click.option("--proof-bits", type=int, metavar="N", help="Proof of work, such as 18; 0: none.")
+@click.option("--lapse-days", type=int, metavar="N", help="Delete accounts unused so long; 0: never.")
 @context.writing
-def registration(who: str | None, domains: tuple[str, ...], confirm_by_mail: bool | None) -> None:
+def registration(
+    who: str | None,
+    domains: tuple[str, ...],
+    confirm_by_mail: bool | None,
+    per_network: int | None,
+    proof_bits: int | None,
+    lapse_days: int | None,
+) -> None:
     """Show or set who can register.
 
     Administrators set it: open (everybody), invitation, domain (who reads mail there), closed (nobody).
@@ -44,7 +54,7 @@ def registration(who: str | None, domains: tuple[str, ...], confirm_by_mail: boo
       deskraft registration domain --domain example.org
       deskraft registration open --confirm-by-mail
     """  # fmt: skip
-    if who is None and not domains and confirm_by_mail is None:
+    if not domains and {who, confirm_by_mail, per_network, proof_bits, lapse_days} == {None}:
         found: AuthOptions = context.run(lambda client: client.auth_options())
         confirmed = " They confirm their mail address first." if found.invitation_by_mail else ""
         context.show(found, _WHO.get(found.registration, found.registration) + confirmed)
@@ -52,11 +62,22 @@ def registration(who: str | None, domains: tuple[str, ...], confirm_by_mail: boo
 
     async def work(client: Client) -> Settings:
         return await client.set_registration(
-            who, mail_domains=domains or None, confirm_by_mail=confirm_by_mail
+            who,
+            mail_domains=domains or None,
+            confirm_by_mail=confirm_by_mail,
+            registrations_per_network=per_network,
+            proof_of_work_bits=proof_bits,
+            lapse_days=lapse_days,
         )
 
     settings = context.run(work, explain=hints.advise)
     named = f" Domains: {', '.join(settings.mail_domains)}." if settings.registration == "domain" else ""
+    numbers = {
+        " {} accounts a day from one network.": settings.registrations_per_network,
+        " Proof of work: {} bits.": settings.proof_of_work_bits,
+        " Unused accounts are deleted after {} days.": settings.lapse_days,
+    }
+    named += "".join(text.format(value) for text, value in numbers.items() if value)
     context.show(settings, _WHO.get(settings.registration, settings.registration) + named)
 
 

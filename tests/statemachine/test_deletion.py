@@ -1,0 +1,115 @@
+"""Accounts that are deleted, that lapse, and that are too many for one network."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.commands import Command, OpenSession, RegisterUser
+from deskraft.statemachine.commands.accounts import EndSessions, SetBlocked, SetStaff
+from deskraft.statemachine.records.access_tokens import MakeToken
+from deskraft.statemachine.records.registration import (
+    AccountLapsing,
+    DeleteAccount,
+    RegistrationRule,
+    SetRegistration,
+)
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, World
+from scripts.tools.model.derived import differences
+
+
+@pytest.fixture
+def world() -> World:
+    """Accounts lapse after 30 days, and Ann has logged out."""
+    made = World()
+    assert made.do(RaiseVersion(2)).ok
+    assert made.do(EndSessions(""), session="s-ann").ok
+    set_rule(made, RegistrationRule(lapse_days=30))
+    return made
+
+
+def set_rule(world: World, rule: RegistrationRule) -> None:
+    session = f"s{world.requests}"
+    world.do(OpenSession(session, "root", "hash-root", "", 1))
+    assert world.do(SetRegistration(rule), scope="root", session=session).ok
+    after(world, 0)
+
+
+def after(world: World, days: int) -> list[str]:
+    """Who is warned by the sweep so many days later."""
+    world.now_ms += days * DAY_MS
+    warned = []
+    while world.state.due_ms is not None and world.state.due_ms < world.now_ms + 60_000:
+        world.now_ms = max(world.now_ms, world.state.due_ms)
+        world.batch()
+        warned += [each.user_id for _, each in world.applied.events if isinstance(each, AccountLapsing)]
+    assert not differences(world.state)
+    return warned
+
+
+def logins(world: World) -> set[str]:
+    return set(world.state.accounts.users_by_login)
+
+
+def test_an_unused_account_is_warned_and_then_erased(world: World) -> None:
+    assert [after(world, days) for days in (15, 1, 13)] == [[], ["ann"], []]
+    assert "ann" in logins(world)
+    after(world, 1)
+    assert logins(world) == {"admin", "bob"}
+    assert [each.what for each in world.state.security.of("ann")] == ["account-lapsed"]
+
+
+def test_nobody_is_erased_unwarned_and_a_log_in_keeps_the_account(world: World) -> None:
+    assert after(world, 400) == ["ann"]
+    after(world, 13)
+    assert world.do(OpenSession("again", "ann", "hash-ann", "", 1)).ok
+    after(world, 2)
+    assert "ann" in logins(world)
+
+
+@pytest.mark.parametrize("days", [0, 100])
+def test_another_policy_voids_a_warning(world: World, days: int) -> None:
+    assert after(world, 16) == ["ann"]
+    set_rule(world, RegistrationRule(lapse_days=days))
+    after(world, 400)
+    assert "ann" in logins(world)
+
+
+@pytest.mark.parametrize("why", ["blocked", "staff", "token", "booking"])
+def test_who_never_lapses(world: World, why: str) -> None:
+    far = FREE_CELL + 300 * 288
+    acts: dict[str, tuple[Command, str]] = {
+        "blocked": (SetBlocked("bob", True), "s-root"),
+        "staff": (SetStaff("bob", ("hq",)), "s-root"),
+        "token": (MakeToken("t", "t", bytes(32), ("bookings:read",), 300 * DAY_MS), "s-bob"),
+        "booking": (world.booking(start=far, grid=world.grid((far, 1))), "s-bob"),
+    }
+    assert world.do(acts[why][0], session=acts[why][1]).ok
+    for number in range(12):  # more than one step of the sweep
+        world.do(RegisterUser(f"u{number}", "u", f"u{number}", "hash"))
+    for _ in range(4):
+        after(world, 40)
+    assert logins(world) == {"admin", "bob"}
+
+
+def test_administrators_delete_others(world: World) -> None:
+    world.booked(user="bob")
+    tries = (("ann", "s-bob"), ("root", "s-root"), ("bob", "s-root"), ("bob", "s-root"))
+    assert [world.do(DeleteAccount(who), session=by).code for who, by in tries] == [
+        "forbidden",
+        "forbidden",
+        "ok",
+        "user-not-found",
+    ]
+    assert world.state.bookings.by_id["b1"].status == "cancelled"
+
+
+def test_registrations_that_arrive_together_keep_the_limit(world: World) -> None:
+    set_rule(world, RegistrationRule(per_network=2))
+    wishes = [RegisterUser(f"u{at}", "u", f"u{at}", "hash", network=each) for at, each in enumerate("aaab")]
+    assert [each.code for each in world.batch(*map(world.envelope, wishes))] == [
+        "ok",
+        "ok",
+        "too-many-registrations",
+        "ok",
+    ]
