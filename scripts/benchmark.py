@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NoReturn
 
 HTTP_CASES = ("availability", "history", "book", "contend", "mix", "failure")
-CASES = ("core", *HTTP_CASES, "client", "idle", "backlog", "catchup", "pauses", "backup", "page")
+CASES = ("core", *HTTP_CASES, "client", "login", "idle", "backlog", "catchup", "pauses", "backup", "page")
 PAIRED_CASES = HTTP_CASES[:-1]
 PEERS = ("aiohttp", "postgres", "etcd")
 PEERS_NOT_BUILT = ("rqlite",)
@@ -33,6 +33,7 @@ cases (all of them unless --case names some):
   mix           90 % reads, 10 % bookings and cancellations
   failure       mix, while a follower is killed with SIGKILL and comes back
   client        one request at a time, by the client library and without it
+  login         what a log-in takes beyond argon2, and a whole single sign-on
   idle          CPU of nodes that nobody asks
   backlog       bookings at a fixed rate on two nodes, while the third comes back to 100 MiB of log; --rounds times
   catchup       bookings at a fixed rate on two nodes, while the third fetches a snapshot of --bookings bookings,

@@ -35,6 +35,20 @@ def test_a_quiet_storm_is_judged_and_told(tmp_path: Path) -> None:
     _storm(plan, tmp_path)
 
 
+@pytest.mark.nightly
+def test_an_identity_provider_that_is_slow_down_or_lies(tmp_path: Path) -> None:
+    _storm(
+        Plan(
+            seconds=1.0,
+            faults=("provider",),
+            every_seconds=2.0,
+            overlapping=False,
+            operations_per_second=100.0,
+        ),
+        tmp_path,
+    )
+
+
 def _storm(plan: Plan, tmp_path: Path) -> None:
     outcome = asyncio.run(run(plan, tmp_path))
     print(line(outcome))

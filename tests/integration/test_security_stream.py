@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -31,6 +32,8 @@ from tests.node.couriers.test_broker import delivery
 CLOUD = {"type": "deskraft.security.not-me", "time": "2027-01-15T08:00:00.005Z", "data": {"a": "я\n9 <1>"}}
 REPORT = replace(delivery(1), cloud=CLOUD)
 TEXT = r'{"a":"\u044f\n9 <1>"}'
+# No script installs it: it would become the machine's own logger.
+needs_rsyslog = pytest.mark.skipif(not shutil.which("rsyslogd"), reason="apt-get install rsyslog-gnutls")
 
 
 @pytest.mark.parametrize("server", ["udp://host", "tcp://host:0", "tcp://a..b", "tls://host:99999", "host"])
@@ -51,6 +54,7 @@ async def test_a_record_is_delivered_only_when_the_server_has_closed() -> None:
 
 
 @pytest.mark.nightly
+@needs_rsyslog
 async def test_rsyslog_by_mutual_tls(tmp_path: Path) -> None:
     ca, cert, key = (tmp_path / f"{name}.pem" for name in ("ca", "cert", "key"))
     authority, (port,) = trustme.CA(), free_ports(1)
@@ -76,6 +80,7 @@ async def test_rsyslog_by_mutual_tls(tmp_path: Path) -> None:
 
 
 @pytest.mark.nightly
+@needs_rsyslog
 @pytest.mark.timeout(240)
 async def test_all_three_get_it_across_an_outage_and_a_failover(tmp_path: Path) -> None:
     (port,) = free_ports(1)

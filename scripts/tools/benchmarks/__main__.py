@@ -18,6 +18,7 @@ from scripts.tools.benchmarks import (
     core,
     idle,
     library,
+    login,
     over_http,
     paired,
     pauses,
@@ -58,6 +59,7 @@ def main() -> int:
     backlog_rounds: list[backlog.Round] = []
     backlog_violations: list[str] = []
     idle_percent: list[float] = []
+    login_figures: list[login.LoginFigures] = []
     pause_violations: list[str] = []
     series: list[paired.Series] = []
     paired_violations: list[str] = []
@@ -79,6 +81,9 @@ def main() -> int:
             if "client" in chosen.case:
                 (folder / "client").mkdir()
                 library_figures = uvloop.run(library.run(folder / "client", chosen.seconds))
+            if "login" in chosen.case:
+                (folder / "login").mkdir()
+                login_figures = [uvloop.run(login.run(folder / "login", chosen.seconds))]
             if "idle" in chosen.case:
                 (folder / "idle").mkdir()
                 idle_percent = [idle.run(folder / "idle", chosen.seconds)]
@@ -131,6 +136,7 @@ def main() -> int:
         backup=backup_figures,
         backlog_rounds=backlog_rounds,
         idle_percent=idle_percent,
+        login=login_figures,
     )
     print(report.tables(told))
     if chosen.json is not None:

@@ -16,6 +16,7 @@ from scripts.tools.benchmarks.backup import BackupFigures
 from scripts.tools.benchmarks.catchup import CatchupFigures
 from scripts.tools.benchmarks.core import CoreFigures
 from scripts.tools.benchmarks.library import LibraryFigures
+from scripts.tools.benchmarks.login import LoginFigures
 from scripts.tools.benchmarks.over_http import Figures, quantile
 from scripts.tools.benchmarks.page_figures import PageFigures
 from scripts.tools.benchmarks.pauses import LATE_BOUNDS_SECONDS, PauseFigures
@@ -71,6 +72,7 @@ class Report(Struct):
     backup: list[BackupFigures] = []
     backlog_rounds: list[backlog.Round] = []
     idle_percent: list[float] = []
+    login: list[LoginFigures] = []
 
 
 def machine(sync_ms: list[float], load_before: float, work_before_ms: float) -> Machine:
@@ -199,6 +201,7 @@ def tables(report: Report) -> str:
             "page, CPU ms", "times", "scripting", "drawing", "longest task", "worst scripting", "worst task", "shown after ms",
         )  # fmt: skip
         lines += ["", *_columns(heads, rows)]
+    lines += [line for each in report.login for line in ("", *each.lines())]
     for percent in report.idle_percent:
         lines += ["", f"idle: {percent:.2f} % of a core for each node"]
     if report.backlog_rounds:
@@ -295,6 +298,7 @@ def conclusion(report: Report) -> str:
         + len(report.catchup)
         + len(report.backlog_rounds)
         + len(report.idle_percent)
+        + len(report.login)
         + len(report.backup)
         + bool(report.pauses)
         + bool(report.page)

@@ -20,6 +20,7 @@ from scripts.tools.simulator.member import EPOCH_MS, SimNode, ViolationError
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.clients import Operation
     from scripts.tools.simulator.workloads.product import Product
+    from scripts.tools.simulator.workloads.visitors import Visitors
     from scripts.tools.simulator.world import World
 
 MAX_AHEAD_MS = 1_000
@@ -229,7 +230,7 @@ class Judge:
         if min((decode_batch(each[1:]).stamp_ms for each in batches), default=now_ms) <= overdue[-1]:
             raise ViolationError(f"the disk of {node.node_id} remembers who was erased")
 
-    def kept(self, product: Product) -> None:
+    def kept(self, product: Product | Visitors) -> None:
         """After everything else: what the people of the whole product were promised."""
         state = next(node.core.state for node in self._world.nodes.values() if node.core is not None)
         found = product.complaints(state)

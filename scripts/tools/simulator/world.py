@@ -47,6 +47,7 @@ from scripts.tools.simulator.witness import Witness
 from scripts.tools.simulator.workloads.clients import Clients, Operation
 from scripts.tools.simulator.workloads.product import Product
 from scripts.tools.simulator.workloads.readers import Readers
+from scripts.tools.simulator.workloads.visitors import Visitors
 from scripts.tools.small_limits import limited
 
 __all__ = ["Operation", "Settings", "ViolationError", "World"]
@@ -124,6 +125,8 @@ class World:
             if every is None
             else Product(self, every, front_desk=self.settings.front_desk, quotas=self.settings.quotas)
         )
+        every = self.settings.visitors_every_seconds
+        self.visitors = None if every is None else Visitors(self, every)
         self.sinks = Sinks(self)
         self.scarcity = Scarcity(self)
         self.upgrades = Upgrades(self)
@@ -201,6 +204,8 @@ class World:
         self.readers.start()
         if self.product is not None:
             self.product.start()
+        if self.visitors is not None:
+            self.visitors.start()
         self.sinks.start()
         self.scarcity.start()
         self.upgrades.start()
@@ -230,6 +235,8 @@ class World:
         )
         if self.product is not None:
             self.judge.kept(self.product)
+        if self.visitors is not None:
+            self.judge.kept(self.visitors)
         self.sinks.judge()
 
     def end_faults(self) -> None:

@@ -18,6 +18,7 @@ from scripts.tools.chaos.faults import (
     lost,
     operators,
     processes,
+    provider,
     wires,
 )
 from scripts.tools.chaos.faults.field import ABUSES, Field, Struck
@@ -64,6 +65,7 @@ FAULTS: dict[str, Kind] = {
     "drop-clients": Kind(wires.drop_clients),
     "streams": Kind(crowds.streams, missing=crowds.missing_descriptors),
     "receiver": Kind(crowds.receiver),
+    "provider": Kind(provider.misbehave, beside=False, network="proxies"),
     "replace": Kind(operators.replace, beside=False),
     "disks-lost": Kind(lost.lose_majority, one_member=False, beside=False),
     "hand-over": Kind(operators.hand_over),

@@ -21,10 +21,12 @@ from deskraft.statemachine.commands import (
     NewSpace,
     OpenSession,
     RegisterUser,
+    attributed,
     encode_envelope,
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Seat
+from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import needed
 from scripts.tools.checkers.history import Ask, Book, Cancel, ReadSeat, ReadUser
@@ -64,6 +66,7 @@ class Operation:
     number: int = -1  # in the history of the witness
     outcome: Outcome | None = None
     done_at: float | None = None
+    origin: Origin | None = None
 
 
 def preparations(settings: Settings, now: float) -> Iterator[Operation]:
@@ -165,7 +168,10 @@ class Clients:
             world.at(again, retry)
             return
         envelope = encode_envelope(
-            Envelope(request_id, scope, operation.key, b"f", 86_400_000, 1 << 50, session_id, command),
+            attributed(
+                Envelope(request_id, scope, operation.key, b"f", 86_400_000, 1 << 50, session_id, command),
+                operation.origin if version > 1 else None,
+            ),
             version,
         )
         finished = False

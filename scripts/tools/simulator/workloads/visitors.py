@@ -1,0 +1,124 @@
+"""People who come by single sign-on, their provider, and an administrator who approves, unlinks and deletes. Commands carry origins.
+
+Judged at the end, from the answers: a flow opens one session at most, none without the required group, none outlives its log-out at the provider,
+no two subjects share an account, and each log-in has exactly one record in an intact security log.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from deskraft.client.admin.security_log import verify
+from deskraft.node.delivery.cloudevents import instant
+from deskraft.node.delivery.security_stream import fields_of
+from deskraft.statemachine.commands import Command, OpenSession
+from deskraft.statemachine.records import Session, sso
+from deskraft.statemachine.records.registration import DeleteAccount
+from deskraft.statemachine.records.security_log import DisownRecord, Failure, NoteFailures, Origin
+from deskraft.statemachine.state import State
+from deskraft.wire.security_log import SecurityRecordView
+from scripts.tools.simulator.events import stream
+from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
+from scripts.tools.simulator.workloads.people import FOR_EVER_MS, HEAD
+
+if TYPE_CHECKING:
+    from scripts.tools.simulator.world import World
+
+SUBJECTS = ("v1", "v2", "v3")
+SESSION = "s-doorkeeper"
+ORIGIN = Origin("192.0.2.1", "Simulator", "salt")
+PROVIDER = sso.Provider(
+    "corp", "Corp", "https://id.example.org", "desks", None, ("openid",), "name", "email", "groups", "", "staff", (), "create", 24
+)  # fmt: skip
+
+
+class Visitors:
+    """Attach it to a world before it runs."""
+
+    def __init__(self, world: World, every_seconds: float) -> None:
+        self._world = world
+        self._every_seconds = every_seconds
+        self._rng = stream(world.seed, "visitors")
+        self.operations: list[Operation] = []
+
+    def start(self) -> None:
+        """Soon after the cluster was born."""
+        self._world.at(BIRTH_AT, self._act)
+
+    def _act(self) -> None:
+        world = self._world
+        if world.calm:
+            return
+        world.at(self._rng.expovariate(1 / self._every_seconds), self._act)
+        states = [
+            node.core.state for node in world.nodes.values() if node.core and node.core.state.version > 1
+        ]
+        if states:
+            name = f"visit{len(self.operations)}"
+            command, session = self._choose(self._rng.choice(states), name)
+            operation = Operation(name, type(command).__name__, command, world.now, origin=ORIGIN)
+            self.operations.append(operation)
+            world.clients.begin(operation, *((session.user_id, session.id) if session else ("sso", "")))
+
+    def _choose(self, state: State, name: str) -> tuple[Command, Session | None]:
+        """From what one member knows, which may be old."""
+        dice, admin = self._rng, state.accounts.sessions.get(SESSION)
+        if admin is None:
+            return OpenSession(SESSION, HEAD, "hash", "", FOR_EVER_MS), None
+        if not state.sso.providers:
+            return sso.PutProvider(PROVIDER), admin
+        subject = dice.choice(SUBJECTS)
+        groups = ("staff",) * (dice.random() < 0.85)
+        claims = sso.Claims("corp", PROVIDER.issuer, subject, f"sid-{subject}", subject, subject, "", groups)
+        flow = dice.choice(self.operations).key if dice.random() < 0.3 else name  # a replay
+        choices: list[tuple[Command, Session | None]] = [
+            *[(sso.ProviderLogIn(flow, claims, f"u-{name}", f"s-{name}", FOR_EVER_MS), None)] * 8,
+            (sso.ProviderLogOut("corp", subject, dice.choice(("", claims.sid)), f"out-{name}"), None),
+            (NoteFailures((Failure("log-in-failed", "", "sso-failed", "corp", 1, ORIGIN),)), None),
+        ]
+        user = state.user_by_login_key(subject)
+        if applicant := state.sso.applicants.get(("corp", subject)):
+            choices += [
+                (sso.AnswerApplicant(applicant.id, True, subject, subject, user is not None), admin)
+            ] * 8
+        if user is not None:
+            choices += [(sso.UnlinkIdentity(user.id, "corp"), admin), (DeleteAccount(user.id), admin)]
+            for session in state.user_sessions(user.id)[:1]:
+                choices += [
+                    (DisownRecord(state.security.of(user.id)[-1].number), session),
+                    (sso.LinkIdentity(flow, claims), session),
+                ]
+        return dice.choice(choices)
+
+    def complaints(self, state: State) -> list[str]:
+        """Where the state is not what was promised."""
+        records = state.security.records.values()
+        views = msgspec.convert(
+            [fields_of(each, state, instant) for each in records], list[SecurityRecordView]
+        )
+        found = verify(views, [], datetime.fromtimestamp(state.now_ms / 1000, UTC)).problems
+        recorded = Counter(
+            (each.index, each.position) for each in records if each.what == "logged-in" and each.provider
+        )
+        done = [(each.command, each.outcome) for each in self.operations if each.outcome and each.outcome.ok]
+        log_outs = [(it.subject, outcome.index) for it, outcome in done if isinstance(it, sso.ProviderLogOut)]
+        flows: dict[str, str] = {}
+        owners: dict[str, str] = {}
+        for command, outcome in done:
+            if isinstance(command, sso.ProviderLogIn) and isinstance(session := outcome.result, Session):
+                subject = command.claims.subject
+                is_ended = any(who == subject and index > outcome.index for who, index in log_outs)
+                broken = {
+                    "came of a flow that was used": flows.setdefault(command.flow_id, session.id)
+                    != session.id,
+                    "lacks the required group": not command.claims.groups,
+                    "is of another subject's account": owners.setdefault(session.user_id, subject) != subject,
+                    "outlives its log-out": is_ended and session.id in state.accounts.sessions,
+                    "has no record": recorded.pop((outcome.index, outcome.position), 0) != 1,
+                }
+                found += [f"{session.id} {what}" for what, is_so in broken.items() if is_so]
+        return found + [f"a record of no log-in at {place}" for place in recorded]

@@ -1,0 +1,26 @@
+"""Single sign-on and the security log under faults."""
+
+from __future__ import annotations
+
+import pytest
+
+from scripts.tools.simulator.world import Settings, ViolationError, World
+
+SETTINGS = Settings(
+    fault_seconds=15.0, calm_seconds=12.0, operation_every_seconds=0.5, visitors_every_seconds=0.03
+)
+
+
+def test_every_promise_is_kept() -> None:
+    world = World(0, SETTINGS)
+    world.run()
+    assert world.visitors is not None
+    done = {each.kind for each in world.visitors.operations if each.outcome and each.outcome.ok}
+    assert done >= {"ProviderLogIn", "ProviderLogOut", "DeleteAccount", "NoteFailures"}
+
+
+@pytest.mark.nightly
+def test_a_flow_that_works_twice_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("deskraft.statemachine.store.sso.SsoStore.use", lambda *_: None)
+    with pytest.raises(ViolationError, match="a flow that was used"):
+        World(0, SETTINGS).run()
