@@ -101,6 +101,8 @@ const isTucked = ({ path }) => user() && !TABS.includes(path);
 
 function drawNav() {
   const shown = inNav();
+  // A phone has room for four tabs: the last is the front desk for staff, the account for everybody else.
+  if (user() && found("account") && !shown.includes(found("desk"))) shown.push(found("account"));
   if (
     !changed(
       "nav",
@@ -112,7 +114,7 @@ function drawNav() {
   clear(byId("nav")).append(
     ...shown.map((each) =>
       el("a", {
-        class: isTucked(each) ? "tucked" : null,
+        class: each.inMenu ? "untucked" : isTucked(each) ? "tucked" : null,
         href: `#/${each.path}`,
         text: say(each.title),
         "aria-current": partOf(each) === partOf(showing.view) ? "page" : null,

@@ -169,7 +169,7 @@ async def test_tabs_of_a_phone(node: Node, open_page: OpenPage) -> None:
     page = await at_home(node, open_page, "hq", TUESDAY, device="phone")
     await log_in(page, "alice", PASSWORD)
     tabs = page.locator("#nav a:visible")
-    await expect(tabs).to_have_text(["Book", "My bookings", "History"])
+    await expect(tabs).to_have_text(["Book", "My bookings", "History", "Account"])
     for tab in await tabs.all():
         box = await tab.bounding_box()
         assert box is not None
