@@ -37,6 +37,7 @@ MAX_CONNECTIONS = 12_000  # of which api/events/hub.py may take 10,000
 UNREAD_SECONDS = 10.0
 MAX_UNSENT_BYTES = 64 << 20
 MAX_QUEUED_BYTES = 128 << 10
+TCP_NOTSENT_LOWAT = 25  # of linux/tcp.h; `socket` lacks it where Python was built for an old glibc
 SWEEP_SECONDS = 1.0
 TLS_SECONDS = 10.0  # for the first byte of a connection, and for its handshake
 MAX_BEGINNING = 1_000  # connections that have not come so far
@@ -65,7 +66,7 @@ class _Protocol(web.RequestHandler):
             self._address = address
             server.by_address[address] += 1
             connection = transport.get_extra_info("socket")
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, MAX_QUEUED_BYTES)
+            connection.setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, MAX_QUEUED_BYTES)
             super().connection_made(transport)
             return
         out = cast("asyncio.Transport", transport)  # uvloop's transports are no subclasses of it

@@ -81,6 +81,10 @@ class Disk(Protocol):
         ...
 
 
+# 0 where Python was built for a glibc without pwritev2, as conda-forge's is.
+RWF_DSYNC: int = getattr(os, "RWF_DSYNC", 0)
+
+
 class RealFile:
     """A file descriptor; durable writes use `RWF_DSYNC`, one system call instead of two."""
 
@@ -88,7 +92,9 @@ class RealFile:
         self._descriptor = descriptor
 
     def write_durably(self, data: bytes, offset_bytes: int) -> None:
-        self._write(data, offset_bytes, os.RWF_DSYNC)
+        self._write(data, offset_bytes, RWF_DSYNC)
+        if not RWF_DSYNC:
+            self.sync()
 
     def write(self, data: bytes, offset_bytes: int) -> None:
         self._write(data, offset_bytes, 0)

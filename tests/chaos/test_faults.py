@@ -121,7 +121,7 @@ import os, sys
 file = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
 for _ in sys.stdin:
     try:
-        print(os.pwritev(file, [b"x"], 0, os.RWF_DSYNC), flush=True)
+        print(os.pwritev(file, [b"x"], 0, getattr(os, "RWF_DSYNC", 0)), flush=True)
     except OSError as error:
         print(error.strerror, flush=True)
 """
@@ -143,7 +143,7 @@ async def test_writes_of_a_running_process_fail_and_later_do_not(tmp_path: Path)
         return (await process.stdout.readline()).decode().strip()
 
     assert await written() == "1"
-    async with stage.traced(process.pid, "pwritev2", "error=EIO:when=2"):
+    async with stage.traced(process.pid, "pwritev,pwritev2", "error=EIO:when=2"):
         assert [await written() for _ in range(3)] == ["1", "Input/output error", "1"]
     assert await written() == "1"
     process.stdin.close()

@@ -33,7 +33,7 @@ class Durability:
             (buffer,) = buffers
             written = pwritev(descriptor, [buffer[: self.most_at_once]], offset, flags)
             self.written_bytes += written
-            if not flags & (os.RWF_DSYNC | os.RWF_SYNC):
+            if not flags & getattr(os, "RWF_DSYNC", 0):
                 self.dirty.add(_inode(descriptor))
             return written
 
@@ -82,7 +82,7 @@ def disk(tmp_path: Path) -> Iterator[RealDisk]:
 
 
 def _small_writes_unsynced(file: RealFile, data: bytes, offset_bytes: int) -> None:
-    file._write(data, offset_bytes, os.RWF_DSYNC if len(data) > 4096 else 0)
+    file._write(data, offset_bytes, getattr(os, "RWF_DSYNC", 0) if len(data) > 4096 else 0)
 
 
 @pytest.mark.parametrize("guarded", [True, False])
@@ -107,6 +107,11 @@ def test_a_durable_write_is_durable_when_it_returns(
         durability.dirty.clear()
     file.close()
     assert bool(lacking) != guarded, lacking
+
+
+def test_a_durable_write_is_durable_without_pwritev2(disk: RealDisk, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("deskraft.node.storage.disk.RWF_DSYNC", 0)
+    test_a_durable_write_is_durable_when_it_returns(disk, monkeypatch, guarded=True)
 
 
 def test_a_plain_write_is_durable_after_sync(disk: RealDisk, monkeypatch: pytest.MonkeyPatch) -> None:
