@@ -48,9 +48,8 @@ from deskraft.statemachine.versions import MIN_VERSION, VERSIONS
 log = logging.getLogger("deskraft.member")
 
 TICK_SECONDS = 0.01
-IDLE_TICK_SECONDS = (
-    0.1  # so also between the heartbeats of an idle leader: a quarter of the shortest election timeout
-)
+# Also the time between the heartbeats of an idle leader: a quarter of the shortest election timeout.
+IDLE_TICK_SECONDS = 0.1
 REDIAL_AFTER_SECONDS = 3.0
 TELL_MISSING_SECONDS = 3.0
 CLOSE_SECONDS = 1.5  # for what is being written when the member ends; nobody has been told of it

@@ -188,7 +188,7 @@ class Pipeline:
             self._port.wake()
 
     def turn(self) -> None:
-        """Let what came in take effect. Must be called every few hundredths of a second as well, for the sake of the timers."""
+        """Let what came in take effect. Must be called every few hundredths of a second as well, for the timers; every tenth while idle."""
         self._turn_due = False
         if self.stopped:
             return

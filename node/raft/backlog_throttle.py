@@ -1,6 +1,6 @@
 """Rate limit for the backlog of a lagging follower, so that catching up does not slow the requests that the others serve.
 
-The backlog is what is already committed: no client waits for the follower to have it. The limit holds only while the commit index moves. When
+The backlog is what is already committed: only the follower's own clients wait for it. The limit holds only while the commit index moves. When
 it stands still, either nobody writes or the quorum needs this follower; in both cases it gets its backlog as fast as it takes it. What is
 committed meanwhile is granted on top of the rate, so the follower catches up under any load.
 Kafka throttles out-of-sync replicas for the same reason (KIP-73).

@@ -254,6 +254,7 @@ class Core:
             or self.queue
             or self.draining
             or self.reads.is_backed_up
+            or self.leader_reads.is_backed_up
         ):
             return False
         if self.guard.leading:
@@ -323,6 +324,7 @@ class Core:
     def _forget(self, peer_id: str) -> None:
         """Whoever comes under that id from now on has another disk, and has said nothing yet."""
         self.guard.forget(peer_id)
+        self.leader_reads.forget(peer_id)
         self.digests.forget(peer_id)
         self.consistency.hashes.forget(peer_id)
         self.wanting_votes.discard(peer_id)
@@ -506,6 +508,7 @@ class Core:
         self.requests.tick(leader_id, self.guard.term, self.node_id, self.linked, now)
         self.leader_reads.tick(now)
         self.reads.tick(leader_id, self.node_id, now)
+        self.reads.applied(self.applied_index)  # after `tick`, in which a single voter answers itself
         if self.reads.done:
             self._effects.extend(ReadReady(token, index) for token, index in self.reads.done)
             self.reads.done.clear()
@@ -653,7 +656,6 @@ class Core:
             if index % CHECKPOINT_EVERY == 0:
                 self.digests.reached(index, self.state.digest)
             self.consistency.applied(index)
-        self.reads.applied(self.applied_index)
 
     def _apply(self, index: int, payload: bytes) -> Applied:
         return self.state.apply(index, payload)

@@ -75,6 +75,15 @@ class LeaderReads:
         else:
             self.ask(answer, own_term_applied, now)
 
+    @property
+    def is_backed_up(self) -> bool:
+        """Whether reads wait for their round to begin."""
+        return bool(self._waiting)
+
+    def forget(self, peer_id: str) -> None:
+        """The member has another disk now, for which the proofs of the last one do not hold."""
+        self._proved.pop(peer_id, None)
+
     def _is_majority(self, peer_ids: list[str]) -> bool:
         """With this member, by the configuration of now: it may have changed since the probe."""
         return sum(map(self._counts, peer_ids)) + 1 >= self._guard.journal.placed.configuration.majority

@@ -44,7 +44,7 @@ class _Frame(NamedTuple):
 
 
 class DiskWatch:
-    """See the module. `look` must be called every few hundredths of a second."""
+    """See the module. `tick` must be called at least every HEARD_SECONDS."""
 
     def __init__(self, limits: Limits, now: float) -> None:
         self._limits = limits

@@ -12,6 +12,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import MAX_ENTRIES_IN_FLIGHT, Core
 from deskraft.node.raft.guards import WINDOW_BYTES
 from deskraft.node.raft.log import FIRST_ENTRY, RaftLog
+from deskraft.node.raft.membership import Change
 from deskraft.node.raft.proposals import MAX_BATCH_BYTES, MAX_COMMAND_BYTES
 from deskraft.node.transport.connection import MAX_UNSENT_BYTES
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
@@ -175,3 +176,55 @@ def test_a_follower_that_the_quorum_needs_is_not_throttled(throttled: tuple[Tabl
     table, leader, lagging = throttled
     table.crash("n2")
     assert write_until_caught_up(table, leader, lagging, 10) < 1.5
+
+
+def test_leadership_can_be_transferred_to_a_throttled_follower(throttled: tuple[Table, Core, Core]) -> None:
+    """Although clients go on writing."""
+    table, leader, lagging = throttled
+    for number in range(1_000, 1_040):
+        table.seats["n1"].execute(number, register(f"u{number}"))
+        table.run(0.05)
+        if number == 1_010:
+            assert lagging.applied_index < ENTRIES / 2
+            leader.change(1, Change("transfer", "n3"))
+    assert table.leads("n3")
+
+
+def test_a_throttled_learner_is_promoted_under_load(throttled: tuple[Table, Core, Core]) -> None:
+    table, leader, _ = throttled
+    table.tending = True
+    assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
+    write_until_caught_up(table, leader, table.join("n4", "n1"), ENTRY)
+    assert leader.counts("n4")
+
+
+@pytest.mark.parametrize("round_trip", [0.1, 0.3, 0.6])
+def test_a_distant_follower_catches_up_under_load(
+    throttled: tuple[Table, Core, Core], round_trip: float
+) -> None:
+    """The load is several times the rate, and the window is full for a part of each round trip."""
+    table, leader, lagging = throttled
+    leader.guard.window_bytes = int(6 * RATE * round_trip)
+    table.hold = lambda a, _b, message: a == "n3" and isinstance(message, m.AppendAnswer)
+    for number in range(1_000, 1_400):
+        table.execute("n1", number, register(f"u{number}", "x" * (RATE // 5)))
+        table.run(0.045)
+        if number % round(round_trip / 0.05) == 0:
+            table.wire, table.held = table.held, []
+        if lagging.applied_index == leader.applied_index:
+            return
+    raise AssertionError(f"{leader.applied_index - lagging.applied_index} entries behind")
+
+
+def test_a_second_backlog_is_throttled_too(throttled: tuple[Table, Core, Core]) -> None:
+    table, leader, lagging = throttled
+    write_until_caught_up(table, leader, lagging, RATE)
+    table.isolate("n3")
+    for number in range(2_000, 2_000 + ENTRIES):
+        table.execute("n1", number, register(f"u{number}", "x" * ENTRY))
+    table.run(0.3)
+    table.heal()
+    for number in range(3_000, 3_010):
+        table.execute("n1", number, register(f"u{number}"))
+        table.run(0.05)
+    assert leader.applied_index - lagging.applied_index > ENTRIES / 2

@@ -1,0 +1,48 @@
+"""Whose word proves leadership for a read: a voter's, from the disk that the configuration names."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.node.raft import messages as m
+from deskraft.node.raft.membership import Change
+from scripts.tools.members.harness import Table, real_clock_afterwards
+
+__all__ = ["real_clock_afterwards"]
+
+
+def answers_at_once(table: Table, asker: str, version: int = 2) -> bool:
+    question = m.encode(m.ReadRequest(7, table.core("n1").guard.term), version)
+    table.deliver((asker, "n1", m.decode(question)))
+    return bool(table.take(m.ReadAnswer))
+
+
+def test_a_question_of_version_1_is_no_proof() -> None:
+    table = Table()
+    table.born("n1")
+    assert answers_at_once(table, "n2")
+    assert not answers_at_once(table, "n2", version=1)
+
+
+def test_a_question_counts_by_the_newest_configuration() -> None:
+    table = Table()
+    leader = table.born("n1")
+    leader.change(1, Change("remove", "n2"))
+    assert leader.journal.placed.index > leader.guard.commit_index
+    assert not answers_at_once(table, "n2")
+    assert answers_at_once(table, "n3")
+
+
+def test_the_word_of_another_disk_never_counts() -> None:
+    """Nor later, when the right disk is back: that one may have voted in a later term."""
+    table = Table()
+    leader = table.born("n1")
+    right = leader.introductions["n2"]
+    table.hold = lambda _a, _b, message: isinstance(message, m.ReadProbe)
+    leader.introduced("n2", replace(right, incarnation="another disk"))
+    leader.read(1)
+    assert not answers_at_once(table, "n2")
+    table.run(0.02)
+    leader.receive("n2", m.ReadProof(leader.guard.term, leader.leader_reads.rounds))
+    leader.introduced("n2", right)
+    assert not table.run(0.3, lambda: 1 in table.seats["n1"].reads)
