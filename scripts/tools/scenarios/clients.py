@@ -16,6 +16,7 @@ from deskraft.statemachine.commands import (
     encode_envelope,
 )
 from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, HOUR, MONTH_MS, NOW_MS, OPEN_CELL, TODAY, birth
 from scripts.tools.scenarios import words
 from scripts.tools.scenarios.scenario import STEPS, Play, ScenarioError
@@ -54,6 +55,16 @@ def running_cluster(play: Play, count: int, leader: str) -> None:
     run_until(play, "all agree")
     world.run(0.3)
     world.trace.clear()
+
+
+@_sentence("{member} raises the cluster to version {number}")
+def raise_version(play: Play, member: str, number: int) -> None:
+    """Until all have applied it. A cluster begins at version 1."""
+    world = play.world
+    _submit(play, member, "upgrade:", f"{words.KEY}version {number}", "", RaiseVersion(number))
+    if not world.run(RUN_SECONDS, lambda: world.core(member).state.version == number):
+        raise ScenarioError(f"the cluster did not reach version {number}")
+    run_until(play, "all agree")
 
 
 # Clients.

@@ -128,6 +128,19 @@ def reads_join_the_round_under_way(core: Core) -> None:
     reads.ask = ask  # type: ignore[method-assign]
 
 
+def any_question_is_a_majority(core: Core) -> None:
+    """F8: a question in the leader's term is answered at once, whoever asks and however many vote."""
+    guarded = core.leader_reads.on_request
+
+    def on_request(peer_id: str, message: m.ReadRequest, own_term_applied: bool, now: float) -> None:
+        if own_term_applied and message.term == core.guard.term:
+            core._send(peer_id, m.ReadAnswer(message.request, core.guard.commit_index))
+        else:
+            guarded(peer_id, message, own_term_applied, now)
+
+    core.leader_reads.on_request = on_request  # type: ignore[method-assign]  # the defect
+
+
 def every_rejection_rewinds(core: Core) -> None:
     """F10: also one that is older than the last rewind."""
 
@@ -200,6 +213,8 @@ CONTROLS: list[tuple[str, Tamper]] = [
     ("read_deposed_leader", reads_without_proof),
     ("read_fresh_leader", reads_without_proof),
     ("read_joins_next_round", reads_join_the_round_under_way),
+    ("read_question_is_proof", any_question_is_a_majority),
+    ("read_in_minority", any_question_is_a_majority),
     ("two_rejections", every_rejection_rewinds),
     ("fast_failover", broken_links_unnoticed),
     ("digest_mismatch", digests_not_compared),
