@@ -18,6 +18,7 @@ from deskraft.api.admin import (
     members,
     pictures,
     reload,
+    service_accounts,
     settings,
     sinks,
     users,
@@ -27,7 +28,7 @@ from deskraft.api.admin import spaces as shaping
 from deskraft.api.admin.reports import booking_report, utilisation
 from deskraft.api.admin.tables import imports, table_exports
 from deskraft.api.admin.webhook_tools import WebhookTools
-from deskraft.api.auth import browser_session, hand_over, password_recovery, sessions
+from deskraft.api.auth import browser_session, client_credentials, hand_over, password_recovery, sessions
 from deskraft.api.auth.access_tokens import TokenUses
 from deskraft.api.auth.feed_secrets import FeedSecrets
 from deskraft.api.auth.login_throttle import DeviceTokens, LoginThrottle
@@ -97,6 +98,8 @@ API_CALLS = (
     *address_refusal.CALLS,
     *choices.CALLS,
     *tokens.CALLS,
+    *service_accounts.CALLS,
+    *client_credentials.CALLS,
     *devices.CALLS,
     *users.CALLS,
     *groups.CALLS,

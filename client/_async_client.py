@@ -25,6 +25,7 @@ from deskraft.client.admin.groups import Groups
 from deskraft.client.admin.keys import Keys
 from deskraft.client.admin.mail_texts import MailTexts
 from deskraft.client.admin.security_log import SecurityLog
+from deskraft.client.admin.service_accounts import ServiceAccounts
 from deskraft.client.admin.sinks import Sinks
 from deskraft.client.admin.tables import Tables
 from deskraft.client.admin.webhooks import Webhooks
@@ -41,7 +42,17 @@ __all__ = ["Client", "new_key"]
 
 
 class Client(
-    Browsing, Bookings, Door, SecurityLog, Tables, Keys, MailTexts, SingleSignOn, Membership, Events
+    Browsing,
+    Bookings,
+    Door,
+    SecurityLog,
+    Tables,
+    Keys,
+    ServiceAccounts,
+    MailTexts,
+    SingleSignOn,
+    Membership,
+    Events,
 ):
     """A person's (or nobody's) view of the cluster. See the module for an example.
 

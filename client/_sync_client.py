@@ -188,6 +188,11 @@ class Client(Blocking):
     jwks = call(_async_client.Client.jwks)
     cluster_keys = call(_async_client.Client.cluster_keys)
     rotate_signing_key = call(_async_client.Client.rotate_signing_key)
+    service_accounts = call(_async_client.Client.service_accounts)
+    add_service_account = call(_async_client.Client.add_service_account)
+    remove_service_account = call(_async_client.Client.remove_service_account)
+    make_service_token = call(_async_client.Client.make_service_token)
+    revoke_service_token = call(_async_client.Client.revoke_service_token)
 
     events = items(_async_client.Client.events)
     events_page = call(_async_client.Client.events_page)

@@ -112,13 +112,24 @@ class People:
         return (await self._client.send("GET", f"{_ME}/tokens", None, accounts.AccessTokensView)).items
 
     async def make_token(
-        self, name: str, scopes: Sequence[str], *, expires_in_days: int = 90, key: str | None = None
+        self,
+        name: str,
+        scopes: Sequence[str],
+        *,
+        expires_in_days: int = 90,
+        space_ids: Sequence[str] = (),
+        key: str | None = None,
     ) -> NewAccessToken:
         """Let a program act for one, as far as the scopes go: `Client(servers, token=…)`. It is shown this once.
 
-        Raises Refused: "too-many-tokens".
+        With `space_ids` it is for those spaces only. Raises Refused: "too-many-tokens", "unknown-space".
         """
-        body = {"name": name, "scopes": list(scopes), "expires_in_days": expires_in_days}
+        body = {
+            "name": name,
+            "scopes": list(scopes),
+            "expires_in_days": expires_in_days,
+            "space_ids": list(space_ids),
+        }
         return await self._client.send("POST", f"{_ME}/tokens", body, NewAccessToken, key=key)
 
     async def revoke_token(self, token_id: str, *, key: str | None = None) -> None:

@@ -11,7 +11,7 @@ from typing import get_args
 from deskraft.statemachine import commands as c
 from deskraft.statemachine.commands import accounts as p
 from deskraft.statemachine.commands import delivery as o
-from deskraft.statemachine.records.access_tokens import NoteTokenUse, RevokeToken
+from deskraft.statemachine.records.access_tokens import NoteTokenUse, RemoveServiceAccount, RevokeToken
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
@@ -61,6 +61,7 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         p.EraseAccount,
         NoteTokenUse,
         RevokeToken,
+        RemoveServiceAccount,
         SetRegistration,
         WithdrawInvitation,
         p.RemoveDevice,

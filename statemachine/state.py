@@ -19,6 +19,7 @@ show in it before some outcome depends on that row: `FrozenState.checksum` cover
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from hashlib import blake2b
 from typing import Any
 
@@ -38,6 +39,7 @@ from deskraft.statemachine.accounts import (
     password_recovery,
     registration,
     security_log,
+    service_accounts,
     sso,
     sso_settings,
     users,
@@ -137,7 +139,13 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Code, Outcome, Remembered
 from deskraft.statemachine.records import Booking, BookingChange, Session, User
-from deskraft.statemachine.records.access_tokens import MakeToken, NoteTokenUse, RevokeToken
+from deskraft.statemachine.records.access_tokens import (
+    AddServiceAccount,
+    MakeToken,
+    NoteTokenUse,
+    RemoveServiceAccount,
+    RevokeToken,
+)
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
@@ -265,6 +273,8 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     MakeToken: (access_tokens.make_token, True),
     RevokeToken: (access_tokens.revoke_token, True),
     NoteTokenUse: (access_tokens.note_token_use, False),
+    AddServiceAccount: (service_accounts.add, True),
+    RemoveServiceAccount: (service_accounts.remove, True),
     AddDataKey: (key_ring.add_data_key, False),
     RewrapDataKey: (key_ring.rewrap_data_key, False),
     RotateSigningKey: (key_ring.rotate_signing_key, True),
@@ -438,7 +448,7 @@ class State(Tables):
             if session.id in self.accounts.tokens:
                 if type(command) in access_tokens.NOT_BY_TOKEN:
                     return context.refuse("forbidden")
-                token_id = session.id
+                token_id, rule = session.id, partial(access_tokens.by_token, rule)
         if lasting and self.idempotency.keys_left(scope) <= 0:
             if not self.goes_on_without_keys(scope, command):
                 return context.refuse("too-many-keys")

@@ -1,4 +1,4 @@
-"""The access tokens of one's programs: made, listed and ended by the person who is logged in, never by a token."""
+"""Access tokens, one's own and those of service accounts: made, listed and ended by a person who is logged in, never by a token."""
 
 from __future__ import annotations
 
@@ -6,9 +6,10 @@ from typing import Annotated
 
 from aiohttp import web
 from msgspec import Meta
+from msgspec.structs import asdict
 
 from deskraft.api.auth.access_tokens import text_of
-from deskraft.api.auth.scopes import Scope
+from deskraft.api.auth.scopes import BY_SPACE, Scope
 from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
@@ -17,7 +18,7 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.node.config.derived_secrets import hash_of
-from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_TOKEN_MS, MAX_TOKEN_SCOPES
+from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_TOKEN_MS, MAX_TOKEN_SCOPES, MAX_TOKEN_SPACES
 from deskraft.statemachine.records.access_tokens import AccessToken, MakeToken, RevokeToken
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import AccessTokensView, AccessTokenView, NewAccessTokenView
@@ -33,29 +34,35 @@ class TokenBody(Body, frozen=True, omit_defaults=True):
     ]
     scopes: Annotated[tuple[Scope, ...], Meta(min_length=1, max_length=MAX_TOKEN_SCOPES)]
     expires_in_days: Annotated[int, Meta(ge=1, le=MAX_TOKEN_MS // DAY_MS)] = 90
+    space_ids: Annotated[
+        tuple[Annotated[str, Meta(max_length=MAX_ID_CHARS)], ...],
+        Meta(max_length=MAX_TOKEN_SPACES, description="Only for these spaces; none: for all."),
+    ] = ()
 
 
 async def make(context: RequestContext, body: TokenBody) -> web.Response:
     """`POST /api/v1/me/tokens`. The token is in this answer and in no other; a repeated request gets the same."""
+    if body.space_ids and (unbounded := sorted(set(body.scopes) - BY_SPACE)):
+        raise Refusal(
+            "invalid-body",
+            errors=[("/space_ids", f"cannot limit {', '.join(unbounded)}: make another token for that")],
+        )
     secrets = context.services.token_secrets
     token_id = uuid7(context.services.replica.now_ms())
     scopes = tuple(sorted(set(body.scopes)))
     secret_hash = hash_of(secrets.new(token_id))
-    command = MakeToken(token_id, body.name, secret_hash, scopes, body.expires_in_days * DAY_MS)
+    lifetime_ms, space_ids = body.expires_in_days * DAY_MS, tuple(sorted(set(body.space_ids)))
+    command = MakeToken(
+        token_id, body.name, secret_hash, scopes, lifetime_ms, space_ids, service_in_path(context)
+    )
     outcome = await context.carry_out(command, body)
     made = outcome.result
     assert isinstance(made, AccessToken)
     secret = secrets.of(made)
     if secret is None:  # repeated after the line of the secret is gone that it was made from
         raise Refusal("token-not-found")
-    view = token_view(made)
-    return json_answer(
-        NewAccessTokenView(
-            view.id, view.name, view.scopes, view.created_at, view.expires_at, view.used_at, text_of(secret)
-        ),
-        outcome.index,
-        status=201,
-    )
+    view = NewAccessTokenView(**asdict(token_view(made)), token=text_of(secret))
+    return json_answer(view, outcome.index, status=201)
 
 
 async def list_all(context: RequestContext, _: None) -> web.Response:
@@ -68,7 +75,13 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 async def revoke(context: RequestContext, _: None) -> web.Response:
     """`DELETE /api/v1/me/tokens/{token_id}`."""
     token_id = context.request.match_info["token_id"][: MAX_ID_CHARS + 1]
-    return empty_answer((await context.carry_out(RevokeToken(token_id), EmptyBody())).index)
+    command = RevokeToken(token_id, service_in_path(context))
+    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+
+
+def service_in_path(context: RequestContext) -> str:
+    """The service account that the call is about; empty for one's own tokens."""
+    return context.request.match_info.get("user_id", "")[: MAX_ID_CHARS + 1]
 
 
 def tokens_of(state: State, user_id: str) -> list[AccessTokenView]:
@@ -86,6 +99,7 @@ def token_view(token: AccessToken) -> AccessTokenView:
         instant_of_ms(token.created_at_ms),
         instant_of_ms(token.expires_at_ms),
         instant_of_ms(token.used_at_ms) if token.used_at_ms else None,
+        list(token.space_ids),
     )
 
 
@@ -95,7 +109,7 @@ CALLS = (
     Endpoint("GET", _MINE, "My access tokens", list_all, {200: AccessTokensView}, problems=("unavailable",)),
     Endpoint(
         "POST", _MINE, "Make an access token for a program", make, {201: NewAccessTokenView}, body=TokenBody,
-        problems=("too-many-tokens", "token-not-found", "no-room", *_WRITE_PROBLEMS),
+        problems=("too-many-tokens", "token-not-found", "unknown-space", "no-room", *_WRITE_PROBLEMS),
     ),
     Endpoint(
         "DELETE", _MINE + "/{token_id}", "Revoke an access token", revoke, {204: None},

@@ -277,6 +277,7 @@ def _record_view(record: AuditRecord, state: State) -> AuditRecordView:
         subject_login=_login(state, record.subject),
         detail=record.detail,
         token=record.token or None,
+        token_name=token.name if (token := state.accounts.tokens.get(record.token)) else None,
     )
 
 

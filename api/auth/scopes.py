@@ -22,6 +22,8 @@ Scope = Literal[
 NEVER = "never"  # only for somebody who has logged in
 ALWAYS = ""
 PART_OF = {"admin:backup": "admin:cluster"}  # the wider scope opens these calls, too
+# Those that a token for some spaces only may have: `space_bounds.py`.
+BY_SPACE = frozenset({"bookings:read", "bookings:write", "admin:spaces", "admin:reports"})
 
 _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/me/favourites", "bookings"),
@@ -29,6 +31,7 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/me/", NEVER),
     ("/api/v1/auth/", NEVER),
     ("/api/v1/admin/sso", NEVER),
+    ("/api/v1/admin/service-accounts", NEVER),
     ("/api/v1/admin/spaces", "admin:spaces"),
     ("/api/v1/admin/holidays", "admin:spaces"),
     ("/api/v1/admin/users", "admin:people"),
@@ -47,6 +50,11 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/metrics", "admin:cluster"),
     ("/", "bookings"),
 )
+
+
+def covers(scopes: tuple[str, ...], scope: str) -> bool:
+    """Whether these scopes open the calls of that one."""
+    return scope == ALWAYS or scope in scopes or PART_OF.get(scope) in scopes
 
 
 @cache

@@ -63,6 +63,13 @@ def idle_ms(state: State, user_id: str) -> int:
     return ADMINISTRATOR_IDLE_MS if user_id in state.accounts.administrators else IDLE_MS
 
 
+class UnknownHere(Refusal):
+    """The token, or its signing key, may be one that this node has not heard of yet."""
+
+    def __init__(self) -> None:
+        super().__init__("unauthenticated")
+
+
 class Identity(NamedTuple):
     """Whom a verified access token speaks for."""
 
@@ -70,6 +77,7 @@ class Identity(NamedTuple):
     session_id: str
     expires_ms: int = 0  # when the token runs out; the session may live on
     generation: int = 0  # of the session, when the token was made
+    scopes: tuple[str, ...] = ()  # of a program: then `session_id` names its token
 
     def is_replaced(self, session: Session, now_ms: int) -> bool:
         """Whether the token ended with a refresh of its session. A node that has not heard of the refresh yet lets it pass."""
@@ -112,7 +120,14 @@ class AccessTokens:
         self._signed: OrderedDict[str, _Verified] = OrderedDict()  # by EdDSA, oldest first
         self._turned_ms = 0
 
-    def issue(self, session: Session, issued_ms: int | None = None) -> str:
+    def issue(
+        self,
+        session: Session,
+        issued_ms: int | None = None,
+        *,
+        scope: str = "",
+        seconds: int = ACCESS_SECONDS,
+    ) -> str:
         """A token that begins now; without a time, the one since the last rotation: the same session gives the same token."""
         issued_ms = session.rotated_at_ms if issued_ms is None else issued_ms
         issued = issued_ms // 1000
@@ -123,16 +138,11 @@ class AccessTokens:
             "sid": session.id,
             "gen": session.generation,
             "iat": issued,
-            "exp": issued + ACCESS_SECONDS,
+            "exp": issued + seconds,
+            **({"scope": scope} if scope else {}),
         }
         key = (self._ring and self._ring.signing(issued_ms)) or self._line(self._keys.active_kid)
         return self._codec.encode(claims, key.signs, algorithm=key.algorithm, headers={"kid": key.id})
-
-    def may_have_new_key(self, token: str) -> bool:
-        """Whether another node may have signed it with a key that this one has not heard of yet."""
-        if not token or token in self._young or token in self._old or self._ring is None:
-            return False
-        return self._ring.may_be_new(_kid_of(token))
 
     def verify(self, token: str, now_ms: int) -> Identity:
         """Whose token it is. Raises `Refusal("unauthenticated")`, which never tells what exactly was wrong."""
@@ -160,6 +170,8 @@ class AccessTokens:
         kid = _kid_of(token)
         key = self._line(kid) if kid in self._keys else None
         if key is None and self._ring is not None:
+            if self._ring.may_be_new(kid):
+                raise UnknownHere
             key = self._ring.verifying(kid, now_ms)
         if key is None:
             raise Refusal("unauthenticated")
@@ -197,7 +209,8 @@ class AccessTokens:
             raise Refusal("unauthenticated")
         if issued * 1000 > now_ms + CLOCK_LEEWAY_SECONDS * 1000 or expires - issued > ACCESS_SECONDS:
             raise Refusal("unauthenticated")
-        return _Verified(Identity(user_id, session_id, expires * 1000, generation), expires * 1000)
+        scopes = tuple(str(claims.get("scope", "")).split())
+        return _Verified(Identity(user_id, session_id, expires * 1000, generation, scopes), expires * 1000)
 
 
 def _kid_of(token: str) -> str:

@@ -18,6 +18,7 @@ from time import perf_counter
 from aiohttp import web
 from aiohttp.http_exceptions import BadHttpMessage
 
+from deskraft.api.auth.space_bounds import refuse_other_spaces
 from deskraft.api.booking.day_grid import UnknownZoneError
 from deskraft.api.core.access_log import TOLD, Told, id_of
 from deskraft.api.core.compression import is_shortened, shorten
@@ -135,6 +136,8 @@ class Dispatcher:
                     context.identity()  # before the body: strangers cost little
                 body = await context.read_body()
                 await context.wait_for_min_index()
+                if context.token_spaces:
+                    await refuse_other_spaces(context, body)
                 answer = await call.handler(context, body)
                 shortened = call.compressed and answer.status == 200 and is_shortened(request, answer)
                 if call.tagged:

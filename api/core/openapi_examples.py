@@ -123,6 +123,7 @@ BODIES: dict[str, dict[str, Any]] = {
     "SettingsBody": {"backups": {"every_minutes": 360, "keep": 28, "folder": "/var/backups/deskraft"}},
     "SpaceChangeBody": {"name": "Headquarters", "policy": {"horizon_days": 90, "live_bookings": 5}},
     "TokenBody": {"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
+    "ServiceAccountBody": {"login": "lobby", "description": "The display in the hall"},
     "RotateKeyBody": {"algorithm": "EdDSA", "max_age_days": 90},
     "DeviceBody": {
         "endpoint": "https://push.example/send/c1KrmpTuRm",

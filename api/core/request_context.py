@@ -20,8 +20,8 @@ from aiohttp import web
 
 from deskraft.api.auth.access_tokens import PREFIX, hash_of_token
 from deskraft.api.auth.rights import acting_user
-from deskraft.api.auth.scopes import ALWAYS, NEVER, PART_OF, scope_of
-from deskraft.api.auth.tokens import Identity
+from deskraft.api.auth.scopes import NEVER, covers, scope_of
+from deskraft.api.auth.tokens import Identity, UnknownHere
 from deskraft.api.core.access_log import PERSON
 from deskraft.api.core.client_address import Client, client_of
 from deskraft.api.core.endpoint import Endpoint
@@ -62,6 +62,7 @@ class RequestContext:
         "request",
         "services",
         "stage",
+        "token_spaces",
     )
 
     def __init__(self, services: Services, request: web.Request, call: Endpoint, deadline: float) -> None:
@@ -71,6 +72,7 @@ class RequestContext:
         self.query: dict[str, Any] = {}
         self.index = 0  # the log index that the answer reflects; 0 stands for the one applied at its end
         self.stage = "waiting"  # or "receiving", "writing", "written": what a failure now would mean
+        self.token_spaces: tuple[str, ...] = ()  # to which the caller's token is limited; set by `identity`
         self._loop = asyncio.get_running_loop()
         self._deadline = deadline
         self._identity: Identity | None = None
@@ -183,39 +185,50 @@ class RequestContext:
         """Whom the access token speaks for; whether the session lives is not judged here."""
         if self._identity is None:
             now_ms, text = self.services.replica.now_ms(), self.bearer_token()
-            if text.startswith(PREFIX):
-                self._identity = self._identity_by_token(text, now_ms)
-            else:
-                self._identity = self.services.access_tokens.verify(text, now_ms)
-            self.request[PERSON] = self._identity.user_id
+            tokens = self.services.access_tokens
+            identity = (
+                self._identity_by_token(text) if text.startswith(PREFIX) else tokens.verify(text, now_ms)
+            )
+            if identity.scopes:
+                self._admit_program(identity, now_ms)
+            self._identity = identity
+            self.request[PERSON] = identity.user_id
         return self._identity
 
-    def _identity_by_token(self, text: str, now_ms: int) -> Identity:
-        """Whose program asks. Raises `Refusal` for a token that is none of ours, and for a call that is beyond its scopes."""
-        token = self.services.replica.state.accounts.tokens_by_hash.get(hash_of_token(text) or b"")
-        if token is None or token.expires_at_ms <= now_ms:
+    def _identity_by_token(self, text: str) -> Identity:
+        """Whose program asks. Raises `Refusal` for a token that is none of ours."""
+        secret_hash = hash_of_token(text)
+        if secret_hash is None:
+            raise Refusal("unauthenticated")
+        token = self.services.replica.state.accounts.tokens_by_hash.get(secret_hash)
+        if token is None:
+            raise UnknownHere
+        return Identity(token.user_id, token.id, token.expires_at_ms, scopes=token.scopes)
+
+    def _admit_program(self, identity: Identity, now_ms: int) -> None:
+        """Raises `Refusal` for a token that has ended, and for a call that is beyond its scopes."""
+        token = self.services.replica.state.accounts.tokens.get(identity.session_id)
+        if token is None:
+            raise UnknownHere
+        if token.expires_at_ms <= now_ms:
             raise Refusal("unauthenticated")
         scope = scope_of(self.call.method, self.call.path)
         if scope == NEVER:
             raise Refusal("not-in-scope", "This is for people who have logged in, not for programs.")
-        if scope != ALWAYS and scope not in token.scopes and PART_OF.get(scope) not in token.scopes:
+        if not covers(identity.scopes, scope):
             raise Refusal(
                 "not-in-scope", f"The access token needs the scope {scope}.", members={"scope": scope}
             )
         self.services.token_uses.note(token)
-        return Identity(token.user_id, token.id, token.expires_at_ms)
+        self.token_spaces = token.space_ids
 
     async def catch_up_with_token(self) -> None:
-        """A token, or its signing key, may have been made a moment ago on another node: see to it that this one knows it. Others cost nothing."""
-        text = self.request.headers.get("Authorization", "").partition(" ")[2].strip()
-        if not text.startswith(PREFIX):
-            if self.services.access_tokens.may_have_new_key(text):
-                await self.services.replica.read_index(self.remaining_seconds())
-            return
-        secret_hash = hash_of_token(text)
-        replica = self.services.replica
-        if secret_hash is not None and secret_hash not in replica.state.accounts.tokens_by_hash:
-            await replica.read_index(self.remaining_seconds())
+        """Identify the caller, if any. A token or its key may have been made a moment ago on another node. Raises `Refusal`."""
+        try:
+            self.identity_if_given()
+        except UnknownHere:
+            await self.services.replica.read_index(self.remaining_seconds())
+            self.identity()
 
     def bearer_token(self) -> str:
         """What `Authorization` holds, whatever it is. Raises `Refusal` without one."""

@@ -74,7 +74,9 @@ class ChallengeView(Struct, frozen=True):
 
 
 class AccessTokenView(Struct, frozen=True):
-    """By which a program acts for somebody, as far as `scopes` go. `used_at`: when last, to the day; null: never."""
+    """By which a program acts for somebody, as far as `scopes` go. `used_at`: when last, to the day; null: never. With `space_ids` it is
+    for those spaces only.
+    """
 
     id: str
     name: str
@@ -82,12 +84,39 @@ class AccessTokenView(Struct, frozen=True):
     created_at: Instant
     expires_at: Instant
     used_at: Instant | None
+    space_ids: list[str]
 
 
 class NewAccessTokenView(AccessTokenView, frozen=True):
     """The same with the `token` itself, which is shown this once."""
 
     token: str
+
+
+class ClientTokenView(Struct, frozen=True):
+    """The answer to OAuth client credentials (RFC 6749, 5.1)."""
+
+    access_token: str
+    token_type: str
+    expires_in: int
+    scope: str
+
+
+class ServiceAccountView(Struct, frozen=True):
+    """A user that is a program. `id` is a user id."""
+
+    id: str
+    login: str
+    role: Annotated[str, known("user", "admin")]
+    description: str
+    blocked: bool
+    tokens: list[AccessTokenView]
+
+
+class ServiceAccountsView(Struct, frozen=True):
+    """All service accounts, oldest first."""
+
+    items: list[ServiceAccountView]
 
 
 class AccessTokensView(Struct, frozen=True):
@@ -274,7 +303,7 @@ class OneTimePasswordView(Struct, frozen=True):
 
 class AuditRecordView(Struct, frozen=True):
     """One administrative act. `id` names the change; logins are those of today, null when there is none any more. `token` is the id of the access
-    token by which it was done; null: the actor was logged in.
+    token by which it was done; null: the actor was logged in. `token_name` is there until the token ends.
     """
 
     id: str
@@ -287,6 +316,7 @@ class AuditRecordView(Struct, frozen=True):
     subject_login: str | None
     detail: str
     token: str | None = None
+    token_name: str | None = None
 
 
 class AuditView(Struct, frozen=True):

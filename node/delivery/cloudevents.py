@@ -28,7 +28,7 @@ from deskraft.statemachine.events import Event
 from deskraft.statemachine.events import accounts as people
 from deskraft.statemachine.events import delivery as outbox
 from deskraft.statemachine.records import CELL_MS, GUEST, NOBODY, Booking, Session, Space
-from deskraft.statemachine.records.access_tokens import TokenMade, TokenRevoked
+from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
 from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
@@ -355,6 +355,13 @@ def _user_story(what: str, event: Any, *fields: str, owner: bool = True) -> Even
     return EventStory(f"deskraft.user.{what}", f"users/{event.user_id}", event.at_ms, data, users)
 
 
+def _token_acted(event: TokenActed) -> EventStory:
+    story = _user_story("token-acted", event, "token_id")
+    story.data["first_event_id"] = place_text((event.index, event.first))
+    story.data["last_event_id"] = place_text((event.index, event.last))
+    return story
+
+
 def _group_set(event: people.GroupSet) -> EventStory:
     group = event.group
     data = {"group_id": group.id, "name": group.name, "by_user_id": event.by_user_id}
@@ -499,6 +506,7 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     AddressReplaced: lambda event: _user_story("address-replaced", event),
     TokenMade: lambda event: _user_story("token-made", event, "token_id"),
     TokenRevoked: lambda event: _user_story("token-revoked", event, "token_id"),
+    TokenActed: _token_acted,
     CalendarOpened: lambda event: _user_story("calendar-opened", event),
     CalendarClosed: lambda event: _user_story("calendar-closed", event),
     KioskAdded: lambda event: _kiosk_story("added", event),

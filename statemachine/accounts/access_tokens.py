@@ -6,18 +6,21 @@ finds one gets no further tokens, no password and no other address by it. What i
 **At once, everywhere**, as sessions are: whether a token lives is asked of the state. It ends by its time, when it is revoked, and with all that
 logs a user out everywhere: a block, a change or reset of the password, "log out everywhere", the end of the account.
 
-**The audit** names the token by which an act was done (`AuditRecord.token`).
+**The audit** names the token by which an act was done (`AuditRecord.token`), and so does the feed (`TokenActed`).
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import get_args
 
 from msgspec import structs
 
+from deskraft.statemachine.accounts import audit
 from deskraft.statemachine.accounts.users import is_id, is_text
 from deskraft.statemachine.commands import (
     CloseSession,
+    Command,
     Envelope,
 )
 from deskraft.statemachine.commands.accounts import ChangePassword, EndSessions, EraseAccount
@@ -26,16 +29,20 @@ from deskraft.statemachine.limits import (
     MAX_ID_CHARS,
     MAX_TOKEN_MS,
     MAX_TOKEN_SCOPES,
+    MAX_TOKEN_SPACES,
     MAX_TOKENS,
     MAX_TOKENS_PER_USER,
     TOKEN_USE_NOTED_MS,
 )
-from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.records.access_tokens import (
     AccessToken,
+    AddServiceAccount,
     MakeToken,
     NoteTokenUse,
+    RemoveServiceAccount,
     RevokeToken,
+    TokenActed,
     TokenMade,
     TokenRevoked,
 )
@@ -54,16 +61,38 @@ NOT_BY_TOKEN = frozenset(
         MakeToken,
         OpenCalendar,  # its address would outlive the token
         RevokeToken,
+        AddServiceAccount,
+        RemoveServiceAccount,
         SetNotifications,
         *get_args(SsoCommand),
     }
 )
 
 
+def by_token(
+    rule: Callable[[Tables, ApplyContext, Envelope, Command], Outcome],
+    tables: Tables,
+    context: ApplyContext,
+    envelope: Envelope,
+    command: Command,
+) -> Outcome:
+    """Carry out the command of a token, and name the token behind the events that came of it."""
+    first = len(context.events)
+    outcome = rule(tables, context, envelope, command)
+    if (last := len(context.events) - 1) >= first:
+        context.record(
+            TokenActed(envelope.scope, envelope.session_id, context.index, first, last, context.now_ms)
+        )
+    return outcome
+
+
 def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: MakeToken) -> Outcome:
-    """A new token of the session's user."""
+    """A new token of the session's user, or of a service account."""
     accounts = tables.accounts
-    user_id = accounts.sessions[envelope.session_id].user_id
+    actor_id = accounts.sessions[envelope.session_id].user_id
+    user_id = command.service_id or actor_id
+    if (obstacle := _why_not(tables, actor_id, command.service_id)) is not None:
+        return context.refuse(obstacle)
     if (
         not is_id(command.token_id)
         or command.token_id in accounts.tokens
@@ -73,8 +102,13 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         or not 0 < len(command.scopes) <= MAX_TOKEN_SCOPES
         or not all(0 < len(each) <= MAX_ID_CHARS for each in command.scopes)
         or not 0 < command.lifetime_ms <= MAX_TOKEN_MS
+        or len(command.space_ids) > MAX_TOKEN_SPACES
     ):
         return context.refuse("malformed")
+    if any(each not in tables.spaces.by_id for each in command.space_ids):
+        return context.refuse("unknown-space")
+    if (standing := accounts.standings.get(user_id)) is not None and standing.blocked_at_ms:
+        return context.refuse("person-blocked")
     if (
         len(accounts.tokens_by_user.get(user_id, ())) >= MAX_TOKENS_PER_USER
         or len(accounts.tokens) >= MAX_TOKENS
@@ -90,17 +124,39 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         context.now_ms + command.lifetime_ms,
         0,
         context.revision,
+        command.space_ids,
     )
     accounts.put_token(token)
-    return Outcome("ok", context.index, context.record(TokenMade(user_id, token.id, context.now_ms)), token)
+    position = context.record(TokenMade(user_id, token.id, context.now_ms))
+    if command.service_id:
+        detail = " ".join((token.id, *token.scopes, *token.space_ids))
+        audit.record(tables, context.index, position, actor_id, "service-token-made", user_id, detail)
+    return Outcome("ok", context.index, position, token)
 
 
 def revoke_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: RevokeToken) -> Outcome:
-    """End one of one's own."""
+    """End one of one's own, or one of a service account."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if (obstacle := _why_not(tables, actor_id, command.service_id)) is not None:
+        return context.refuse(obstacle)
     token = tables.accounts.tokens.get(command.token_id)
-    if token is None or token.user_id != tables.accounts.sessions[envelope.session_id].user_id:
+    if token is None or token.user_id != (command.service_id or actor_id):
         return context.refuse("token-not-found")
-    return Outcome("ok", context.index, _revoke(tables, context, token))
+    position = _revoke(tables, context, token)
+    if command.service_id:
+        audit.record(
+            tables, context.index, position, actor_id, "service-token-revoked", token.user_id, token.id
+        )
+    return Outcome("ok", context.index, position)
+
+
+def _why_not(tables: Tables, actor_id: str, service_id: str) -> Code | None:
+    """Administrators manage the tokens of service accounts, and nobody those of another person."""
+    if not service_id:
+        return None
+    if actor_id not in tables.accounts.administrators:
+        return "forbidden"
+    return None if service_id in tables.accounts.services else "user-not-found"
 
 
 def revoke_all(tables: Tables, context: ApplyContext, user_id: str) -> None:

@@ -160,6 +160,8 @@ def reset_password(
     user, refusal = _subject(tables, context, envelope, command.user_id)
     if user is None:
         return context.refuse(refusal)
+    if user.id in tables.accounts.services:
+        return context.refuse("forbidden")
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     end_all_sessions(tables, context, user.id, "password-reset")
     _drop_own_links(tables, user.id)
@@ -263,6 +265,7 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
     tables.accounts.drop_standing(user.id)
     tables.accounts.put_own_limits(OwnLimits(user.id))
     tables.accounts.drop_choices(user.id)
+    tables.accounts.services.pop(user.id, None)
     tables.accounts.drop_calendars(user.id)
     for identity in tables.sso.identities_of(user.id):
         tables.sso.drop_identity(identity)
@@ -367,10 +370,11 @@ def is_active_administrator(tables: Tables, user_id: str) -> bool:
 
 
 def is_last_administrator(tables: Tables, user: User) -> bool:
-    """Whether no other one is active; while passwords are off, no other one who keeps a password."""
+    """Whether no other one is active; while passwords are off, no other one who keeps a password. Service accounts do not count."""
     counted = tables.sso.break_glass or tables.accounts.administrators
     return is_active_administrator(tables, user.id) and not any(
-        other != user.id and is_active_administrator(tables, other) for other in counted
+        other != user.id and other not in tables.accounts.services and is_active_administrator(tables, other)
+        for other in counted
     )
 
 

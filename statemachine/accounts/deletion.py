@@ -87,5 +87,6 @@ def _is_kept(tables: Tables, user: User) -> bool:
         or (standing is not None and (standing.staff_of or standing.blocked_at_ms))
         or user.id in accounts.sessions_by_user
         or user.id in accounts.tokens_by_user
+        or user.id in accounts.services
         or tables.bookings.upcoming_of(user.id, tables.now_ms)
     )

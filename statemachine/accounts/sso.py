@@ -167,6 +167,8 @@ def answer_applicant(
     if command.existing != (command.login_key in accounts.users_by_login):
         return context.refuse("user-not-found" if command.existing else "login-taken")
     user_id = accounts.users_by_login.get(command.login_key, applicant.id)
+    if user_id in accounts.services:
+        return context.refuse("forbidden")
     if claims.provider_id in sso.by_user.get(user_id, ()):
         return context.refuse("identity-taken")
     if _is_full(tables):

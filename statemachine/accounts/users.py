@@ -125,9 +125,9 @@ def open_session(tables: Tables, context: ApplyContext, _envelope: Envelope, com
 
 
 def why_no_password(tables: Tables, user: User) -> Code | None:
-    """Why single sign-on keeps a user from logging in by password; None when it does not."""
+    """Why a user cannot log in by password: single sign-on, or being a service account. None when they can."""
     named = tables.sso.break_glass
-    if named and (user.id not in named or user.role != "admin"):
+    if user.id in tables.accounts.services or (named and (user.id not in named or user.role != "admin")):
         return "passwords-off"
     return "sso-not-allowed" if is_deactivated(tables, user.id) else None
 

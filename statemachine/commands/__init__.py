@@ -20,7 +20,13 @@ from deskraft.statemachine.commands.accounts import PeopleCommand
 from deskraft.statemachine.commands.delivery import OutboxCommand
 from deskraft.statemachine.limits import MAX_STAMP_MS
 from deskraft.statemachine.records import Record, Role, Seat
-from deskraft.statemachine.records.access_tokens import MakeToken, NoteTokenUse, RevokeToken
+from deskraft.statemachine.records.access_tokens import (
+    AddServiceAccount,
+    MakeToken,
+    NoteTokenUse,
+    RemoveServiceAccount,
+    RevokeToken,
+)
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
@@ -357,6 +363,8 @@ Command = (
     | MakeToken
     | RevokeToken
     | NoteTokenUse
+    | AddServiceAccount
+    | RemoveServiceAccount
     | KeyCommand
     | OpenCalendar
     | CloseCalendar

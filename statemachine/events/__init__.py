@@ -12,7 +12,7 @@ from typing import Literal
 from deskraft.statemachine.events.accounts import PeopleEvent
 from deskraft.statemachine.events.delivery import OutboxEvent
 from deskraft.statemachine.records import Booking, CheckInRule, Record, Role, Session, Space
-from deskraft.statemachine.records.access_tokens import TokenMade, TokenRevoked
+from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
 from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
@@ -258,6 +258,7 @@ Event = (
     | AddressReplaced
     | TokenMade
     | TokenRevoked
+    | TokenActed
     | CalendarOpened
     | CalendarClosed
     | KioskAdded

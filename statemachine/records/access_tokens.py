@@ -1,17 +1,17 @@
-"""Tokens by which programs act for a person: the record, its events, and the commands 110 to 112 of the log.
+"""Access tokens and service accounts: the records, their events, and the commands 110 to 112, 184 and 185 of the log.
 
-The rules: `accounts/access_tokens.py`.
+The rules: `accounts/access_tokens.py` and `accounts/service_accounts.py`.
 """
 
 from __future__ import annotations
 
-from deskraft.statemachine.records import Record, Session
+from deskraft.statemachine.records import Record, Role, Session
 
 
 class AccessToken(Record, frozen=True, tag="token"):
     """A program that has the secret acts for the user, as far as `scopes` go. The state holds a SHA-256 of the secret.
 
-    `used_at_ms` is when it was used last, to the day; 0: never.
+    `used_at_ms` is when it was used last, to the day; 0: never. With `space_ids` it is for those spaces only.
     """
 
     id: str
@@ -23,6 +23,7 @@ class AccessToken(Record, frozen=True, tag="token"):
     expires_at_ms: int
     used_at_ms: int
     revision: str
+    space_ids: tuple[str, ...] = ()
 
     @property
     def has_role(self) -> bool:
@@ -43,6 +44,24 @@ class AccessToken(Record, frozen=True, tag="token"):
         )
 
 
+class ServiceAccount(Record, frozen=True):
+    """Marks a user as a program."""
+
+    user_id: str
+    description: str
+
+
+class TokenActed(Record, frozen=True, tag="token-acted"):
+    """The events just before this one, from the first to the last that it names, came of a request by an access token."""
+
+    user_id: str
+    token_id: str
+    index: int
+    first: int
+    last: int
+    at_ms: int
+
+
 class TokenMade(Record, frozen=True, tag="token-made"):
     """A program may act for a user from now on."""
 
@@ -60,22 +79,41 @@ class TokenRevoked(Record, frozen=True, tag="token-revoked"):
 
 
 class MakeToken(Record, frozen=True, tag=110):
-    """Let a program act for the session's user."""
+    """Let a program act for the session's user, or as a service account."""
 
     token_id: str
     name: str
     secret_hash: bytes
     scopes: tuple[str, ...]
     lifetime_ms: int
+    space_ids: tuple[str, ...] = ()
+    service_id: str = ""
 
 
 class RevokeToken(Record, frozen=True, tag=111):
-    """End one of the tokens of the session's user."""
+    """End one of the tokens of the session's user, or of a service account."""
 
     token_id: str
+    service_id: str = ""
 
 
 class NoteTokenUse(Record, frozen=True, tag=112):
     """A token is in use. A node says so once a day at most, so that reading costs no entries."""
 
     token_id: str
+
+
+class AddServiceAccount(Record, frozen=True, tag=184):
+    """Make a user that only tokens can act as."""
+
+    user_id: str
+    login: str
+    login_key: str
+    role: Role
+    description: str
+
+
+class RemoveServiceAccount(Record, frozen=True, tag=185):
+    """Erase one."""
+
+    user_id: str

@@ -35,7 +35,7 @@ from deskraft.statemachine.records import (
     Space,
     User,
 )
-from deskraft.statemachine.records.access_tokens import AccessToken
+from deskraft.statemachine.records.access_tokens import AccessToken, ServiceAccount
 from deskraft.statemachine.records.backups import BackupSchedule
 from deskraft.statemachine.records.bursts import Burst
 from deskraft.statemachine.records.calendar_feed import CalendarFeed
@@ -457,6 +457,13 @@ def _load_token(tables: Tables, token: AccessToken) -> None:
     require(token.secret_hash not in accounts.tokens_by_hash, "one secret of two access tokens")
     require(token.user_id in accounts.users, "an access token of nobody")
     accounts.put_token(token)
+
+
+@_table("service_accounts", ServiceAccount, lambda tables, _: listed(tables.accounts.services.values()))
+def _load_service_account(tables: Tables, service: ServiceAccount) -> None:
+    require(service.user_id not in tables.accounts.services, "a service account twice")
+    require(service.user_id in tables.accounts.users, "a service account of nobody")
+    tables.accounts.services[service.user_id] = service
 
 
 @_table("data_keys", DataKey, lambda tables, _: listed(tables.data_keys.values()))

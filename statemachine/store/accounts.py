@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.limits import RESET_MS
 from deskraft.statemachine.records import AccountStatus, Group, LoginFailures, OwnChoices, Session, User
-from deskraft.statemachine.records.access_tokens import AccessToken
+from deskraft.statemachine.records.access_tokens import AccessToken, ServiceAccount
 from deskraft.statemachine.records.calendar_feed import CalendarFeed
 from deskraft.statemachine.records.password_recovery import PendingReset
 from deskraft.statemachine.records.spaces import OwnLimits
@@ -46,6 +46,7 @@ class AccountStore:
         self.groups: dict[str, Group] = {}  # in the order in which they were made
         self.tokens: dict[str, AccessToken] = {}  # by id, in the order in which they were made
         self.sessions = Sessions(self.tokens)
+        self.services: dict[str, ServiceAccount] = {}  # by user, oldest first
         self.standings: dict[str, AccountStatus] = {}  # by user, in the order of their revisions
         # By throttle key, quiet for longest first.
         self.login_failures: OrderedDict[str, LoginFailures] = OrderedDict()

@@ -384,6 +384,7 @@ async def test_every_view_is_usable_on_a_phone_in_the_dark_and_in_russian(
         "reports",
         "tables",
         "mails",
+        "programs",
         "webhooks",
     ]
     for view in views:

@@ -104,3 +104,13 @@ def test_no_quota_is_exceeded_while_quotas_change_and_bookings_are_imported() ->
             done[act.operation.kind if outcome.ok else outcome.code] += 1
     assert done.keys() >= {"quotas", "own-limits", "import-people", "import-seats", "import-bookings"}
     assert done.keys() >= {"too-much-that-week", "too-much-that-month", "barred", "import-refused"}
+
+
+def test_programs_book_while_their_tokens_and_accounts_end() -> None:
+    alone = Alone(3, programs=True)
+    alone.run(60.0)
+    assert alone.product.complaints(alone.state) == []
+    done = {
+        act.operation.kind for act in alone.product.acts if act.operation.outcome and act.operation.outcome.ok
+    }
+    assert done >= {"book-by-token", "revoke-token", "remove-service", "rewrap", "rotate-key", "renew-key"}

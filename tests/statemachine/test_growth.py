@@ -11,7 +11,7 @@ GROWING = {
     "AskToRegister", "Invite", "MakeToken",
     "AddKiosk", "BookFor", "BookSeat", "BookSeries", "BookTogether", "ConfirmAddress", "CreateSpace", "CreateWebhook", "ImportBookings",
     "PutMailText", "ImportPeople", "ImportSeats", "JoinWaitlist", "PutPicture",
-    "AddDevice",
+    "AddDevice", "AddServiceAccount",
     "MoveBooking", "MoveSeries", "OpenCalendar", "OpenSink", "PutGroup", "PutSeat", "RegisterUser", "ReviseSpace", "ReviseWebhook", "RotateWebhook",
     "SetCheckIn", "SetDeputies", "SetFavourites", "SetLimits", "SetNotifications", "ShowTo", "Follow",
 }  # fmt: skip

@@ -8,7 +8,7 @@ from deskraft.statemachine.events import Event
 from deskraft.statemachine.events import accounts as events_accounts
 from deskraft.statemachine.events import delivery as events_delivery
 from deskraft.statemachine.records import Booking, CheckInRule, Group, Seat, Session, Space
-from deskraft.statemachine.records.access_tokens import TokenMade, TokenRevoked
+from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
 from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
@@ -80,6 +80,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     AddressReplaced("ann", "ann@example.com", "en", AT_MS),
     TokenMade("ann", "t1", AT_MS),
     TokenRevoked("ann", "t1", AT_MS),
+    TokenActed("ann", "t1", 7, 0, 1, AT_MS),
     CalendarOpened("ann", AT_MS),
     CalendarClosed("ann", AT_MS),
     KioskAdded("k1", "hq", "A1", "root", AT_MS),

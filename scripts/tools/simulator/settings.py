@@ -36,6 +36,7 @@ UNSYNCED_BYTES = (1, 10_000, 1 << 20)
 LOSS_SHARE = 0.15  # of the worlds
 FORGETS_SHARE = 0.5  # of the worlds; in the others a run is over before a disk has to forget anybody
 FRONT_DESK_SHARE = 0.5  # of the worlds with the whole product; the others stay as they were
+PROGRAMS_SHARE = 0.25  # of the worlds with the whole product: those with service accounts
 QUOTAS_SHARE = 0.5  # the same
 VISITORS_SHARE = 0.3  # of the worlds from FIRST_VISITORS_SEED on
 FIRST_VISITORS_SEED = 6_000_000  # lower seeds are in the corpus, and keep their worlds
@@ -72,6 +73,7 @@ class Settings:
     product_every_seconds: float | None = None
     front_desk: bool = False  # among the people of `product` there are staff
     visitors_every_seconds: float | None = None  # how often something of single sign-on happens
+    programs: bool = False  # and service accounts
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
     few_voters: bool = False  # operators go below three voters; then one wrong clock may be a majority
     sinks: bool = False  # events are told to sinks that fail, hang and recover: see `outbox`
@@ -128,6 +130,7 @@ class Settings:
             visitors_every_seconds=0.5
             if seed >= FIRST_VISITORS_SEED and stream(seed, "visitors drawn").random() < VISITORS_SHARE
             else None,
+            programs=stream(seed, "programs drawn").random() < PROGRAMS_SHARE,
             quotas=stream(seed, "quotas drawn").random() < QUOTAS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,
         )

@@ -123,7 +123,13 @@ class World:
         self.product = (
             None
             if every is None
-            else Product(self, every, front_desk=self.settings.front_desk, quotas=self.settings.quotas)
+            else Product(
+                self,
+                every,
+                front_desk=self.settings.front_desk,
+                quotas=self.settings.quotas,
+                programs=self.settings.programs,
+            )
         )
         every = self.settings.visitors_every_seconds
         self.visitors = None if every is None else Visitors(self, every)

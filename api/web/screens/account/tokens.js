@@ -5,11 +5,13 @@ import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
+import { spaceOf, spaces } from "../../lib/spaces.js";
 import { dayName } from "../../lib/time.js";
 import { busy, confirmDialog, dialog, problemText, toast } from "../../lib/ui.js";
 
 const PATH = "/api/v1/me/tokens";
 const SCOPES = ["bookings:read", "bookings:write"];
+const BY_SPACE = [...SCOPES, "admin:spaces", "admin:reports"];
 const ADMIN_SCOPES = [
   "admin:spaces",
   "admin:people",
@@ -24,8 +26,13 @@ const scopeName = (scope) => say(`tokens.scope.${scope.replace(":", "-")}`);
 /** The card, which fills itself. */
 export function tokensCard() {
   const body = el("div", {}, placeholder(1));
-  const make = el("button", { type: "button", text: say("tokens.new"), on: { click: () => create(body) } });
-  load(body);
+  const owner = { path: PATH, role: user().role, changed: () => load(body, owner) };
+  const make = el("button", {
+    type: "button",
+    text: say("tokens.new"),
+    on: { click: () => busy(make, () => createToken(owner)) },
+  });
+  owner.changed();
   return card(
     "tokens",
     say("tokens.title"),
@@ -35,22 +42,26 @@ export function tokensCard() {
   );
 }
 
-async function load(body) {
+async function load(body, owner) {
   try {
     const { items } = (await ask("GET", PATH)).body;
-    clear(body).append(
-      el(
-        "ul",
-        { class: "items" },
-        items.map((each) => row(each, body)),
-      ),
-    );
+    clear(body).append(tokenList(items, owner));
   } catch (problem) {
-    clear(body).append(trouble(problem, () => load(body)));
+    clear(body).append(trouble(problem, owner.changed));
   }
 }
 
-function row(each, body) {
+/** `owner` is a person or a service account: the `path` of its tokens, its `role`, and what to do when they have `changed`. */
+export function tokenList(items, owner) {
+  return el(
+    "ul",
+    { class: "items" },
+    items.map((each) => row(each, owner)),
+  );
+}
+
+function row(each, owner) {
+  const where = each.space_ids.map((id) => spaceOf(id)?.name ?? id);
   const revoke = el("button", {
     type: "button",
     class: "danger",
@@ -61,8 +72,8 @@ function row(each, body) {
         busy(revoke, async () => {
           const text = say("tokens.revokeSure", { name: each.name });
           if (!(await confirmDialog(text, { danger: true, confirm: say("tokens.revoke") }))) return;
-          await ask("DELETE", `${PATH}/${encodeURIComponent(each.id)}`);
-          await load(body);
+          await ask("DELETE", `${owner.path}/${encodeURIComponent(each.id)}`);
+          await owner.changed();
         }),
     },
   });
@@ -74,7 +85,7 @@ function row(each, body) {
       "div",
       { class: "what" },
       el("strong", { text: each.name }),
-      el("span", { text: each.scopes.map(scopeName).join(", ") }),
+      el("span", { text: [each.scopes.map(scopeName).join(", "), ...where].join(" · ") }),
       el("span", {
         class: "quiet",
         text: `${used} · ${say("tokens.until", { when: dayName(each.expires_at) })}`,
@@ -84,10 +95,12 @@ function row(each, body) {
   );
 }
 
-function create(body) {
+export async function createToken(owner) {
+  const all = await spaces();
+  const places = all.map((each) => el("input", { type: "checkbox", name: "space", value: each.id }));
   const name = el("input", { name: "name", required: true, maxlength: 100, autocomplete: "off" });
   const days = el("input", { type: "number", name: "days", min: 1, max: 366, value: 90, required: true });
-  const offered = user().role === "admin" ? [...SCOPES, ...ADMIN_SCOPES] : SCOPES;
+  const offered = owner.role === "admin" ? [...SCOPES, ...ADMIN_SCOPES] : SCOPES;
   const ticks = offered.map((each) => el("input", { type: "checkbox", name: "scope", value: each }));
   const notice = el("p", { class: "problem", role: "alert" });
   const content = el(
@@ -100,6 +113,12 @@ function create(body) {
       el("legend", { text: say("tokens.scopes") }),
       ticks.map((each) => el("label", { class: "tick" }, each, el("span", { text: scopeName(each.value) }))),
     ),
+    el(
+      "fieldset",
+      {},
+      el("legend", { text: say("tokens.spaces") }),
+      places.map((each, at) => el("label", { class: "tick" }, each, el("span", { text: all[at].name }))),
+    ),
     labelled(say("tokens.days"), days),
     notice,
   );
@@ -109,14 +128,24 @@ function create(body) {
       notice.textContent = say("tokens.incomplete");
       return false;
     }
+    const spaceIds = places.filter((each) => each.checked).map((each) => each.value);
+    if (spaceIds.length && scopes.some((each) => !BY_SPACE.includes(each))) {
+      notice.textContent = say("tokens.unbounded");
+      return false;
+    }
     try {
-      const wish = { name: name.value.trim(), scopes, expires_in_days: Number(days.value) };
-      showToken((await ask("POST", PATH, { body: wish })).body.token);
+      const wish = {
+        name: name.value.trim(),
+        scopes,
+        expires_in_days: Number(days.value),
+        space_ids: spaceIds,
+      };
+      showToken((await ask("POST", owner.path, { body: wish })).body);
     } catch (problem) {
       notice.textContent = problemText(problem); // a toast would be behind the dialog
       return false;
     }
-    await load(body);
+    await owner.changed();
     return true;
   };
   dialog({
@@ -126,7 +155,7 @@ function create(body) {
   });
 }
 
-function showToken(token) {
+function showToken({ id, token }) {
   const shown = el("input", {
     readonly: true,
     value: token,
@@ -145,7 +174,13 @@ function showToken(token) {
   };
   dialog({
     title: say("tokens.made"),
-    content: el("div", { class: "stack" }, el("p", { text: say("tokens.once") }), shown),
+    content: el(
+      "div",
+      { class: "stack" },
+      el("p", { text: say("tokens.once") }),
+      shown,
+      el("p", { class: "quiet", text: `OAuth client_id: ${id}` }),
+    ),
     actions: [
       { text: say("tokens.copy"), act: copy },
       { text: say("ui.close"), kind: "main" },

@@ -11,7 +11,7 @@ const MAX_PAGES = 10; // that one press asks for
 /** What an act is about, by how its name begins or ends. */
 const GROUPS = {
   people:
-    /^(user-|people-|password-|account-|staff-|groups?-|limits-|deputies-|registration-|provider-|invit)/,
+    /^(user-|service-|people-|password-|account-|staff-|groups?-|limits-|deputies-|registration-|provider-|invit)/,
   bookings: /^(booked|bookings?)-/,
   spaces: /^(space-|seats?-|check-in-)/,
   sinks: /^(sink|mail-text)-/,
@@ -21,7 +21,7 @@ const GROUPS = {
 function line(each) {
   const key = `did.${each.what}`;
   const values = {
-    who: each.actor_login || "—",
+    who: (each.actor_login || "—") + (each.token ? ` (${each.token_name ?? each.token})` : ""),
     subject: each.subject === "guest" ? t("guest") : each.subject_login || each.subject.replace("/", " · "),
     what: each.what,
   };

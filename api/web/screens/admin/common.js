@@ -28,6 +28,7 @@ const PAGES = [
   "reports",
   "tables",
   "mails",
+  "programs",
   "webhooks",
 ];
 const MAX_NAMED = 12; // people of a list of bookings whose logins are looked up; the others are counted

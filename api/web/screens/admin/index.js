@@ -4,6 +4,7 @@ import audit from "./audit.js";
 import groups from "./groups.js";
 import mails from "./mails.js";
 import people from "./people.js";
+import programs from "./programs.js";
 import registration from "./registration.js";
 import reports from "./reports.js";
 import securityLog from "./security_log.js";
@@ -25,5 +26,6 @@ export default [
   reports,
   tables,
   mails,
+  programs,
   webhooks,
 ];

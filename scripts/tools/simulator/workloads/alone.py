@@ -34,7 +34,13 @@ class Alone:
     """A `World` as far as `Product` looks into it. `hurry` is how many times faster than the people log time goes."""
 
     def __init__(
-        self, seed: int, hurry: float = 1.0, *, front_desk: bool = False, quotas: bool = False
+        self,
+        seed: int,
+        hurry: float = 1.0,
+        *,
+        front_desk: bool = False,
+        quotas: bool = False,
+        programs: bool = False,
     ) -> None:
         self.seed = seed
         self.calm = False
@@ -48,7 +54,9 @@ class Alone:
         self._dice = stream(seed, "alone")
         self._waiting: list[Waiting] = []
         self.clients = self  # who carries out what people ask for
-        self.product = Product(cast("World", self), ACT_SECONDS, front_desk=front_desk, quotas=quotas)
+        self.product = Product(
+            cast("World", self), ACT_SECONDS, front_desk=front_desk, quotas=quotas, programs=programs
+        )
 
     @property
     def now(self) -> float:

@@ -45,6 +45,7 @@ from scripts.tools.simulator.workloads.people import (
     regular,
     zone_keeper,
 )
+from scripts.tools.simulator.workloads.programs import program, token_complaints
 from scripts.tools.simulator.workloads.promises import complaints
 from scripts.tools.simulator.workloads.quotas import dated, quota_keeper
 
@@ -55,6 +56,7 @@ REGULARS = ("r1", "r2", "r3", "r4")
 GRACE_MINUTES = 3
 COLLEAGUES_SHARE = 0.3  # of what regulars do where there are clerks
 QUOTA_SHARE = 0.4  # of what administrators do where there are quotas
+PROGRAMS_SHARE = 0.6  # of the head's turns, where there are service accounts
 STAFF_SHARE = 0.25  # of what administrators do where there are clerks
 ZONE_SHARE = 0.25  # of the rest, there
 ADMINISTRATORS_SHARE = 0.4  # how often one of them does something, for once that a regular does
@@ -76,13 +78,20 @@ class Product:
     """Attach it to a world before it runs."""
 
     def __init__(
-        self, world: World, every_seconds: float, *, front_desk: bool = False, quotas: bool = False
+        self,
+        world: World,
+        every_seconds: float,
+        *,
+        front_desk: bool = False,
+        quotas: bool = False,
+        programs: bool = False,
     ) -> None:
         self._world = world
         self._every_seconds = every_seconds
         self._rng = stream(world.seed, "product")
         self._clerks = CLERKS if front_desk else ()
         self._quotas = quotas
+        self._programs = programs
         self._people = {user_id: Person(user_id) for user_id in (HEAD, DEPUTY, *REGULARS, *self._clerks)}
         self.acts: list[Act] = []
 
@@ -146,6 +155,8 @@ class Product:
             chosen = chosen_or_none
         elif person.id in self._clerks:
             chosen = clerk(name, state, REGULARS, dice)
+        elif self._programs and person.id == HEAD and state.version > 1 and dice.random() < PROGRAMS_SHARE:
+            person, chosen = program(person, name, state, dice)
         elif self._quotas and dice.random() < QUOTA_SHARE:
             chosen = quota_keeper(person.id, name, state, REGULARS, dice)
         elif self._clerks and dice.random() < STAFF_SHARE:
@@ -193,4 +204,4 @@ class Product:
 
     def complaints(self, state: State) -> list[str]:
         """Where the state is not what was promised."""
-        return complaints(self.acts, state)
+        return [*complaints(self.acts, state), *token_complaints(self.acts, state)]

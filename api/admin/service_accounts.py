@@ -1,0 +1,77 @@
+"""Service accounts and their access tokens. For administrators who are logged in: no token makes another."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.account import tokens
+from deskraft.api.admin.users import administrated
+from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
+from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.request_context import RequestContext
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.schemas.common import Body, EmptyBody
+from deskraft.api.serializers import user_view
+from deskraft.statemachine.accounts.administration import is_blocked
+from deskraft.statemachine.records import Role, User
+from deskraft.statemachine.records.access_tokens import AddServiceAccount, RemoveServiceAccount
+from deskraft.wire.accounts import NewAccessTokenView, ServiceAccountsView, ServiceAccountView, UserView
+
+
+class ServiceAccountBody(Body, frozen=True):
+    """An account for a program. Tokens with `admin:` scopes need the role `admin`."""
+
+    login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
+    description: Annotated[str, Meta(max_length=200)] = ""
+    role: Role = "user"
+
+
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    """`GET /api/v1/admin/service-accounts`."""
+    state, _user = await administrated(context)
+    items = []
+    for each in state.accounts.services.values():
+        user = state.accounts.users[each.user_id]
+        blocked, held = is_blocked(state, user.id), tokens.tokens_of(state, user.id)
+        items.append(ServiceAccountView(user.id, user.login, user.role, each.description, blocked, held))
+    return json_answer(ServiceAccountsView(items), context.index)
+
+
+async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response:
+    """`POST /api/v1/admin/service-accounts`."""
+    user_id = uuid7(context.services.replica.now_ms())
+    command = AddServiceAccount(user_id, *canonical_login(body.login), body.role, body.description)
+    outcome = await context.carry_out(command, body)
+    assert isinstance(outcome.result, User)
+    return json_answer(user_view(outcome.result), outcome.index, status=201)
+
+
+async def remove(context: RequestContext, _: None) -> web.Response:
+    """`DELETE /api/v1/admin/service-accounts/{user_id}`."""
+    command = RemoveServiceAccount(tokens.service_in_path(context))
+    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+
+
+_ALL = "/api/v1/admin/service-accounts"
+_ONE = _ALL + "/{user_id}"
+_PROBLEMS = ("forbidden", "user-not-found")
+CALLS = (
+    Endpoint("GET", _ALL, "Service accounts", list_all, {200: ServiceAccountsView}, problems=("forbidden",)),
+    Endpoint(
+        "POST", _ALL, "Add a service account", add, {201: UserView}, body=ServiceAccountBody,
+        problems=("forbidden", "invalid-login", "login-taken", "too-many-users", "no-room"),
+    ),
+    Endpoint("DELETE", _ONE, "Remove a service account", remove, {204: None}, problems=_PROBLEMS),
+    Endpoint(
+        "POST", _ONE + "/tokens", "Make a token for a service account", tokens.make, {201: NewAccessTokenView}, body=tokens.TokenBody,
+        problems=("too-many-tokens", "token-not-found", "unknown-space", "person-blocked", "no-room", *_PROBLEMS),
+    ),
+    Endpoint(
+        "DELETE", _ONE + "/tokens/{token_id}", "Revoke a token of a service account", tokens.revoke, {204: None},
+        problems=("token-not-found", *_PROBLEMS),
+    ),
+)  # fmt: skip

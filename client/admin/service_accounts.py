@@ -1,0 +1,57 @@
+"""Accounts of programs. Calls of `AsyncClient`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from urllib.parse import quote
+
+from deskraft.client._session import BaseClient
+from deskraft.wire.accounts import NewAccessTokenView, ServiceAccountsView, ServiceAccountView, UserView
+
+_PATH = "/api/v1/admin/service-accounts"
+
+
+class ServiceAccounts(BaseClient):
+    """For administrators who are logged in."""
+
+    async def service_accounts(self) -> list[ServiceAccountView]:
+        """All service accounts with their tokens, oldest first."""
+        return (await self._read(_PATH, ServiceAccountsView, signed=True)).items
+
+    async def add_service_account(
+        self, login: str, *, description: str = "", role: str = "user", key: str | None = None
+    ) -> UserView:
+        """Make an account that only tokens can use. Raises Refused: "login-taken", "invalid-login"."""
+        body = {"login": login, "description": description, "role": role}
+        return await self.send("POST", _PATH, body, UserView, key=key)
+
+    async def remove_service_account(self, user_id: str, *, key: str | None = None) -> None:
+        """Erase it: its tokens end, and its own bookings are cancelled. Raises Refused: "user-not-found"."""
+        await self.tell("DELETE", _path(user_id), None, key=key)
+
+    async def make_service_token(
+        self,
+        user_id: str,
+        name: str,
+        scopes: Sequence[str],
+        *,
+        expires_in_days: int = 90,
+        space_ids: Sequence[str] = (),
+        key: str | None = None,
+    ) -> NewAccessTokenView:
+        """A token of a service account, shown this once; with `space_ids` for those spaces only. Raises Refused: "too-many-tokens"."""
+        body = {
+            "name": name,
+            "scopes": list(scopes),
+            "expires_in_days": expires_in_days,
+            "space_ids": list(space_ids),
+        }
+        return await self.send("POST", _path(user_id, "tokens"), body, NewAccessTokenView, key=key)
+
+    async def revoke_service_token(self, user_id: str, token_id: str, *, key: str | None = None) -> None:
+        """End a token of a service account, on every node at once. Raises Refused: "token-not-found"."""
+        await self.tell("DELETE", _path(user_id, "tokens", token_id), None, key=key)
+
+
+def _path(*parts: str) -> str:
+    return "/".join((_PATH, *(quote(each, safe="") for each in parts)))

@@ -1,0 +1,157 @@
+"""Service accounts, tokens for some spaces only, and OAuth client credentials."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+from unittest.mock import patch
+
+import pytest
+from authlib.integrations.requests_client import OAuth2Session  # type: ignore[import-untyped]  # it has no types
+
+from tests.api.conftest import Node, expect_problem
+from tests.api.test_tokens import AT_TEN, ME, TOKENS, make
+
+SERVICES, GRANT, BOOKINGS = "/api/v1/admin/service-accounts", "/api/v1/auth/token", "/api/v1/bookings"
+BOTH = ("bookings:read", "bookings:write")
+
+
+def form_of(made: dict[str, Any]) -> dict[str, str]:
+    return {"grant_type": "client_credentials", "client_id": made["id"], "client_secret": made["token"]}
+
+
+async def test_a_service_account_is_named_in_the_audit_and_in_events(node: Node) -> None:
+    admin, alice = await node.admin(), await node.user()
+    service = await (await node.post(SERVICES, {"login": "sync", "role": "admin"}, admin)).json()
+    path, wish = f"{SERVICES}/{service['id']}", {"name": "HR", "scopes": ["admin:people", "admin:cluster"]}
+    made = await (await node.post(f"{path}/tokens", wish, admin)).json()
+    for who, code in ((alice, "forbidden"), (made["token"], "not-in-scope")):
+        await expect_problem(await node.get(SERVICES, who), 403, code)
+        await expect_problem(await node.post(SERVICES, {"login": "mine"}, who), 403, code)
+        await expect_problem(await node.post(f"{path}/tokens", wish, who), 403, code)
+        await expect_problem(await node.delete(f"{path}/tokens/{made['id']}", who), 403, code)
+        await expect_problem(await node.delete(path, who), 403, code)
+    assert (await node.post("/api/v1/auth/logout-everywhere", {}, admin)).ok
+    admin = await node.admin()
+    assert (await node.post("/api/v1/admin/groups", {"id": "hr", "name": "HR"}, made["token"])).ok
+    record = (await (await node.get("/api/v1/admin/audit", admin)).json())["items"][0]
+    assert (record["actor_login"], record["token"], record["token_name"]) == ("sync", made["id"], "HR")
+    acted = "/api/v1/events?limit=9&type=deskraft.user.token-acted"
+    (event,) = (await (await node.get(acted, admin)).json())["items"]
+    assert event["data"] == {
+        "user_id": service["id"],
+        "token_id": made["id"],
+        "first_event_id": record["id"],
+        "last_event_id": record["id"],
+    }
+    assert (await (await node.get(acted, alice)).json())["items"] == []
+    (listed,) = (await (await node.get(SERVICES, admin)).json())["items"]
+    assert listed["tokens"][0]["used_at"] and made["token"] not in str(listed)
+    assert (await node.delete(f"{path}/tokens/{made['id']}", admin)).ok
+    await expect_problem(await node.get(ME, made["token"]), 401, "unauthenticated")
+
+
+@pytest.mark.parametrize("space", ["hq", "berlin"])
+@pytest.mark.parametrize("exchanged", [False, True])
+async def test_a_token_stays_within_its_spaces(node: Node, space: str, exchanged: bool) -> None:
+    admin = await node.admin()
+    made = await make(node, admin, *BOTH, "admin:spaces", "admin:reports", space_ids=[space])
+    token = (
+        (await (await node.client.post(GRANT, data=form_of(made))).json())["access_token"]
+        if exchanged
+        else made["token"]
+    )
+    daily = AT_TEN | {
+        "seat_id": "B1",
+        "starts_at": "2026-12-05T10:00:00+03:00",
+        "rrule": "FREQ=DAILY;COUNT=2",
+    }
+    booking = (await (await node.post(BOOKINGS, AT_TEN, await node.user())).json())["id"]
+    waiting = (await (await node.post("/api/v1/waitlist", AT_TEN, admin)).json())["id"]
+    series = (await (await node.post("/api/v1/series", daily, admin)).json())["id"]
+
+    async def ask(path: str, body: Any, *, allowed: bool) -> None:
+        answer = await (node.get(path, token) if body is None else node.post(path, body, token))
+        if allowed:
+            assert answer.ok, (path, await answer.text())
+        else:
+            assert (await expect_problem(answer, 403, "not-in-scope"))["space_ids"] == [space]
+
+    in_hq: dict[str, Any] = {
+        "/api/v1/spaces/hq/day?date=2026-12-01": None,
+        "/api/v1/admin/spaces/hq/checkin": {"grace_minutes": 15},
+        "/api/v1/admin/reports/bookings?space_id=hq&from=2026-12-01&to=2026-12-02": None,
+        "/api/v1/events?limit=9&space=hq": None,
+        "/history?space_id=hq": None,
+        f"{BOOKINGS}/{booking}": None,
+        f"/api/v1/waitlist/{waiting}/leave": {},
+        f"/api/v1/series/{series}/cancel": {},
+        "/api/v1/series": daily,
+        "/api/v1/waitlist": AT_TEN,
+        BOOKINGS: AT_TEN | {"seat_id": "A2"},
+        f"{BOOKINGS}/basket": {"items": [AT_TEN | {"seat_id": "A3"}]},
+        "/book": {"space": "hq", "seat": "A1", "date": "2026-12-02", "time": "10:00"},
+        "/cancel": {"booking_id": booking},
+    }
+    beyond: dict[str, Any] = {
+        BOOKINGS: None,
+        f"{BOOKINGS}/none": None,
+        "/api/v1/admin/audit": None,
+        "/api/v1/admin/export?what=people&space_id=hq": None,
+        "/api/v1/events?limit=9": None,
+        "/api/v1/events?limit=9&space=hq,berlin": None,
+        f"{BOOKINGS}/basket": {"items": [AT_TEN, AT_TEN | {"space_id": "berlin", "seat_id": "D1"}]},
+        f"{BOOKINGS}/cancel-days": {"first": "2026-12-01", "last": "2026-12-02"},
+        "/book": {"seat": "A1", "date": "2026-12-03", "time": "10:00"},
+    }
+    for path, body in in_hq.items():
+        await ask(path, body, allowed=space == "hq")
+    for path, body in beyond.items():
+        await ask(path, body, allowed=False)
+    await ask(ME, None, allowed=True)
+
+
+async def test_a_scope_that_knows_no_spaces_cannot_be_limited(node: Node) -> None:
+    body = {"name": "HR", "scopes": ["admin:people"], "space_ids": ["hq"]}
+    await expect_problem(await node.post(TOKENS, body, await node.admin()), 422, "invalid-body")
+
+
+@pytest.mark.parametrize("method", ["client_secret_basic", "client_secret_post"])
+async def test_an_oauth_library_gets_a_token_that_is_no_log_in(node: Node, method: str) -> None:
+    session = await node.user()
+    made = await make(node, session, *BOTH)
+    with OAuth2Session(made["id"], made["token"], method, scope="bookings:read") as client:
+        client.trust_env = False
+        got = await asyncio.to_thread(
+            client.fetch_token, str(node.client.make_url(GRANT)), grant_type="client_credentials"
+        )
+    token, accounts = got["access_token"], node.replica.state.accounts
+    assert (got["scope"], got["expires_in"]) == ("bookings:read", 900)
+    assert (await node.get(BOOKINGS, token)).ok
+    await expect_problem(await node.get(f"{ME}/export", token), 403, "not-in-scope")
+    stored = accounts.tokens[made["id"]]
+    accounts.drop_token(stored.id)  # as on a node that lags
+    with patch.object(node.replica, "read_index", side_effect=lambda _: accounts.put_token(stored)):
+        await expect_problem(await node.post(BOOKINGS, AT_TEN, token), 403, "not-in-scope")
+    assert (await node.delete(f"{TOKENS}/{made['id']}", session)).ok
+    await expect_problem(await node.get(BOOKINGS, token), 401, "unauthenticated")
+
+
+async def test_refusals_of_the_grant(node: Node) -> None:
+    form = form_of(await make(node, await node.user(), *BOTH, expires_in_days=1))
+    index = node.replica.applied_index
+    for wrong, status, error in (
+        ({"grant_type": ""}, 400, "invalid_request"),
+        ({"grant_type": "password"}, 400, "unsupported_grant_type"),
+        ({"scope": "admin:people"}, 400, "invalid_scope"),
+        ({"client_id": "other"}, 401, "invalid_client"),
+        ({"client_secret": "dk_я"}, 401, "invalid_client"),
+    ):
+        answer = await node.client.post(GRANT, data=form | wrong)
+        assert (answer.status, (await answer.json())["error"]) == (status, error)
+    assert (await node.client.post(GRANT, data=form, headers={"Authorization": "Basic /"})).status == 401
+    assert node.replica.applied_index == index
+    node.replica.advance(24 * 3600 - 60)
+    assert (await (await node.client.post(GRANT, data=form)).json())["expires_in"] == 60
+    node.replica.advance(60)
+    assert (await node.client.post(GRANT, data=form)).status == 401

@@ -1,0 +1,40 @@
+"""Service accounts and signing keys on the page."""
+
+from __future__ import annotations
+
+from playwright.async_api import expect
+
+from tests.api.conftest import Node
+from tests.browser.conftest import OpenPage
+from tests.browser.owners import own_screen
+from tests.browser.pages import assert_accessible
+
+
+async def test_a_program_gets_a_token_and_the_key_is_rotated(node: Node, open_page: OpenPage) -> None:
+    alice = await node.register("alice")
+    assert (await node.post(f"/api/v1/admin/users/{alice}/promote", {}, await node.admin())).ok
+    page = await own_screen(node, open_page, "admin/programs")
+    box = page.get_by_role("dialog")
+    await page.get_by_role("button", name="New service account").click()
+    await box.locator("[name=login]").fill("lobby")
+    await box.get_by_role("button", name="Save").click()
+    await page.get_by_role("button", name="New token").click()
+    await box.locator("[name=name]").fill("Display")
+    await box.get_by_label("see bookings and seats").check()
+    await box.get_by_label("Berlin").check()
+    await box.get_by_role("button", name="Create").click()
+    token = await box.locator("[name=token]").input_value()
+    await expect(box).to_have_count(1)
+    await page.keyboard.press("Escape")
+    assert [(await node.get(f"/api/v1/spaces/{each}", token)).status for each in ("berlin", "hq")] == [
+        200,
+        403,
+    ]
+    await page.get_by_role("button", name="Rotate the key").click()
+    await box.get_by_role("button", name="Rotate the key").click()
+    await expect(page.locator("[data-status=signing]")).to_contain_text("EdDSA")
+    await assert_accessible(page)
+    await page.get_by_role("button", name="Remove").click()
+    await box.get_by_role("button", name="Remove").click()
+    await expect(page.locator("[data-token]")).to_have_count(0)
+    assert (await node.get("/api/v1/me", token)).status == 401

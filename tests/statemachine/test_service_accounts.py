@@ -1,0 +1,81 @@
+"""The rules of service accounts: nobody becomes one, and none stands in for an administrator."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts import deletion, service_accounts
+from deskraft.statemachine.commands import OpenSession
+from deskraft.statemachine.commands.accounts import PutGroup, ResetPassword, SetBlocked, SetRole
+from deskraft.statemachine.records import NO_PASSWORD, sso
+from deskraft.statemachine.records.access_tokens import (
+    AddServiceAccount,
+    MakeToken,
+    RemoveServiceAccount,
+    RevokeToken,
+)
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import World
+from scripts.tools.model.derived import differences
+from tests.statemachine.test_sso import CORP
+
+BOT = AddServiceAccount("bot", "bot", "bot", "admin", "")
+OTHER = AddServiceAccount("other", "other", "other", "user", "")
+TOKEN = MakeToken("t1", "Sync", bytes(32), ("admin:people",), 10**9, (), "bot")
+
+
+@pytest.fixture
+def world() -> World:
+    world = World()
+    for command in (RaiseVersion(2), BOT, TOKEN):
+        assert world.do(command, session="s-root").ok
+    return world
+
+
+def test_nobody_logs_in_as_one(world: World) -> None:
+    assert world.do(OpenSession("s", "bot", NO_PASSWORD, "", 1000)).code == "passwords-off"
+    assert world.do(ResetPassword("bot", "hash"), session="s-root").code == "forbidden"
+    assert world.do(sso.PutProvider(replace(CORP, first_login="approve")), session="s-root").ok
+    world.do(
+        sso.ProviderLogIn(
+            "f", sso.Claims("a", CORP.issuer, "x", "", "bot", "bot", "", ("staff",)), "new", "s", 1000
+        )
+    )
+    assert (
+        world.do(sso.AnswerApplicant("new", True, "bot", "bot", True), session="s-root").code == "forbidden"
+    )
+
+
+def test_it_is_not_the_last_administrator(world: World) -> None:
+    assert world.do(SetRole("root", "user"), session="s-root").code == "last-administrator"
+
+
+def test_its_token_manages_no_accounts_and_ends_with_it(world: World) -> None:
+    assert world.do(PutGroup("g", "G", new=True), session="t1", scope="bot").ok
+    for command in (OTHER, TOKEN, RevokeToken("t1", "bot"), RemoveServiceAccount("bot")):
+        assert world.do(command, session="t1", scope="bot").code == "forbidden"
+    assert differences(world.state) == []
+    assert world.do(RemoveServiceAccount("bot"), session="s-root").ok
+    assert not world.state.accounts.tokens and not world.state.accounts.services
+    assert differences(world.state) == []
+
+
+def test_refusals(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(service_accounts, "MAX_SERVICE_ACCOUNTS", 1)
+    for command, code in (
+        (BOT, "login-taken"),
+        (OTHER, "too-many-users"),
+        (RemoveServiceAccount("root"), "user-not-found"),
+        (replace(TOKEN, service_id="root"), "user-not-found"),
+        (RevokeToken("t1"), "token-not-found"),
+        (SetBlocked("bot", True), "ok"),
+        (replace(TOKEN, space_ids=("nowhere",)), "unknown-space"),
+        (TOKEN, "person-blocked"),
+    ):
+        assert world.do(command, session="s-root").code == code
+
+
+def test_it_does_not_lapse_without_tokens(world: World) -> None:
+    assert world.do(OTHER, session="s-root").ok
+    assert deletion._is_kept(world.state, world.state.accounts.users["other"])
