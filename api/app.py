@@ -62,6 +62,8 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.openapi import document
 from deskraft.api.events import routes
 from deskraft.api.events.hub import EventHub
+from deskraft.api.factors import login as factor_login
+from deskraft.api.factors import manage as factors
 from deskraft.api.keys import routes as keys
 from deskraft.api.keys.signing import SigningRing
 from deskraft.api.metrics import RequestMetrics
@@ -88,6 +90,8 @@ API_CALLS = (
     *sessions.CALLS,
     *browser_session.CALLS,
     *hand_over.CALLS,
+    *factor_login.CALLS,
+    *factors.CALLS,
     *password_recovery.CALLS,
     *login.CALLS,
     *logout.CALLS,

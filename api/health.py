@@ -136,7 +136,7 @@ def refuse_strangers(context: RequestContext) -> None:
         raise Refusal("forbidden", "Only administrators may see this.")
 
 
-INSIDERS = ("unauthenticated", "not-in-scope", "forbidden", "password-change-needed")
+INSIDERS = ("unauthenticated", "not-in-scope", "forbidden", "password-change-needed", "factor-setup-needed")
 
 CALLS = (
     Endpoint(

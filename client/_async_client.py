@@ -34,7 +34,8 @@ from deskraft.client.cluster import Membership
 from deskraft.client.door import Door
 from deskraft.client.errors import Unauthenticated
 from deskraft.client.events import Events
-from deskraft.client.models import AuthOptions, Me, Session, Tokens, User
+from deskraft.client.factors import SecondFactors
+from deskraft.client.models import AuthOptions, Me, Session, User
 from deskraft.client.spaces import Browsing
 from deskraft.client.sso import SingleSignOn
 
@@ -51,6 +52,7 @@ class Client(
     ServiceAccounts,
     MailTexts,
     SingleSignOn,
+    SecondFactors,
     Membership,
     Events,
 ):
@@ -60,6 +62,8 @@ class Client(
     `session` continues an earlier log-in; `on_session` is told of every new one, and of None when it ends,
     so that it can be kept. `devices` are the device tokens of earlier log-ins, by login (`Session.device_token`): with them a log-in
     is not kept waiting by other people's wrong guesses. `deadline_seconds` bounds every call, all its attempts together.
+    `ask_code` returns the code of a second factor when a log-in or a step-up needs one; it is called on the event loop. Without it those calls
+    raise Refused: see `finish_login` and `step_up`.
     """
 
     async def register(
@@ -100,7 +104,7 @@ class Client(
         body = {"login": login, "password": password}
         if login in self._devices:
             body["device_token"] = self._devices[login]
-        tokens = await self._write("/api/v1/auth/login", body, Tokens, key=key, signed=False)
+        tokens = await self._log_in("/api/v1/auth/login", body, key)
         return self._keep(login, tokens)
 
     async def refresh(self) -> Session:

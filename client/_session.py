@@ -15,7 +15,7 @@ import asyncio
 import contextlib
 import secrets
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from math import inf
 from random import Random
 from types import TracebackType
@@ -34,7 +34,7 @@ from deskraft.client._transport import (
     Transport,
 )
 from deskraft.client.errors import BadAnswer, DeskraftError, NoNodeAnswers, Refused, Unauthenticated
-from deskraft.client.models import Cluster, Problem, Session, Tokens
+from deskraft.client.models import Cluster, Me, Problem, Session, Tokens
 
 RENEW_BEFORE_SECONDS = 10.0
 LEARN_EVERY_SECONDS = 30.0
@@ -60,6 +60,7 @@ class BaseClient:
         token: str = "",
         on_session: Callable[[Session | None], None] | None = None,
         devices: Mapping[str, str] | None = None,
+        ask_code: Callable[[], str] | None = None,
         deadline_seconds: float = DEFAULT_DEADLINE_SECONDS,
         attempt_seconds: float = ATTEMPT_SECONDS,
         random: Random | None = None,
@@ -78,6 +79,9 @@ class BaseClient:
             self._devices[session.login] = session.device_token
         self.make_key = make_key or new_key  # of the writes that are given none
         self._renewing = asyncio.Lock()
+        self._ask_code = None if token else ask_code
+        self._stepping_up = asyncio.Lock()
+        self._step_ups = 0
         self._min_index = 0
         self._last_receipt = (0, "")
         self._learn_at = 0.0
@@ -234,17 +238,20 @@ class BaseClient:
     async def _decided(self, call: Call, signed: bool) -> Answer:
         """The cluster's answer; a token that has ended is renewed once. Raises what `errors.py` lists.
 
-        All that it takes, renewing included, is bounded by the one deadline.
+        All that it takes, renewing included, is bounded by the one deadline; after a step-up it begins anew.
         """
-        gives_up_at = self._gives_up_at()
         if not signed:
-            return self._accepted(await self._sent(call, gives_up_at))
+            return self._accepted(await self._sent(call, self._gives_up_at()))
+        return self._accepted(await self._with_step_up(lambda: self._signed(call)))
+
+    async def _signed(self, call: Call) -> Answer:
+        gives_up_at = self._gives_up_at()
         session = await self._live_session(gives_up_at)
         answer = await self._sent(msgspec.structs.replace(call, token=session.access_token), gives_up_at)
         if answer.status == 401:
             session = await self._renew(session, gives_up_at)
             answer = await self._sent(msgspec.structs.replace(call, token=session.access_token), gives_up_at)
-        return self._accepted(answer)
+        return answer
 
     def _gives_up_at(self) -> float:
         return time.monotonic() + self._deadline_seconds
@@ -266,6 +273,36 @@ class BaseClient:
         raise BadAnswer(f"{answer.server}: status {answer.status} from something that is no Deskraft node")
 
     # --- the session -----------------------------------------------------------------------------------
+
+    async def step_up(self, code: str) -> None:
+        """Show a code of an authenticator app or a recovery code, after the refusal "step-up-needed". Raises Refused: "wrong-factor"."""
+        await self.tell("POST", "/api/v1/auth/step-up", {"code": code}, key=new_key())
+        self._step_ups += 1
+
+    async def _with_step_up(self, attempt: Callable[[], Awaitable[Answer]]) -> Answer:
+        """Ask for a code when the cluster wants one, once for all calls that wait, and try again."""
+        before = self._step_ups
+        answer = await attempt()
+        if answer.status != 403 or self._ask_code is None or answer.problem().code != "step-up-needed":
+            return answer
+        async with self._stepping_up:
+            if before == self._step_ups:
+                await self.step_up(self._ask_code())
+        return await attempt()
+
+    async def _log_in(self, path: str, body: object, key: str | None = None) -> Tokens:
+        """The tokens for a first factor, and for a code if one is needed."""
+        try:
+            return await self._write(path, body, Tokens, key=key, signed=False)
+        except Refused as refused:
+            if refused.code != "factor-needed" or self._ask_code is None:
+                raise
+            second = {"ticket": refused.problem.ticket, "code": self._ask_code()}
+        return await self._write("/api/v1/auth/factor", second, Tokens, key=new_key(), signed=False)
+
+    async def _keep_unnamed(self, tokens: Tokens) -> Session:
+        answer = await self._decided(Call("GET", "/api/v1/me", token=tokens.access_token), signed=False)
+        return self._keep(decoded(answer, Me).login, tokens)
 
     async def _live_session(self, gives_up_at: float) -> Session:
         session = self._session

@@ -44,6 +44,7 @@ class Client(Blocking):
         token: str = "",
         on_session: Callable[[Session | None], None] | None = None,
         devices: Mapping[str, str] | None = None,
+        ask_code: Callable[[], str] | None = None,
         deadline_seconds: float = DEFAULT_DEADLINE_SECONDS,
     ) -> None:
         self._client = _async_client.Client(
@@ -52,6 +53,7 @@ class Client(Blocking):
             token=token,
             on_session=on_session,
             devices=devices,
+            ask_code=ask_code,
             deadline_seconds=deadline_seconds,
         )
         self._loop = asyncio.new_event_loop()
@@ -145,6 +147,16 @@ class Client(Blocking):
     forgot_password = call(_async_client.Client.forgot_password)
     reset_password = call(_async_client.Client.reset_password)
     login = call(_async_client.Client.login)
+    finish_login = call(_async_client.Client.finish_login)
+    step_up = call(_async_client.Client.step_up)
+    factors = call(_async_client.Client.factors)
+    begin_totp = call(_async_client.Client.begin_totp)
+    add_totp = call(_async_client.Client.add_totp)
+    remove_factor = call(_async_client.Client.remove_factor)
+    renew_recovery_codes = call(_async_client.Client.renew_recovery_codes)
+    factor_policy = call(_async_client.Client.factor_policy)
+    require_factors = call(_async_client.Client.require_factors)
+    reset_factors = call(_async_client.Client.reset_factors)
     refresh = call(_async_client.Client.refresh)
     logout = call(_async_client.Client.logout)
     me = call(_async_client.Client.me)

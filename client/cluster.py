@@ -122,9 +122,15 @@ class Membership(BaseClient):
 
     async def _asked_of(self, server: str, path: str, key: str | None) -> Answer:
         """What one node has done for itself."""
-        session = await self._live_session(self._gives_up_at())
-        call = Call("POST", path, token=session.access_token, key=key or self.make_key())
-        answer = await self._caller.ask_one(server, call, ATTEMPT_SECONDS)
+        key = key or self.make_key()
+
+        async def attempt() -> Answer:
+            session = await self._live_session(self._gives_up_at())
+            return await self._caller.ask_one(
+                server, Call("POST", path, token=session.access_token, key=key), ATTEMPT_SECONDS
+            )
+
+        answer = await self._with_step_up(attempt)
         if answer.status in (502, 503, 504):
             raise NoNodeAnswers({server: answer.problem().detail})
         if answer.status >= 500:
@@ -136,9 +142,15 @@ class Membership(BaseClient):
 
         Raises Refused, or NoNodeAnswers when the server does not answer, or stops before the end.
         """
-        session = await self._live_session(self._gives_up_at())
-        call = Call("GET", "/api/v1/cluster/backup", token=session.access_token, min_index=self._min_index)
-        answer = await self._caller.stream(server, call, write, BACKUP_IDLE_SECONDS)
+
+        async def attempt() -> Answer:
+            session = await self._live_session(self._gives_up_at())
+            call = Call(
+                "GET", "/api/v1/cluster/backup", token=session.access_token, min_index=self._min_index
+            )
+            return await self._caller.stream(server, call, write, BACKUP_IDLE_SECONDS)
+
+        answer = await self._with_step_up(attempt)
         if answer.status >= 500:
             raise NoNodeAnswers({server: answer.problem().detail})
         return self._accepted(answer).index

@@ -14,7 +14,7 @@ from urllib.parse import quote
 from deskraft.client._session import BaseClient, decoded
 from deskraft.client._transport import Call
 from deskraft.client.errors import NoNodeAnswers, Refused
-from deskraft.client.models import AuthOptions, Me, Problem, Session, Tokens
+from deskraft.client.models import AuthOptions, Problem, Session
 from deskraft.wire.sso import IdentitiesView, ProviderView, SsoView
 
 BROWSER_SECONDS = 600.0
@@ -91,13 +91,9 @@ class SingleSignOn(BaseClient):
 
     async def finish_sso(self, code: str, verifier: str) -> Session:
         """The last step of `login_sso`. Raises Refused: "sso-failed", "sso-approval-needed", "sso-not-allowed", "user-blocked"."""
-        tokens = await self._write(
-            f"{_OIDC}/token", {"code": code, "verifier": verifier}, Tokens, signed=False
+        return await self._keep_unnamed(
+            await self._log_in(f"{_OIDC}/token", {"code": code, "verifier": verifier})
         )
-        me = decoded(
-            await self._decided(Call("GET", "/api/v1/me", token=tokens.access_token), signed=False), Me
-        )
-        return self._keep(me.login, tokens)
 
     async def identities(self) -> IdentitiesView:
         """One's links to providers. They are made on the page."""

@@ -15,6 +15,7 @@ from deskraft.statemachine.records.access_tokens import NoteTokenUse, RemoveServ
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
+from deskraft.statemachine.records.factors import FactorCommand
 from deskraft.statemachine.records.key_ring import KeyCommand
 from deskraft.statemachine.records.kiosks import RemoveKiosk
 from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
@@ -47,6 +48,8 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         p.ChangePassword,
         # The same by single sign-on, with its settings; MAX_IDENTITIES bounds the accounts that it makes.
         *get_args(SsoCommand),
+        # Whoever has to enrol can cancel nothing before; MAX_ENROLLED_USERS bounds it.
+        *get_args(FactorCommand),
         # A user has one link at most, for half an hour.
         AskReset,
         FinishReset,

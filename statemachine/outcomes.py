@@ -87,6 +87,14 @@ Code = Literal[
     "group-in-use",  # the rules of a space name it
     "too-many-groups",  # in all, or of one user; with `Limit`
     "group-full",  # with `Limit`
+    # Second factors (factors.py, factor_checks.py).
+    "factor-needed",
+    "factor-setup-needed",
+    "step-up-needed",
+    "wrong-factor",
+    "factor-not-found",
+    "too-many-factors",
+    "last-factor",
     # Single sign-on (sso.py, sso_settings.py).
     "sso-failed",
     "sso-not-allowed",

@@ -32,6 +32,7 @@ from deskraft.statemachine.accounts import (
     administration,
     calendar_feed,
     deletion,
+    factors,
     groups,
     login_throttle,
     own_choices,
@@ -149,6 +150,15 @@ from deskraft.statemachine.records.access_tokens import (
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
+from deskraft.statemachine.records.factors import (
+    AddFactor,
+    PasskeyLogIn,
+    RemoveFactor,
+    RenewRecoveryCodes,
+    RequireFactors,
+    ResetFactors,
+    StepUp,
+)
 from deskraft.statemachine.records.key_ring import (
     AddDataKey,
     RenewSigningKey,
@@ -222,6 +232,9 @@ _NOT_REMEMBERED: frozenset[Code] = frozenset(
         "too-many-attempts",
         "user-blocked",
         "password-change-needed",
+        "factor-needed",
+        "factor-setup-needed",
+        "step-up-needed",
         "reset-ended",
         "sso-failed",
         "sso-not-allowed",
@@ -258,6 +271,13 @@ _Rule = Callable[[Tables, ApplyContext, Envelope, Any], Outcome]
 _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whether it needs a living session
     BirthCluster: (users.birth_cluster, False),
     RegisterUser: (registration.register_user, False),
+    AddFactor: (factors.add, True),
+    RemoveFactor: (factors.remove, True),
+    RenewRecoveryCodes: (factors.renew_recovery_codes, True),
+    StepUp: (factors.step_up, True),
+    PasskeyLogIn: (factors.log_in, False),
+    ResetFactors: (factors.reset, True),
+    RequireFactors: (factors.require, True),
     AskReset: (password_recovery.ask_reset, False),
     FinishReset: (password_recovery.finish_reset, False),
     PutProvider: (sso_settings.put_provider, True),
@@ -449,6 +469,10 @@ class State(Tables):
                 if type(command) in access_tokens.NOT_BY_TOKEN:
                     return context.refuse("forbidden")
                 token_id, rule = session.id, partial(access_tokens.by_token, rule)
+            if (self.accounts.factors or self.accounts.factor_policy) and (
+                lack := factors.why_not(self, envelope)
+            ):
+                return context.refuse(lack)
         if lasting and self.idempotency.keys_left(scope) <= 0:
             if not self.goes_on_without_keys(scope, command):
                 return context.refuse("too-many-keys")

@@ -47,6 +47,7 @@ from deskraft.wire.accounts import (
     SessionView,
 )
 from deskraft.wire.bookings import BookingView, SeriesRecordView, StepView
+from deskraft.wire.factors import FactorView
 from deskraft.wire.sso import IdentityView
 
 MAX_EXPORTED_BOOKINGS = 2_000  # in one answer; the rest follows by its cursor
@@ -146,6 +147,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         cursor,
         *chosen,
         calendars=feeds_of(context, state, user.id),
+        factors=factors_of(state, user.id),
         histories=histories,
         security_log=[
             security_view(each, state, user.id) for each in state.security.of(user.id)[-MAX_EXPORTED_RECORDS:]
@@ -163,6 +165,21 @@ def identities_of(state: State, user_id: str) -> list[IdentityView]:
             each.provider_id, each.subject, instant_of_ms(each.linked_at_ms), each.by_user, each.deactivated
         )
         for each in state.sso.identities_of(user_id)
+    ]
+
+
+def factors_of(state: State, user_id: str) -> list[FactorView]:
+    """A user's second factors, without their secrets."""
+    own = state.accounts.factors.get(user_id)
+    return [
+        FactorView(
+            each.id,
+            each.kind,
+            each.name,
+            instant_of_ms(each.created_at_ms),
+            instant_of_ms(each.used_at_ms) if each.used_at_ms else None,
+        )
+        for each in (own.factors if own else ())
     ]
 
 
@@ -190,6 +207,7 @@ def profile_view(state: State, user: User) -> ProfileView:
         sessions=len(state.accounts.sessions_by_user.get(user.id, ())),
         staff_of=staff_of(state, user.id),
         groups=group_names(state, state.accounts.groups_of(user.id)),
+        factors=len(factors_of(state, user.id)),
         limits=_limits_view(state, user.id),
     )
 

@@ -19,6 +19,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.factors.passkeys import host_of
 from deskraft.api.schemas.common import Body, EmptyBody, ProvenBody
 from deskraft.api.schemas.spaces import GroupId
 from deskraft.api.security.proof_of_work import require_proof
@@ -79,9 +80,17 @@ async def options(context: RequestContext, _: None) -> web.Response:
     rule = state.registration.rule
     providers = [ProviderNameView(each.id, each.name) for each in state.sso.providers.values()]
     if state.sso.break_glass:
-        view = AuthOptionsView("closed", False, False, providers, passwords=False)
+        view = AuthOptionsView(
+            "closed", False, False, providers, passwords=False, passkey_host=host_of(context)
+        )
     else:
-        view = AuthOptionsView(rule.registration, asks_for_address(rule), sends_mail(state), providers)
+        view = AuthOptionsView(
+            rule.registration,
+            asks_for_address(rule),
+            sends_mail(state),
+            providers,
+            passkey_host=host_of(context),
+        )
     return json_answer(view, context.index)
 
 

@@ -46,7 +46,12 @@ async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:
     secure = _page_is_secure(context)
     cookies = context.services.browser_cookies
     device = context.request.cookies.get(cookie_name(cookies.device_name, secure))
-    session = await open_session(context, body, device)
+    return signed_in(context, await open_session(context, body, device))
+
+
+def signed_in(context: RequestContext, session: Session) -> web.Response:
+    """The cookies and the first token of a new session."""
+    secure, cookies = _page_is_secure(context), context.services.browser_cookies
     device_token = context.services.device_tokens.issue(session.user_id, session.id)
     return _told(
         context,
@@ -161,6 +166,7 @@ CALLS = (
             "wrong-credentials",
             "too-many-attempts",
             "user-blocked",
+            "factor-needed",
             "passwords-off",
             "sso-not-allowed",
             "one-time-password-ended",

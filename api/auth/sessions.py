@@ -20,6 +20,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.factors.pending import factor_needed
 from deskraft.api.schemas.common import EmptyBody, LoginBody, RefreshBody, RegisterBody, SignInBody
 from deskraft.api.security.proof_of_work import require_proof
 from deskraft.api.serializers import me_view, user_view
@@ -114,7 +115,7 @@ async def open_session(context: RequestContext, body: SignInBody, device_token: 
 
 def _note_log_in(context: RequestContext, known: User | None, attempt: Attempt, outcome: str) -> None:
     """One line for each admitted log-in, so their number is bounded. A login that nobody has is left out: people type their password there."""
-    if outcome != "ok":
+    if outcome not in ("ok", "factor-needed"):
         context.note_failure("log-in-failed", known.id if known is not None else "", outcome)
     audit.info(
         "event=log-in outcome=%s user=%s address=%s device=%s",
@@ -141,9 +142,13 @@ async def _log_in(context: RequestContext, body: SignInBody, login_key: str, att
     session_id = uuid7(services.replica.now_ms())
     lifetime_ms = idle_ms(services.replica.state, user.id)
     command = OpenSession(session_id, user.id, user.password_hash, new_hash, lifetime_ms, attempt.to_forget())
-    return await context.execute(
+    outcome = await context.execute(
         command, scope=f"login:{login_key}", key=context.idempotency_key(), body=body, session_id=""
     )
+    if outcome.code == "factor-needed":
+        attempt.succeeded()
+        raise factor_needed(services, user.id, command)
+    return outcome
 
 
 async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
@@ -232,6 +237,7 @@ CALLS = (
             "wrong-credentials",
             "too-many-attempts",
             "user-blocked",
+            "factor-needed",
             "passwords-off",
             "sso-not-allowed",
             "one-time-password-ended",

@@ -13,6 +13,7 @@ from aiohttp import web
 
 from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, parse_date
 from deskraft.api.core.problems import parameter_refusal
+from deskraft.api.factors.step_up_calls import JUDGED_BY_NODE
 from deskraft.api.schemas.common import MAX_NAME_CHARACTERS, Body
 
 DEFAULT_LIMIT = 50
@@ -70,6 +71,7 @@ class Endpoint:
     change that heeds `If-Match`. `streamed`: the answer has no bytes that could be compared, so it gets no ETag. `compressed`: it is long, and
     holds no secret (`compression.py`).
     `with_one_time_password`: who has to change the password first may call it nevertheless.
+    Who has to add a second factor first may call those, and the ones `for_enrolment`.
     `external`: a step of a protocol with others, who may add parameters. Those are ignored, and the answer is never cached or stale.
     """
 
@@ -90,6 +92,7 @@ class Endpoint:
     streamed: bool = False
     compressed: bool = False
     with_one_time_password: bool = False
+    for_enrolment: bool = False
     external: bool = False
     deprecated: Deprecation | None = None
     max_body_bytes: int = MAX_BODY_BYTES
@@ -103,6 +106,11 @@ class Endpoint:
     def takes_key(self) -> bool:
         """Whether the call heeds `Idempotency-Key`."""
         return self.method != "GET" and self.keyed
+
+    @cached_property
+    def checks_step_up(self) -> bool:
+        """Whether the node asks for a fresh second factor; for commands the log does."""
+        return f"{self.method} {self.path}" in JUDGED_BY_NODE
 
     @cached_property
     def paged(self) -> bool:

@@ -15,6 +15,7 @@ import msgspec
 from deskraft.api.core import openapi_examples, problems
 from deskraft.api.core.endpoint import PAGE_HEADER, Endpoint, Parameter
 from deskraft.api.core.request_context import IF_MATCH_PATTERN, MAX_INDEX_DIGITS, MAX_KEY_CHARACTERS
+from deskraft.api.factors.step_up_calls import JUDGED_BY_LOG
 from deskraft.wire.problems import ProblemView
 
 _IN_PATH = re.compile(r"\{(\w+)\}")
@@ -280,6 +281,10 @@ def problems_of(call: Endpoint) -> dict[int, list[str]]:
     codes += ["unauthenticated", "not-in-scope"] if call.access in ("user", "optional") else []
     asked = call.access in ("user", "optional") and not call.with_one_time_password
     codes += ["password-change-needed"] if asked else []
+    codes += ["factor-setup-needed"] if asked and not call.for_enrolment else []
+    codes += (
+        ["step-up-needed"] if call.checks_step_up or f"{call.method} {call.path}" in JUDGED_BY_LOG else []
+    )
     by_status: dict[int, list[str]] = {}
     for code in dict.fromkeys(codes):
         by_status.setdefault(problems.KINDS[code].status, []).append(code)

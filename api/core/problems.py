@@ -137,6 +137,29 @@ KINDS: dict[str, Kind] = {
     "refresh-reused": Kind(
         401, "This refresh token was used before", "The session has been ended for safety. Log in again."
     ),
+    "factor-needed": Kind(
+        403, "A second factor is needed", "Send `ticket` with a code or a passkey to /api/v1/auth/factor."
+    ),
+    "factor-setup-needed": Kind(
+        403, "Add a second factor first", "Do it on the page, or with: deskraft factor add NAME"
+    ),
+    "step-up-needed": Kind(
+        403,
+        "Confirm with your second factor",
+        "Nothing was done. Do a step-up and repeat the request. An access token cannot.",
+    ),
+    "wrong-factor": Kind(
+        422, "This code or passkey is not accepted", "A code works once. Try the next one, or another factor."
+    ),
+    "ticket-ended": Kind(403, "This has taken too long", "Begin again."),
+    "factor-not-found": Kind(404, "You have no such second factor"),
+    "too-many-factors": Kind(409, "No more second factors can be added", "Remove one first."),
+    "last-factor": Kind(409, "You have to keep a second factor", "Add another one first."),
+    "no-passkeys": Kind(
+        409,
+        "Passkeys do not work here",
+        "They need one host name for all nodes, by HTTPS: set `public_url` in cluster.yml. Or use an authenticator app.",
+    ),
     "reset-ended": Kind(403, "This link no longer works", "It was used, or is too old. Ask for a new one."),
     "sso-failed": Kind(
         403, "Single sign-on has failed", "Begin again. If it fails again, ask an administrator."

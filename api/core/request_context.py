@@ -30,6 +30,7 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.schemas.common import Body
 from deskraft.api.security.origins import origin_of
 from deskraft.api.services import Services
+from deskraft.statemachine.accounts.factor_checks import must_enrol, must_step_up
 from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.outcomes import Outcome
@@ -274,6 +275,19 @@ class RequestContext:
         standing = state.accounts.standings.get(session.user_id) if state.accounts.standings else None
         if standing is not None and standing.must_change and not self.call.with_one_time_password:
             raise Refusal("password-change-needed")
+        call, accounts = self.call, state.accounts
+        if (
+            accounts.factor_policy
+            and not (call.with_one_time_password or call.for_enrolment)
+            and must_enrol(state, session.user_id)
+        ):
+            raise Refusal("factor-setup-needed")
+        if (
+            call.checks_step_up
+            and session.id not in accounts.tokens
+            and must_step_up(state, session.user_id, session.id, now_ms)
+        ):
+            raise Refusal("step-up-needed")
         return acting_user(state, session)
 
     async def execute(
@@ -360,6 +374,8 @@ class RequestContext:
 _REFUSED_ALIKE = frozenset(
     {
         "password-change-needed",
+        "factor-setup-needed",
+        "step-up-needed",
         "not-born",
         "deadline-passed",
         "malformed",

@@ -22,6 +22,7 @@ from deskraft.api.events.encoder import View
 from deskraft.api.events.hub import Stream, first_message
 from deskraft.api.serializers import staff_of
 from deskraft.node.delivery.cloudevents import place_from, place_text
+from deskraft.statemachine.accounts.factor_checks import must_enrol
 from deskraft.statemachine.event_log import Place
 from deskraft.statemachine.state import State
 from deskraft.wire.events import EventsView
@@ -98,6 +99,8 @@ def _stream(
         if session is None or identity.is_replaced(session, now_ms):
             return False
         state = replica.state
+        if state.accounts.factor_policy and must_enrol(state, session.user_id):
+            return False
         is_administrator = acting_user(state, session).role == "admin"
         return (is_administrator, staff_of(state, session.user_id)) == (view.administrator, view.staff_of)
 

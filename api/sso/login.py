@@ -28,6 +28,7 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.factors.pending import factor_needed
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.sso import tickets
 from deskraft.api.sso.claims import claims_of, identifier, needs_userinfo
@@ -153,7 +154,10 @@ async def callback(context: RequestContext, _: None) -> web.Response:
             )
             location = f"/{flow.route}"
     except (Refusal, *_FAILURES) as error:
-        location = _failure(context, error, flow.port, flow.challenge, linking=bool(flow.session_id))
+        if isinstance(error, Refusal) and error.code == "factor-needed":
+            location = "/#/factor?" + urlencode({**(error.members or {}), "next": flow.route})
+        else:
+            location = _failure(context, error, flow.port, flow.challenge, linking=bool(flow.session_id))
     return _redirect(context, location, *cookies)
 
 
@@ -235,6 +239,9 @@ async def _log_in(
         context.client.address or "-",
         claims.provider_id,
     )
+    if outcome.code == "factor-needed":
+        known = context.services.replica.state.sso.identities.get((claims.provider_id, claims.subject))
+        raise factor_needed(context.services, known.user_id if known else "", command)
     if not isinstance(outcome.result, Session):
         context.note_failure(
             "log-in-failed", known.user_id if known else "", outcome.code, claims.provider_id
@@ -345,6 +352,6 @@ CALLS = (
     ),
     Endpoint(
         "POST", PATH + "/token", "Finish a program's single sign-on", token, {200: TokensView}, access="public", body=ProgramCodeBody,
-        problems=("sso-failed", "sso-not-allowed", "sso-approval-needed", "user-blocked", "too-many-users"),
+        problems=("sso-failed", "sso-not-allowed", "sso-approval-needed", "user-blocked", "too-many-users", "factor-needed"),
     ),
 )  # fmt: skip

@@ -244,6 +244,7 @@ async function start() {
   drawHeader();
   onConnection(drawConnection);
   onRefusal(leadToPassword);
+  onRefusal((code) => code === "factor-setup-needed" && go("factor"));
   // The node saw no cookie. Links from other sites carry none, so it is asked all the same, once the day is shown.
   const isStranger = preloaded.size > 0 && !isKnown() && ["", "book"].includes(route().path);
   // A page that was kept opens at once for who was there last; who they are is asked meanwhile.

@@ -14,6 +14,7 @@ import admin from "./screens/admin/index.js";
 import cluster from "./screens/cluster/index.js";
 import desk from "./screens/desk/index.js";
 import door from "./screens/door/index.js";
+import factor from "./screens/factors/index.js";
 import history from "./screens/history/index.js";
 import join from "./screens/join/index.js";
 import reset from "./screens/join/reset.js";
@@ -42,4 +43,5 @@ deliver([
   join,
   reset,
   sso,
+  factor,
 ]); // in the order of the header

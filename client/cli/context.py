@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import os
 import secrets
+import signal
 import sys
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
@@ -32,6 +33,7 @@ DEFAULT_SERVERS = "http://127.0.0.1:8001,8002,8003"
 SERVER_ENV = "DESKRAFT_SERVER"
 PASSWORD_ENV = "DESKRAFT_PASSWORD"  # noqa: S105 - the name of a variable
 TOKEN_ENV = "DESKRAFT_TOKEN"  # noqa: S105 - the name of a variable
+CODE_ENV = "DESKRAFT_CODE"
 EXIT_REFUSED = 1
 EXIT_USAGE = 2
 EXIT_NO_NODE = 3
@@ -221,6 +223,9 @@ def new_client(
         urls,
         session=logins.find(urls),
         devices=logins.devices(urls),
+        ask_code=lambda: (
+            os.environ.get(CODE_ENV) or typed("Code from your authenticator app, or a recovery code")
+        ),
         on_session=lambda session: logins.keep([*urls, *client.servers], session),
         deadline_seconds=deadline_seconds or DEFAULT_DEADLINE_SECONDS,
         make_key=make_key,
@@ -231,6 +236,21 @@ def new_client(
 def forget_device(login: str) -> None:
     """Leave no trace of a login on this machine, for the servers that are asked."""
     Logins(default_path()).forget_device(servers(), login)
+
+
+def typed(prompt: str) -> str:
+    """The code of a second factor: from a prompt, or a line of standard input when that is no terminal."""
+    if not sys.stdin.isatty():
+        if line := sys.stdin.readline().strip():
+            return line
+        raise click.UsageError(f"a second factor is needed: type its code, pipe it in, or set {CODE_ENV}")
+    handler = signal.signal(
+        signal.SIGINT, signal.default_int_handler
+    )  # asyncio's own would not end the prompt
+    try:
+        return str(click.prompt(prompt, err=True))
+    finally:
+        signal.signal(signal.SIGINT, handler)
 
 
 def password(confirm: bool) -> str:

@@ -39,6 +39,7 @@ _NEXT = {
     "password-change-needed": "Choose your own password: deskraft password",
     "invitation-needed": "Where people confirm their address: deskraft invitation ask ADDRESS",
     "invitation-not-found": "The invitations and their ids: deskraft invitation list",
+    "factor-not-found": "Your second factors and their ids: deskraft factor list",
     "login-taken": "Is it you? Log in with: deskraft login {login}",
     "token-not-found": "Your access tokens and their ids: deskraft token list",
     "user-not-found": "Find users by a part of their login: deskraft user list ann",

@@ -14,6 +14,7 @@ from deskraft.wire.bookings import (
     StepView,
     WaitingView,
 )
+from deskraft.wire.factors import FactorView
 from deskraft.wire.fields import Instant, known
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.security_log import SecurityRecordView
@@ -135,6 +136,9 @@ class AuthOptionsView(Struct, frozen=True):
     password_by_mail: bool = False
     providers: Annotated[list[ProviderNameView], Meta(description="For single sign-on.")] = []
     passwords: Annotated[bool, Meta(description="False: only break-glass administrators use one.")] = True
+    passkey_host: Annotated[
+        str | None, Meta(description="Pages at this name, or below it, can use passkeys.")
+    ] = None
 
 
 class InvitationView(Struct, frozen=True):
@@ -214,6 +218,7 @@ class ProfileView(Struct, frozen=True):
     staff_of: Annotated[tuple[str, ...], Meta(description="Ids of the spaces whose front desk they tend.")]
     groups: list[GroupNameView] = []
     limits: LimitsView = LimitsView()
+    factors: Annotated[int, Meta(description="How many second factors they have.")] = 0
 
 
 class ProfilesView(Struct, frozen=True):
@@ -291,6 +296,7 @@ class ExportView(Struct, frozen=True):
     histories: Annotated[
         dict[str, list[StepView]], Meta(description="By booking, where there is more to tell than it says.")
     ] = {}
+    factors: Annotated[list[FactorView], Meta(description="Second factors.")] = []
     identities: Annotated[list[IdentityView], Meta(description="Links to identity providers.")] = []
 
 

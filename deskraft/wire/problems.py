@@ -75,3 +75,4 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     oldest: Annotated[int | None, Meta(description="The oldest index that the node remembers.")] = None
     challenge: Annotated[str, Meta(description="Of the proof of work that is needed.")] = ""
     bits: Annotated[int, Meta(description="With how many zero bits its hash has to begin.")] = 0
+    ticket: Annotated[str, Meta(description="With which a log-in goes on to its second factor.")] = ""

@@ -11,6 +11,7 @@ from deskraft.statemachine.events import Event
 from deskraft.statemachine.events.accounts import PasswordChanged, PasswordReset
 from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS, RESET_MS
 from deskraft.statemachine.records.access_tokens import TokenMade
+from deskraft.statemachine.records.factors import CodesThrottled, FactorsChanged
 from deskraft.statemachine.records.password_recovery import AddressReplaced
 
 
@@ -48,6 +49,8 @@ _WORDS: dict[Language, _Words] = {
         reset_command="Run: deskraft forgot --code {code}",
         reset_ignore="If that was not you, do nothing: your password stays as it is.",
         changed={
+            FactorsChanged: ("Your second factors have changed", "A second factor of {login} was changed, or a recovery code was used."),
+            CodesThrottled: ("Several wrong codes", "Somebody got past the first step of logging in as {login}, and entered several wrong codes."),
             PasswordChanged: ("Your password was changed", "The password of {login} was changed."),
             PasswordReset: ("Your password was reset", "An administrator has reset the password of {login}."),
             TokenMade: ("New access token", "An access token was created for {login}: a program can now act for you."),
@@ -70,6 +73,8 @@ _WORDS: dict[Language, _Words] = {
         reset_command="Выполните команду: deskraft forgot --code {code}",
         reset_ignore="Если это были не вы, ничего не делайте: пароль останется прежним.",
         changed={
+            FactorsChanged: ("Второй фактор изменён", "В аккаунте {login} изменён второй фактор или использован резервный код."),
+            CodesThrottled: ("Несколько неверных кодов", "Кто-то прошёл первый шаг входа в аккаунт {login} и ввёл несколько неверных кодов."),
             PasswordChanged: ("Пароль изменён", "Пароль от аккаунта {login} изменён."),
             PasswordReset: ("Пароль сброшен", "Администратор сбросил пароль от аккаунта {login}."),
             TokenMade: ("Новый токен доступа", "Для аккаунта {login} создан токен доступа: программа может действовать от вашего имени."),

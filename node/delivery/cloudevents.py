@@ -31,6 +31,7 @@ from deskraft.statemachine.records import CELL_MS, GUEST, NOBODY, Booking, Sessi
 from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
+from deskraft.statemachine.records.factors import CodesThrottled, FactorChecked, FactorsChanged
 from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
@@ -502,6 +503,9 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     people.GroupRemoved: _group_removed,
     people.AccountErased: lambda event: _user_story("erased", event),
     AccountLapsing: lambda event: _user_story("lapsing", event),
+    FactorsChanged: lambda event: _user_story("factors-changed", event, "what", "by_user_id"),
+    FactorChecked: lambda event: _user_story("factor-checked", event, "method", "accepted"),
+    CodesThrottled: lambda event: _user_story("codes-throttled", event),
     ResetAsked: _reset_asked,
     AddressReplaced: lambda event: _user_story("address-replaced", event),
     TokenMade: lambda event: _user_story("token-made", event, "token_id"),

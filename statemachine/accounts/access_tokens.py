@@ -47,6 +47,7 @@ from deskraft.statemachine.records.access_tokens import (
     TokenRevoked,
 )
 from deskraft.statemachine.records.calendar_feed import OpenCalendar
+from deskraft.statemachine.records.factors import FactorCommand
 from deskraft.statemachine.records.sso import SsoCommand
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -64,6 +65,7 @@ NOT_BY_TOKEN = frozenset(
         AddServiceAccount,
         RemoveServiceAccount,
         SetNotifications,
+        *get_args(FactorCommand),
         *get_args(SsoCommand),
     }
 )

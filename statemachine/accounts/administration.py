@@ -53,6 +53,7 @@ from deskraft.statemachine.limits import MAX_TEXT_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, ERASED, LIVE, AccountStatus, Booking, Role, User
 from deskraft.statemachine.records.calendar_feed import CalendarClosed
+from deskraft.statemachine.records.factors import UserFactors
 from deskraft.statemachine.records.spaces import OwnLimits
 from deskraft.statemachine.store.notifications import burst_name
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -266,6 +267,7 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
     tables.accounts.put_own_limits(OwnLimits(user.id))
     tables.accounts.drop_choices(user.id)
     tables.accounts.services.pop(user.id, None)
+    tables.accounts.put_factors(UserFactors(user.id, (), ()))
     tables.accounts.drop_calendars(user.id)
     for identity in tables.sso.identities_of(user.id):
         tables.sso.drop_identity(identity)

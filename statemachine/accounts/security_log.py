@@ -35,6 +35,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records.access_tokens import TokenMade, TokenRevoked
 from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
+from deskraft.statemachine.records.factors import CodesThrottled, FactorChecked, FactorsChanged
 from deskraft.statemachine.records.password_recovery import AddressReplaced, FinishReset, ResetAsked
 from deskraft.statemachine.records.security_log import (
     Chain,
@@ -86,6 +87,13 @@ def _choices_changed(event: ChoicesChanged, command: object) -> Fact | None:
     return Fact("push-allowed" if isinstance(command, AddDevice) else "push-withdrawn", event.user_id)
 
 
+def _factors_changed(event: FactorsChanged, _command: object) -> Fact | None:
+    if event.what == "reset":
+        return None  # it is in the audit
+    what = f"factor-{event.what}" if event.what in ("added", "removed") else event.what
+    return Fact(what, event.user_id, actor=event.user_id)
+
+
 # By the kind of event; each gets the event and the command.
 _EVENTS: dict[type, Callable[[Any, Any], Fact | None]] = {
     UserRegistered: lambda it, _: Fact("registered", it.user_id, actor=it.user_id),
@@ -109,6 +117,11 @@ _EVENTS: dict[type, Callable[[Any, Any], Fact | None]] = {
         "address-declined" if isinstance(command, DeclineAddress) else "mail-consent-changed", it.user_id
     ),
     ChoicesChanged: _choices_changed,
+    FactorsChanged: _factors_changed,
+    FactorChecked: lambda it, _: Fact(
+        "factor-accepted" if it.accepted else "factor-refused", it.user_id, it.method, it.user_id
+    ),
+    CodesThrottled: lambda it, _: Fact("codes-throttled", it.user_id, actor=it.user_id),
 }
 
 

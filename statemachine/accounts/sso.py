@@ -10,7 +10,14 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts import address_consent, administration, audit, registration, users
+from deskraft.statemachine.accounts import (
+    address_consent,
+    administration,
+    audit,
+    factor_checks,
+    registration,
+    users,
+)
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.booking.waitlist import serve_again
 from deskraft.statemachine.commands import Envelope
@@ -65,8 +72,12 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         return context.refuse("too-many-users")
     if identity is not None and administration.is_blocked(tables, identity.user_id):
         return context.refuse("user-blocked")
+    allowed, user_id = _is_allowed(provider, claims), identity.user_id if identity else ""
+    if allowed and (
+        obstacle := factor_checks.admit(tables, context, user_id, command.session_id, command.proof)
+    ):
+        return context.refuse(obstacle)
     sso.use(UsedFlow(command.flow_id, context.now_ms))
-    allowed = _is_allowed(provider, claims)
     if identity is not None and identity.deactivated == allowed:
         _set_active(tables, context, identity, active=allowed)
     if not allowed or (identity is not None and users.is_deactivated(tables, identity.user_id)):

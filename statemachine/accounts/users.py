@@ -6,6 +6,7 @@ meant: an old refresh token that comes back ends its session, because one of its
 
 from __future__ import annotations
 
+from deskraft.statemachine.accounts import factor_checks
 from deskraft.statemachine.commands import (
     BirthCluster,
     CloseSession,
@@ -105,6 +106,8 @@ def open_session(tables: Tables, context: ApplyContext, _envelope: Envelope, com
         return context.refuse("one-time-password-ended")
     if command.session_id in tables.accounts.sessions:
         return context.refuse("duplicate-id")
+    if obstacle := factor_checks.admit(tables, context, user.id, command.session_id, command.proof):
+        return context.refuse(obstacle)
     make_room_for_session(tables, context, user.id)
     if command.new_hash and command.new_hash != user.password_hash:
         tables.accounts.put_user(

@@ -19,7 +19,7 @@ from msgspec import Meta
 from deskraft.statemachine.commands.accounts import PeopleCommand
 from deskraft.statemachine.commands.delivery import OutboxCommand
 from deskraft.statemachine.limits import MAX_STAMP_MS
-from deskraft.statemachine.records import Record, Role, Seat
+from deskraft.statemachine.records import FactorProof, Record, Role, Seat
 from deskraft.statemachine.records.access_tokens import (
     AddServiceAccount,
     MakeToken,
@@ -30,6 +30,7 @@ from deskraft.statemachine.records.access_tokens import (
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
+from deskraft.statemachine.records.factors import FactorCommand
 from deskraft.statemachine.records.key_ring import KeyCommand
 from deskraft.statemachine.records.kiosks import AddKiosk, RemoveKiosk
 from deskraft.statemachine.records.mail_texts import PutMailText
@@ -98,6 +99,7 @@ class OpenSession(Record, frozen=True, tag=3):
     new_hash: str
     lifetime_ms: int
     forget: tuple[str, ...] = ()
+    proof: FactorProof | None = None
 
 
 class RotateSession(Record, frozen=True, tag=4):
@@ -357,6 +359,7 @@ Command = (
     | NoteFailures
     | DisownRecord
     | DeleteAccount
+    | FactorCommand
     | AskReset
     | FinishReset
     | SsoCommand

@@ -53,6 +53,7 @@ from deskraft.statemachine.records import CELL_MS, Device
 from deskraft.statemachine.records.access_tokens import TokenMade
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.records.delivery import Place
+from deskraft.statemachine.records.factors import CodesThrottled, FactorsChanged
 from deskraft.statemachine.records.notifications import MailKind, Notifications
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
 from deskraft.statemachine.records.registration import AccountLapsing
@@ -186,7 +187,9 @@ def addressee(tables: Tables, place: Place, event: Event) -> Notifications | Non
         pending = tables.accounts.resets.get(event.user_id)
         is_newest = pending is not None and pending.revision == f"{place[0]}.{place[1]}"
         return _settings(tables, place, event.user_id) if is_newest else None
-    if isinstance(event, AccountLapsing | PasswordChanged | PasswordReset | TokenMade):
+    if isinstance(
+        event, AccountLapsing | PasswordChanged | PasswordReset | TokenMade | FactorsChanged | CodesThrottled
+    ):
         return _settings(tables, place, event.user_id)  # whatever else they want to hear
     if isinstance(event, BookingReminded):
         return _settings(tables, place, event.booking.user_id)

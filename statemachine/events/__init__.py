@@ -15,6 +15,7 @@ from deskraft.statemachine.records import Booking, CheckInRule, Record, Role, Se
 from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
+from deskraft.statemachine.records.factors import FactorEvent
 from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
@@ -35,6 +36,7 @@ SessionEnd = Literal[
     "blocked",
     "ended-by-administrator",
     "ended-by-provider",
+    "factors-changed",
     "erased",
 ]
 
@@ -256,6 +258,7 @@ Event = (
     | PeopleEvent
     | ResetAsked
     | AddressReplaced
+    | FactorEvent
     | TokenMade
     | TokenRevoked
     | TokenActed

@@ -131,6 +131,16 @@ class Group(Record, frozen=True):
     revision: str
 
 
+class FactorProof(Record, frozen=True):
+    """What a node has verified of a second factor. `counter` is the time step of a code, or the log index at which a challenge was made."""
+
+    method: Literal["totp", "passkey", "recovery-code"]
+    factor_id: str = ""
+    counter: int = 0
+    sign_count: int = 0
+    code_hash: bytes = b""
+
+
 class LoginFailures(Record, frozen=True):
     """Log-ins that failed under a throttle key (`login_throttle.py`)."""
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from deskraft.statemachine.records import Record
+from deskraft.statemachine.records import FactorProof, Record
 
 # What a first log-in does. "by-registration": an account for those who could register; the others wait for approval.
 FirstLogIn = Literal["by-registration", "create", "approve"]
@@ -137,6 +137,7 @@ class ProviderLogIn(Record, frozen=True, tag=145):
     new_id: str
     session_id: str
     lifetime_ms: int
+    proof: FactorProof | None = None
 
 
 class ProviderLogOut(Record, frozen=True, tag=146):

@@ -41,6 +41,7 @@ from deskraft.statemachine.records.bursts import Burst
 from deskraft.statemachine.records.calendar_feed import CalendarFeed
 from deskraft.statemachine.records.cluster_flags import FLAGS
 from deskraft.statemachine.records.delivery import DeadLetter, PendingRetry, Sink
+from deskraft.statemachine.records.factors import UserFactors
 from deskraft.statemachine.records.key_ring import DataKey, SigningKey
 from deskraft.statemachine.records.kiosks import Kiosk
 from deskraft.statemachine.records.mail_texts import MailText
@@ -476,6 +477,19 @@ def _load_data_key(tables: Tables, key: DataKey) -> None:
 def _load_signing_key(tables: Tables, key: SigningKey) -> None:
     require(all(each.id != key.id for each in tables.signing_keys), "a signing key twice")
     tables.signing_keys.append(key)
+
+
+@_table("factors", UserFactors, lambda tables, _: listed(tables.accounts.factors.values()))
+def _load_factors(tables: Tables, own: UserFactors) -> None:
+    require(own.user_id not in tables.accounts.factors, "factors of a user twice")
+    require(own.user_id in tables.accounts.users, "factors of nobody")
+    tables.accounts.put_factors(own)
+
+
+@_table("factor_policy", str, lambda tables, _: listed(tables.accounts.factor_policy))
+def _load_factor_policy(tables: Tables, required_of: str) -> None:
+    require(not tables.accounts.factor_policy, "two policies for factors")
+    tables.accounts.factor_policy = [required_of]
 
 
 @_table("sso_settings", SsoSettings, lambda tables, _: listed(tables.sso.settings))

@@ -12,6 +12,7 @@ from deskraft.statemachine.limits import RESET_MS
 from deskraft.statemachine.records import AccountStatus, Group, LoginFailures, OwnChoices, Session, User
 from deskraft.statemachine.records.access_tokens import AccessToken, ServiceAccount
 from deskraft.statemachine.records.calendar_feed import CalendarFeed
+from deskraft.statemachine.records.factors import UserFactors
 from deskraft.statemachine.records.password_recovery import PendingReset
 from deskraft.statemachine.records.spaces import OwnLimits
 from deskraft.statemachine.store.last_changes import SPACES, LastChanges
@@ -54,6 +55,8 @@ class AccountStore:
         self.guests_forgotten: list[int] = []  # when that happened last
         self.own_limits: dict[str, OwnLimits] = {}  # by user, in the order in which they were set
         self.choices: dict[str, OwnChoices] = {}  # by user, in the order in which they were made
+        self.factors: dict[str, UserFactors] = {}  # by user
+        self.factor_policy: list[str] = []  # one of `RequiredOf`; none for "nobody"
         self.resets: dict[str, PendingReset] = {}  # by user, oldest first
         # Derived from here on.
         self.user_ids: Pages[str] = Pages()  # in the order in which they came; none is dropped
@@ -162,6 +165,13 @@ class AccountStore:
                 deputies = tuple(each for each in choices.deputies if each != user_id)
                 colleagues = tuple(each for each in choices.colleagues if each != user_id)
                 self.put_choices(replace(choices, deputies=deputies, colleagues=colleagues))
+
+    def put_factors(self, own: UserFactors) -> None:
+        """Set the second factors of a user; the record is forgotten when there are none."""
+        if own.factors:
+            self.factors[own.user_id] = own
+        else:
+            self.factors.pop(own.user_id, None)
 
     def groups_of(self, user_id: str) -> tuple[str, ...]:
         """The groups that a user is in. Anybody, "", is in none."""

@@ -88,6 +88,13 @@ export function signWith(given) {
   signer = given;
 }
 
+/**
+ * `logIn(ticket)` and `stepUp()`, once screens/factors/prove.js has come.
+ *
+ * @type {Record<string, (ticket?: string) => Promise<any>>}
+ */
+export const factors = {};
+
 /** The member that is asked first now. */
 export const origin = () => state.members[state.at];
 
@@ -126,6 +133,9 @@ export function onConnection(listener) {
 export async function ask(method, path, options = {}) {
   state.asking += 1;
   try {
+    return await askUntilAnswered(method, path, options);
+  } catch (error) {
+    if (error.code !== "step-up-needed" || !(await factors.stepUp?.())) throw error;
     return await askUntilAnswered(method, path, options);
   } finally {
     state.asking -= 1;

@@ -145,10 +145,10 @@ function ignoreProblem(error) {
  * Log in; throws Problem. Where the home of the page is away, another member takes the password; its cookie
  * is then its own.
  */
-export async function logIn(login, password) {
+export async function signIn(path, given) {
   await renewing?.catch(ignoreProblem); // its "nobody" must not come afterwards
-  const { body } = await ask("POST", BROWSER, {
-    body: { login, password },
+  const { body } = await ask("POST", path, {
+    body: given,
     headers: PAGE,
     signed: false,
     credentials: "include",
@@ -164,6 +164,9 @@ export const askProven = (path, body) =>
     await loadOthers();
     return askProven(path, { ...body, proof: await late.solve(problem) });
   });
+
+/** The same by a password. */
+export const logIn = (login, password) => signIn(BROWSER, { login, password });
 
 /** Make an account, with the code of an invitation where one is needed, and log in; throws Problem. */
 export async function register(login, password, invitation = undefined) {

@@ -49,7 +49,8 @@ def login(login: str | None, sso: bool, provider: str) -> None:
     """Log in as LOGIN.
 
     Asks for the password, or takes it from DESKRAFT_PASSWORD. The session is kept in your configuration
-    folder, where only you can read it, and works on every node.
+    folder, where only you can read it, and works on every node. With a second factor it asks for a code too,
+    or takes it from DESKRAFT_CODE.
 
     \b
     Examples:

@@ -48,6 +48,7 @@ from deskraft.statemachine.records import Booking
 from deskraft.statemachine.records.access_tokens import TokenMade
 from deskraft.statemachine.records.bursts import ColleagueBooked
 from deskraft.statemachine.records.delivery import Place, Sink
+from deskraft.statemachine.records.factors import CodesThrottled, FactorsChanged
 from deskraft.statemachine.records.notifications import Notifications
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
 from deskraft.statemachine.records.registration import AccountLapsing
@@ -57,7 +58,17 @@ _CHANGING = (
     SeatBooked, BookingRequested, BookingApproved, BookingDeclined, WaiterPromoted, BookingMoved, BookingCancelled, BookingReleased,
 )  # fmt: skip
 """Events after which a calendar has to show something else."""
-_COMPLETE = (AccountLapsing, Invited, ResetAsked, AddressReplaced, PasswordChanged, PasswordReset, TokenMade)
+_COMPLETE = (
+    AccountLapsing,
+    Invited,
+    ResetAsked,
+    AddressReplaced,
+    PasswordChanged,
+    PasswordReset,
+    TokenMade,
+    FactorsChanged,
+    CodesThrottled,
+)
 """Events whose letters say nothing of notifications at their end: their readers have turned none on."""
 
 
@@ -133,7 +144,14 @@ class MailTransport:
                     return None
                 login = delivery.state.accounts.users[user_id].login
                 return account_letters.resetting(settings.language, secret, login, self._page_url)
-            case AddressReplaced() | PasswordChanged() | PasswordReset() | TokenMade():
+            case (
+                AddressReplaced()
+                | PasswordChanged()
+                | PasswordReset()
+                | TokenMade()
+                | FactorsChanged()
+                | CodesThrottled()
+            ):
                 user = delivery.state.accounts.users[settings.user_id]
                 return account_letters.warning(delivery.event, settings.language, user.login)
             case AccountLapsing(user_id=user_id):

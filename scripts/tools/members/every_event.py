@@ -11,6 +11,7 @@ from deskraft.statemachine.records import Booking, CheckInRule, Group, Seat, Ses
 from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
+from deskraft.statemachine.records.factors import CodesThrottled, FactorChecked, FactorsChanged
 from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
 from deskraft.statemachine.records.mail_texts import MailTextSet
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
@@ -76,6 +77,9 @@ EVERY_EVENT: tuple[Event, ...] = (
     events_accounts.ChoicesChanged("ann", AT_MS),
     AccountLapsing("ann", AT_MS),
     events_accounts.AccountErased("ann", AT_MS),
+    FactorsChanged("ann", "added", "ann", AT_MS),
+    FactorChecked("ann", "totp", True, AT_MS),
+    CodesThrottled("ann", AT_MS),
     ResetAsked("ann", AT_MS),
     AddressReplaced("ann", "ann@example.com", "en", AT_MS),
     TokenMade("ann", "t1", AT_MS),

@@ -75,6 +75,7 @@ class Settings:
     visitors_every_seconds: float | None = None  # how often something of single sign-on happens
     programs: bool = False  # and service accounts
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
+    second_factors: bool = False  # its regulars have some: see `factors`
     few_voters: bool = False  # operators go below three voters; then one wrong clock may be a majority
     sinks: bool = False  # events are told to sinks that fail, hang and recover: see `outbox`
     limits: Limits = PATIENCE  # of what may wait for a disk

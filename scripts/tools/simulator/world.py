@@ -129,6 +129,7 @@ class World:
                 front_desk=self.settings.front_desk,
                 quotas=self.settings.quotas,
                 programs=self.settings.programs,
+                second_factors=self.settings.second_factors,
             )
         )
         every = self.settings.visitors_every_seconds

@@ -12,6 +12,7 @@ from deskraft.statemachine.commands.accounts import ChangePassword
 from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.records.access_tokens import MakeToken
+from deskraft.statemachine.records.factors import AddFactor, Factor
 from deskraft.statemachine.records.password_recovery import AskReset
 from deskraft.statemachine.records.registration import (
     AskToRegister,
@@ -101,6 +102,8 @@ async def test_a_forgotten_password_and_what_its_owner_should_know() -> None:
         assert "works once, for 30 minutes" in link.body("plain")
         (token,) = await post.do(MakeToken("t1", "Lights", hash_of("t1"), ("bookings:read",), HOUR_MS))
         assert token.message["Subject"] == "New access token"
+        (added,) = await post.do(AddFactor(Factor("f1", "Phone", b"seed", None), (b"hash",) * 10))
+        assert added.message["Subject"] == "Your second factors have changed"
         (changed,) = await post.do(ChangePassword("hash-ann", "hash-2"))
         assert changed.message["Subject"] == "Your password was changed"
         code, replaced = sorted(

@@ -13,6 +13,7 @@ import { say } from "../../lib/i18n.js";
 import { endBy, user } from "../../lib/session.js";
 import { localMoment, nearMoment } from "../../lib/time.js";
 import { busy, confirmDialog, dialog, problemText, toast } from "../../lib/ui.js";
+import { factorsCard } from "../factors/card.js";
 import { hasPassword, showIdentities } from "./identities.js";
 import { messagesCard } from "./messages.js";
 import { passwordCard, passwordField } from "./password.js";
@@ -43,6 +44,10 @@ function show(container) {
       { class: "panels" },
       sessionsCard(sessions),
       passwordCard(() => loadSessions(sessions)),
+      factorsCard(() => {
+        loadSessions(sessions);
+        container.querySelector(".card.tokens").replaceWith(tokensCard());
+      }),
       lookCard(),
       messagesCard(),
       pushCard(),

@@ -11,7 +11,7 @@ const MAX_PAGES = 10; // that one press asks for
 /** What an act is about, by how its name begins or ends. */
 const GROUPS = {
   people:
-    /^(user-|service-|people-|password-|account-|staff-|groups?-|limits-|deputies-|registration-|provider-|invit)/,
+    /^(user-|service-|people-|password-|factors-|account-|staff-|groups?-|limits-|deputies-|registration-|provider-|invit)/,
   bookings: /^(booked|bookings?)-/,
   spaces: /^(space-|seats?-|check-in-)/,
   sinks: /^(sink|mail-text)-/,

@@ -22,6 +22,7 @@ const PAGES = [
   "people",
   "groups",
   "registration",
+  "factors",
   "sso",
   "audit",
   "security",

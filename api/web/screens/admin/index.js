@@ -1,6 +1,7 @@
 // Administration: the views of which the page knows.
 
 import audit from "./audit.js";
+import factors from "./factors.js";
 import groups from "./groups.js";
 import mails from "./mails.js";
 import people from "./people.js";
@@ -20,6 +21,7 @@ export default [
   people,
   groups,
   registration,
+  factors,
   sso,
   audit,
   securityLog,

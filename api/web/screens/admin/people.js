@@ -182,6 +182,7 @@ async function person(container, id) {
             who.blocked_at ? act("unblock", post("unblock")) : act("block", post("block"), true),
             !who.blocked_at && button(say("desk.title"), () => desks(who, draw)),
             act("reset", post("reset-password")),
+            who.factors > 0 && user()?.id !== id && act("resetFactors", post("reset-factors")),
             who.role === "admin" ? act("demote", post("demote")) : act("promote", post("promote")),
             who.sessions > 0 && act("endSessions", post("end-sessions")),
             user()?.id !== id && button(say("account.eraseTitle"), () => erase(who), "danger"),

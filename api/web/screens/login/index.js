@@ -1,9 +1,10 @@
 // The log-in dialog: log in, or register and be logged in. Opened from the header, and at the moment when
 // somebody is needed.
 
-import { ask } from "../../lib/api.js";
+import { ask, factors } from "../../lib/api.js";
 import { el, find } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { others } from "../../lib/others.js";
 import { go } from "../../lib/route.js";
 import { Dismissed, logIn, register } from "../../lib/session.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
@@ -23,6 +24,9 @@ async function isOpen() {
     throw problem;
   }
 }
+
+/** The second step; without a ticket, a log-in by a passkey. */
+const byFactor = (ticket) => others().then(() => factors.logIn(ticket));
 
 /**
  * Open it; resolves once somebody is logged in, rejects with Dismissed when it is closed without. `reason` is
@@ -87,6 +91,11 @@ export function openLogIn(reason = "") {
         },
       },
     });
+    const passkey = el("button", {
+      type: "button",
+      text: say("app.passkey"),
+      on: { click: () => busy(passkey, () => enter(byFactor())) },
+    });
     const form = el(
       "form",
       {
@@ -94,7 +103,7 @@ export function openLogIn(reason = "") {
         on: {
           submit: (event) => {
             event.preventDefault();
-            busy(submit, enter);
+            busy(submit, () => enter((registering ? register : logIn)(login.value, password.value)));
           },
         },
       },
@@ -110,7 +119,7 @@ export function openLogIn(reason = "") {
     );
     const box = dialog({ title: say("app.welcome"), content: form });
     ask("GET", "/api/v1/auth/options").then(
-      ({ body: { providers = [], passwords = true } }) => {
+      ({ body: { providers = [], passwords = true, passkey_host: host } }) => {
         const next = encodeURIComponent(location.hash.replace(/^#.sso.*/, ""));
         for (const { id, name } of providers)
           login.parentElement?.before(
@@ -120,6 +129,7 @@ export function openLogIn(reason = "") {
               text: say("app.logInWith", { name }),
             }),
           );
+        if (`.${location.hostname}`.endsWith(`.${host}`)) submit.after(passkey);
         if (!passwords) for (const each of [turn, forgot]) each.remove();
       },
       () => {}, // the password still works, and says what is wrong
@@ -135,15 +145,20 @@ export function openLogIn(reason = "") {
       password.minLength = registering ? MIN_PASSWORD : 1;
       rule.hidden = !registering;
       forgot.hidden = registering;
+      passkey.hidden = registering;
       wrong.hidden = true;
       login.focus();
     }
 
-    async function enter() {
+    async function enter(attempt) {
       wrong.hidden = true;
       try {
-        await (registering ? register : logIn)(login.value, password.value);
+        await attempt.catch((error) => {
+          if (error.code !== "factor-needed") throw error;
+          return byFactor(error.body.ticket);
+        });
       } catch (error) {
+        if (error instanceof Dismissed) return;
         wrong.textContent = problemText(error);
         wrong.hidden = false;
         return;

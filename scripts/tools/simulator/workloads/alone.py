@@ -41,6 +41,7 @@ class Alone:
         front_desk: bool = False,
         quotas: bool = False,
         programs: bool = False,
+        second_factors: bool = False,
     ) -> None:
         self.seed = seed
         self.calm = False
@@ -55,7 +56,12 @@ class Alone:
         self._waiting: list[Waiting] = []
         self.clients = self  # who carries out what people ask for
         self.product = Product(
-            cast("World", self), ACT_SECONDS, front_desk=front_desk, quotas=quotas, programs=programs
+            cast("World", self),
+            ACT_SECONDS,
+            front_desk=front_desk,
+            quotas=quotas,
+            programs=programs,
+            second_factors=second_factors,
         )
 
     @property

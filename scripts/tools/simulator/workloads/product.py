@@ -25,6 +25,7 @@ from deskraft.statemachine.commands.accounts import SetRole, SetStaff
 from deskraft.statemachine.records import Seat
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.events import stream
+from scripts.tools.simulator.workloads import factors
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
 from scripts.tools.simulator.workloads.people import (
     ANNEX,
@@ -55,6 +56,7 @@ if TYPE_CHECKING:
 REGULARS = ("r1", "r2", "r3", "r4")
 GRACE_MINUTES = 3
 COLLEAGUES_SHARE = 0.3  # of what regulars do where there are clerks
+FACTOR_SHARE = 0.4  # of what everybody does where there are second factors
 QUOTA_SHARE = 0.4  # of what administrators do where there are quotas
 PROGRAMS_SHARE = 0.6  # of the head's turns, where there are service accounts
 STAFF_SHARE = 0.25  # of what administrators do where there are clerks
@@ -85,6 +87,7 @@ class Product:
         front_desk: bool = False,
         quotas: bool = False,
         programs: bool = False,
+        second_factors: bool = False,
     ) -> None:
         self._world = world
         self._every_seconds = every_seconds
@@ -92,6 +95,7 @@ class Product:
         self._clerks = CLERKS if front_desk else ()
         self._quotas = quotas
         self._programs = programs
+        self._second_factors = second_factors
         self._people = {user_id: Person(user_id) for user_id in (HEAD, DEPUTY, *REGULARS, *self._clerks)}
         self.acts: list[Act] = []
 
@@ -146,6 +150,9 @@ class Product:
         listed: tuple[str, ...] = ()
         if not person.session or person.one_time:
             chosen = account(person, name, state, dice)
+            chosen = factors.with_proof(chosen, state, dice)
+        elif self._second_factors and state.version > 1 and dice.random() < FACTOR_SHARE:
+            chosen = factors.next_act(person.id, name, state, REGULARS, dice)
         elif person.id in REGULARS and self._clerks and dice.random() < COLLEAGUES_SHARE:
             chosen = colleague(person, name, state, REGULARS, dice)
         elif person.id in REGULARS:
@@ -204,4 +211,8 @@ class Product:
 
     def complaints(self, state: State) -> list[str]:
         """Where the state is not what was promised."""
-        return [*complaints(self.acts, state), *token_complaints(self.acts, state)]
+        return [
+            *complaints(self.acts, state),
+            *token_complaints(self.acts, state),
+            *factors.complaints([act.operation for act in self.acts]),
+        ]

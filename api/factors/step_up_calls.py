@@ -1,0 +1,42 @@
+"""The calls for which somebody who has a second factor must have shown it lately."""
+
+from __future__ import annotations
+
+# No command stands for these, so the node judges them. Access tokens pass: making one needed a step-up, and backups run unattended.
+JUDGED_BY_NODE = frozenset({
+    "GET /api/v1/cluster/backup",
+    "GET /api/v1/admin/export",
+    "GET /api/v1/admin/audit/export",
+    "GET /api/v1/admin/security-log/export",
+    "POST /api/v1/cluster/reload",
+    "POST /api/v1/cluster/members",
+    "POST /api/v1/cluster/members/{id}/promote",
+    "POST /api/v1/cluster/members/{id}/replace",
+    "DELETE /api/v1/cluster/members/{id}",
+    "POST /api/v1/me/factor-setup",
+})  # fmt: skip
+
+# The calls of `statemachine.accounts.factors.NEED_STEP_UP`, for the OpenAPI document. Access tokens do not pass.
+JUDGED_BY_LOG = frozenset({
+    "POST /api/v1/me/factors",
+    "DELETE /api/v1/me/factors/{factor_id}",
+    "POST /api/v1/me/recovery-codes",
+    "POST /api/v1/me/tokens",
+    "POST /api/v1/admin/service-accounts",
+    "POST /api/v1/admin/service-accounts/{user_id}/tokens",
+    "PUT /api/v1/admin/factor-policy",
+    "PATCH /api/v1/admin/settings",
+    "POST /api/v1/admin/invitations",
+    "DELETE /api/v1/admin/users/{user_id}",
+    "POST /api/v1/admin/users/{user_id}/promote",
+    "POST /api/v1/admin/users/{user_id}/demote",
+    "POST /api/v1/admin/users/{user_id}/staff",
+    "POST /api/v1/admin/users/{user_id}/reset-password",
+    "POST /api/v1/admin/users/{user_id}/reset-factors",
+    "POST /api/v1/admin/keys/rotate",
+    "POST /api/v1/admin/webhooks/{webhook_id}/rotate",
+    "PUT /api/v1/admin/sso/providers/{provider}",
+    "PUT /api/v1/admin/sso/break-glass",
+    "POST /api/v1/admin/sso/applicants/{applicant_id}/approve",
+    "DELETE /api/v1/admin/sso/applicants/{applicant_id}",
+})  # fmt: skip

@@ -1,0 +1,28 @@
+// Who has to have a second factor.
+
+import { ask } from "../../lib/api.js";
+import { toast } from "../../lib/ui.js";
+import { choice, field, fill, frame, load, settings, t } from "./common.js";
+
+const PATH = "/api/v1/admin/factor-policy";
+const WHO = ["nobody", "admins", "staff", "everybody"];
+
+function show(container) {
+  const body = frame(container, "factors", t("factors"));
+  load(body, async () => {
+    const who = choice(
+      WHO.map((each) => [each, t(`requiredOf.${each}`)]),
+      (await ask("GET", PATH)).body.required_of,
+      { name: "required_of" },
+    );
+    fill(
+      body,
+      settings([field(t("requiredOf"), who, t("requiredOfHint"))], async () => {
+        await ask("PUT", PATH, { body: { required_of: who.value } });
+        toast(t("saved"));
+      }),
+    );
+  });
+}
+
+export default { path: "admin/factors", title: "admin.factors", needs: "admin", hidden: true, show };

@@ -1,0 +1,166 @@
+// One's second factors: the list, enrolment, and recovery codes.
+
+import { ask } from "../../lib/api.js";
+import { card, labelled, placeholder, trouble } from "../../lib/components.js";
+import { byId, clear, el } from "../../lib/dom.js";
+import { saveFile } from "../../lib/download.js";
+import { say } from "../../lib/i18n.js";
+import { dayName } from "../../lib/time.js";
+import { confirmDialog, dialog, toast } from "../../lib/ui.js";
+import { passwordField } from "../account/password.js";
+import { button, fill, form } from "../admin/common.js";
+import { qrCode } from "../door/parts.js";
+import { createPasskey, worksHere } from "./passkeys.js";
+import { codeInput } from "./prove.js";
+
+const ME = "/api/v1/me";
+
+const post = async (path, body) => (await ask("POST", `${ME}/${path}`, { body })).body;
+
+/** The card, which fills itself. `onAdded` is called after an enrolment. */
+export function factorsCard(onAdded) {
+  const body = el("div", { class: "stack" }, placeholder(1));
+  load(body, onAdded);
+  return card("factors", say("factors.title"), el("p", { class: "quiet", text: say("factors.hint") }), body);
+}
+
+async function load(body, onAdded) {
+  const act = (text, work, kind = "", more = {}) =>
+    button(
+      text,
+      async () => {
+        if (!(await work())) return;
+        await load(body, onAdded);
+        body.querySelector(":scope > .acts button")?.focus();
+      },
+      kind,
+      more,
+    );
+  try {
+    const own = (await ask("GET", `${ME}/factors`)).body;
+    const [host, enrolled] = [own.passkey_host, own.items.length > 0];
+    fill(
+      body,
+      own.required && !enrolled && el("p", { role: "status", text: say("factors.required") }),
+      enrolled &&
+        el(
+          "ul",
+          { class: "items" },
+          own.items.map((each) => row(each, act)),
+        ),
+      enrolled && el("p", { text: say("factors.left", { left: own.recovery_codes_left }) }),
+      el(
+        "div",
+        { class: "acts" },
+        worksHere(host) && act(say("factors.addPasskey"), () => enrol("passkey", own, onAdded)),
+        act(say("factors.addApp"), () => enrol("totp", own, onAdded)),
+        enrolled && act(say("factors.renew"), renewCodes),
+      ),
+      !worksHere(host) &&
+        el("p", { class: "quiet", text: say(host ? "factors.elsewhere" : "problem.no-passkeys", { host }) }),
+    );
+  } catch (problem) {
+    clear(body).append(trouble(problem, () => load(body, onAdded)));
+  }
+}
+
+function row({ id, kind, name, used_at: usedAt }, act) {
+  const text = say("factors.remove");
+  const remove = async () =>
+    (await confirmDialog(say("factors.removeSure", { name }), { danger: true, confirm: text })) &&
+    ask("DELETE", `${ME}/factors/${id}`);
+  const used = usedAt ? say("tokens.used", { when: dayName(usedAt) }) : say("tokens.unused");
+  return el(
+    "li",
+    { class: "item" },
+    el(
+      "div",
+      { class: "what" },
+      el("strong", { text: name }),
+      el("span", {
+        class: "quiet",
+        text: [say(kind === "totp" ? "factors.app" : "factors.passkey"), used].join(" · "),
+      }),
+    ),
+    el("div", { class: "acts" }, act(text, remove, "danger", { "aria-label": `${text}: ${name}` })),
+  );
+}
+
+async function enrol(kind, own, onAdded) {
+  clear(byId("toasts")); // the refusal that has led here would stay
+  const title = say(kind === "totp" ? "factors.addApp" : "factors.addPasskey");
+  const name = el("input", {
+    name: "name",
+    required: true,
+    maxlength: 100,
+    autocomplete: "off",
+    autofocus: true,
+  });
+  const password = passwordField("current-password");
+  const add = ({ ticket }, proof) => post("factors", { ticket, name: name.value, ...proof });
+  const first = await form({
+    title,
+    send: say("join.next"),
+    content: [
+      labelled(say("factors.name"), name),
+      own.password_needed && labelled(say("account.password"), password.field),
+      !own.items.length && el("p", { class: "quiet", text: say("factors.first") }),
+    ],
+    work: async () => {
+      const setup = await post("factor-setup", { kind, password: password.value() });
+      return setup.passkey ? add(setup, { passkey: await createPasskey(setup.passkey) }) : setup;
+    },
+  });
+  const added = first?.qr ? await scan(title, first, add) : first;
+  if (!added) return false;
+  if (added.recovery_codes.length) await showCodes(added);
+  toast(say("factors.added"));
+  onAdded();
+  return true;
+}
+
+function scan(title, setup, add) {
+  const code = codeInput({ inputmode: "numeric" });
+  return form({
+    title,
+    send: say("factors.confirm"),
+    content: [
+      el("p", { text: say("factors.scan") }),
+      el("a", { href: setup.qr.link }, qrCode({ ...setup.qr, link: say("factors.open") })),
+      el("p", {}, el("code", { text: setup.secret.match(/.{4}/g).join(" ") })),
+      labelled(say("factors.appCode"), code),
+    ],
+    work: () => add(setup, { code: code.value }),
+  });
+}
+
+async function renewCodes() {
+  return (await confirmDialog(say("factors.renewSure"))) && showCodes(await post("recovery-codes", {}));
+}
+
+function showCodes({ recovery_codes: codes }) {
+  const save = () => {
+    saveFile(`${codes.join("\n")}\n`, "text/plain", "deskraft-recovery-codes.txt");
+    return false;
+  };
+  const box = dialog({
+    title: say("factors.codes"),
+    content: el(
+      "div",
+      {},
+      el("p", { text: say("factors.codesHint") }),
+      el(
+        "ul",
+        {},
+        codes.map((text) => el("li", {}, el("code", { text }))),
+      ),
+    ),
+    actions: [
+      { text: say("factors.download"), act: save },
+      { text: say("factors.saved"), kind: "main" },
+    ],
+  });
+  return new Promise((done) => {
+    box.addEventListener("close", done);
+  });
+}

@@ -1,0 +1,34 @@
+// Where people are sent for a second factor: to show one after a single sign-on, or to add the one that the policy wants.
+
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { go, note } from "../../lib/route.js";
+import { user } from "../../lib/session.js";
+import { busy } from "../../lib/ui.js";
+import { factorsCard } from "./card.js";
+import { logInByFactor } from "./prove.js";
+
+let proving = false;
+
+function show(container, { ticket = "", next = "" }) {
+  container.append(el("h1", { text: say("account.title") }));
+  if (proving) return;
+  if (ticket) {
+    proving = true;
+    note("factor", {}); // the address does not keep it
+    busy(null, () => logInByFactor(ticket)).then(() => {
+      proving = false;
+      location.hash = next.startsWith("#/factor") ? "" : next;
+    });
+  } else if (user())
+    container.append(
+      el(
+        "div",
+        { class: "panels" },
+        factorsCard(() => go("book")),
+      ),
+    );
+  else go("book");
+}
+
+export default { path: "factor", title: "factors.title", needs: "nobody", hidden: true, show };

@@ -1,0 +1,56 @@
+"""Second factors: authenticator apps, recovery codes and the policy. Calls of `AsyncClient`. Passkeys need a browser."""
+
+from __future__ import annotations
+
+from urllib.parse import quote
+
+from deskraft.client._session import BaseClient
+from deskraft.client.models import Session, Tokens
+from deskraft.wire.factors import FactorPolicyView, FactorSetupView, FactorsView, RecoveryCodesView
+
+_ME, _POLICY = "/api/v1/me", "/api/v1/admin/factor-policy"
+
+
+class SecondFactors(BaseClient):
+    """For people who log in, not for access tokens."""
+
+    async def finish_login(self, ticket: str, code: str) -> Session:
+        """Go on after the refusal "factor-needed", with its `problem.ticket`. Raises Refused: "wrong-factor", "ticket-ended"."""
+        return await self._keep_unnamed(
+            await self._write("/api/v1/auth/factor", {"ticket": ticket, "code": code}, Tokens, signed=False)
+        )
+
+    async def factors(self) -> FactorsView:
+        """One's second factors."""
+        return await self._read(f"{_ME}/factors", FactorsView, signed=True)
+
+    async def begin_totp(self, password: str = "") -> FactorSetupView:
+        """A secret for an authenticator app. The first factor needs the password. Raises Refused: "wrong-password"."""
+        return await self.send(
+            "POST", f"{_ME}/factor-setup", {"kind": "totp", "password": password}, FactorSetupView
+        )
+
+    async def add_totp(self, ticket: str, name: str, code: str) -> list[str]:
+        """Enrol the app by its first code. The first factor returns recovery codes, and ends other sessions and all access tokens."""
+        body = {"ticket": ticket, "name": name, "code": code}
+        return (await self.send("POST", f"{_ME}/factors", body, RecoveryCodesView)).recovery_codes
+
+    async def remove_factor(self, factor_id: str) -> None:
+        """Remove an app or a passkey. Raises Refused: "factor-not-found", "last-factor"."""
+        await self.tell("DELETE", f"{_ME}/factors/{quote(factor_id, safe='')}", None)
+
+    async def renew_recovery_codes(self) -> list[str]:
+        """New recovery codes; those before no longer work."""
+        return (await self.send("POST", f"{_ME}/recovery-codes", {}, RecoveryCodesView)).recovery_codes
+
+    async def factor_policy(self) -> str:
+        """Who needs a second factor: "nobody", "admins", "staff" (and administrators) or "everybody". For administrators."""
+        return (await self._read(_POLICY, FactorPolicyView, signed=True)).required_of
+
+    async def require_factors(self, required_of: str) -> None:
+        """Set that. Raises Refused: "factor-setup-needed" until one has a factor oneself."""
+        await self.tell("PUT", _POLICY, {"required_of": required_of})
+
+    async def reset_factors(self, user_id: str) -> None:
+        """Remove all factors of somebody else, and log them out. For administrators."""
+        await self.tell("POST", f"/api/v1/admin/users/{quote(user_id, safe='')}/reset-factors", None)

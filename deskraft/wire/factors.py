@@ -1,0 +1,58 @@
+"""Second factors: passkeys, authenticator apps, recovery codes, and who has to have one."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+from msgspec import Struct
+
+from deskraft.wire.door import QrCodeView
+from deskraft.wire.fields import Instant, known
+
+
+class FactorView(Struct, frozen=True):
+    """A factor without its secret."""
+
+    id: str
+    kind: Annotated[str, known("totp", "passkey")]
+    name: str
+    created_at: Instant
+    used_at: Instant | None
+
+
+class FactorsView(Struct, frozen=True):
+    """One's factors, oldest first. `required`: by the policy. `password_needed`: to add one. `passkey_host`: the relying-party id, or null."""
+
+    items: list[FactorView]
+    recovery_codes_left: int
+    required: bool
+    password_needed: bool
+    passkey_host: str | None
+
+
+class FactorSetupView(Struct, frozen=True, omit_defaults=True):
+    """For an app: `secret`, and `qr` with its otpauth address. For a passkey: PublicKeyCredentialCreationOptionsJSON of WebAuthn."""
+
+    ticket: str
+    secret: str = ""
+    qr: QrCodeView | None = None
+    passkey: dict[str, Any] | None = None
+
+
+class FactorOptionsView(Struct, frozen=True):
+    """What can be shown besides a recovery code: a code of an app, or a passkey with these PublicKeyCredentialRequestOptionsJSON."""
+
+    totp: bool
+    passkey: dict[str, Any] | None
+
+
+class RecoveryCodesView(Struct, frozen=True):
+    """Shown this once; each works once. Empty when the codes from before stay."""
+
+    recovery_codes: list[str]
+
+
+class FactorPolicyView(Struct, frozen=True):
+    """Who has to have a second factor. `staff` includes administrators."""
+
+    required_of: Annotated[str, known("nobody", "admins", "staff", "everybody")]

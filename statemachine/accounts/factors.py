@@ -1,0 +1,179 @@
+"""The rules of second factors: enrolment, step-up, log-in by a passkey, the policy, and an administrator's reset."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts import administration, audit, factor_checks, users
+from deskraft.statemachine.accounts.sso import noted
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.commands import Envelope
+from deskraft.statemachine.commands.accounts import ResetPassword, SetRole, SetStaff
+from deskraft.statemachine.commands.delivery import RotateWebhook
+from deskraft.statemachine.limits import (
+    MAX_ENROLLED_USERS,
+    MAX_FACTORS_PER_USER,
+    MAX_SESSION_LIFETIME_MS,
+    RECOVERY_CODES,
+    STEP_UP_MS,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.records import NO_PASSWORD
+from deskraft.statemachine.records.access_tokens import AddServiceAccount, MakeToken
+from deskraft.statemachine.records.backups import ScheduleBackups
+from deskraft.statemachine.records.factors import (
+    AddFactor,
+    FactorChange,
+    FactorsChanged,
+    PasskeyLogIn,
+    RemoveFactor,
+    RenewRecoveryCodes,
+    RequireFactors,
+    ResetFactors,
+    StepUp,
+    UserFactors,
+)
+from deskraft.statemachine.records.key_ring import RotateSigningKey
+from deskraft.statemachine.records.registration import DeleteAccount, Invite
+from deskraft.statemachine.records.sso import AnswerApplicant, PutProvider, SetBreakGlass
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+BEFORE_ENROLMENT = administration.WITH_ONE_TIME_PASSWORD | {AddFactor}
+NEED_STEP_UP = frozenset({
+    AddFactor, RemoveFactor, RenewRecoveryCodes, ResetFactors, RequireFactors, MakeToken, AddServiceAccount,
+    DeleteAccount, SetRole, SetStaff, ResetPassword, RotateSigningKey, RotateWebhook, ScheduleBackups,
+    PutProvider, SetBreakGlass, AnswerApplicant,  # these make administrators, or give accounts away
+})  # fmt: skip
+
+
+def why_not(tables: Tables, envelope: Envelope) -> Code | None:
+    """What a living session or token lacks for its command."""
+    command, user_id = envelope.command, envelope.scope
+    if factor_checks.must_enrol(tables, user_id):
+        return None if type(command) in BEFORE_ENROLMENT else "factor-setup-needed"
+    sensitive = type(command) in NEED_STEP_UP or (isinstance(command, Invite) and command.role == "admin")
+    if sensitive and tables.accounts.factor_policy and user_id in tables.accounts.services:
+        return "step-up-needed"  # else its token alone could make an administrator
+    if sensitive and factor_checks.must_step_up(tables, user_id, envelope.session_id, tables.now_ms):
+        return "step-up-needed"
+    return None
+
+
+def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddFactor) -> Outcome:
+    """Another factor. The first one ends all that was opened without it."""
+    factor, user_id = replace(command.factor, created_at_ms=context.now_ms), envelope.scope
+    if (
+        not users.is_id(factor.id)
+        or not users.is_text(factor.name)
+        or bool(factor.seed) == bool(factor.passkey)
+        or len(command.recovery_hashes) != RECOVERY_CODES
+    ):
+        return context.refuse("malformed")
+    own = tables.accounts.factors.get(user_id)
+    if own is None:
+        if len(tables.accounts.factors) >= MAX_ENROLLED_USERS:
+            return context.refuse("too-many-factors")
+        administration.end_all_sessions(tables, context, user_id, "factors-changed", but=envelope.session_id)
+        own = UserFactors(
+            user_id, (), command.recovery_hashes, fresh=((envelope.session_id, context.now_ms + STEP_UP_MS),)
+        )
+    elif len(own.factors) >= MAX_FACTORS_PER_USER:
+        return context.refuse("too-many-factors")
+    elif any(each.id == factor.id for each in own.factors):
+        return context.refuse("wrong-factor")
+    return _changed(tables, context, envelope, replace(own, factors=(*own.factors, factor)), "added")
+
+
+def remove(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveFactor) -> Outcome:
+    """One factor less. The recovery codes go with the last one."""
+    own = tables.accounts.factors.get(envelope.scope)
+    if own is None or all(each.id != command.factor_id for each in own.factors):
+        return context.refuse("factor-not-found")
+    left = tuple(each for each in own.factors if each.id != command.factor_id)
+    if not left and factor_checks.is_required(tables, own.user_id):
+        return context.refuse("last-factor")
+    return _changed(tables, context, envelope, replace(own, factors=left), "removed")
+
+
+def renew_recovery_codes(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: RenewRecoveryCodes
+) -> Outcome:
+    """New codes; those before no longer work."""
+    if len(command.recovery_hashes) != RECOVERY_CODES:
+        return context.refuse("malformed")
+    own = tables.accounts.factors.get(envelope.scope)
+    if own is None:
+        return context.refuse("factor-setup-needed")
+    return _changed(
+        tables,
+        context,
+        envelope,
+        replace(own, recovery_hashes=command.recovery_hashes),
+        "recovery-codes-renewed",
+    )
+
+
+def step_up(tables: Tables, context: ApplyContext, envelope: Envelope, command: StepUp) -> Outcome:
+    """Let this session do sensitive things for STEP_UP_MS."""
+    position = len(context.events)
+    obstacle = factor_checks.admit(tables, context, envelope.scope, envelope.session_id, command.proof)
+    return Outcome(obstacle or "ok", context.index, position)
+
+
+def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: PasskeyLogIn) -> Outcome:
+    """A passkey stands for the password too, so it is no way round single sign-on: it works only where a password would."""
+    proof, user = command.proof, tables.accounts.users.get(command.user_id)
+    if not users.is_id(command.session_id) or not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
+        return context.refuse("malformed")
+    if user is None or proof is None or proof.method != "passkey":
+        return context.refuse("wrong-factor")
+    if administration.is_blocked(tables, user.id):
+        return context.refuse("user-blocked")
+    if user.password_hash == NO_PASSWORD:
+        return context.refuse("passwords-off")
+    if command.session_id in tables.accounts.sessions:
+        return context.refuse("duplicate-id")
+    obstacle = users.why_no_password(tables, user) or factor_checks.admit(
+        tables, context, user.id, command.session_id, proof
+    )
+    if obstacle is not None:
+        return context.refuse(obstacle)
+    users.make_room_for_session(tables, context, user.id)
+    return users.begin_session(tables, context, user, command.session_id, command.lifetime_ms)
+
+
+def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: ResetFactors) -> Outcome:
+    """For somebody who has lost all factors. Whoever has found them is logged out."""
+    if not is_administrator(tables, envelope.scope) or command.user_id == envelope.scope:
+        return context.refuse("forbidden")
+    user = tables.accounts.users.get(command.user_id)
+    if user is None or administration.is_erased(user):
+        return context.refuse("user-not-found")
+    if user.id not in tables.accounts.factors:
+        return Outcome("ok", context.index, len(context.events))
+    administration.end_all_sessions(tables, context, user.id, "factors-changed")
+    outcome = _changed(tables, context, envelope, UserFactors(user.id, (), ()), "reset")
+    audit.record(tables, context.index, outcome.position, envelope.scope, "factors-reset", user.id)
+    return outcome
+
+
+def require(tables: Tables, context: ApplyContext, envelope: Envelope, command: RequireFactors) -> Outcome:
+    """Set the policy. Whoever switches it on has a factor that works, so somebody can switch it off again."""
+    if not is_administrator(tables, envelope.scope):
+        return context.refuse("forbidden")
+    policy = [] if command.required_of == "nobody" else [command.required_of]
+    if policy == tables.accounts.factor_policy:
+        return Outcome("ok", context.index, len(context.events))
+    if envelope.scope not in tables.accounts.factors:
+        return context.refuse("factor-setup-needed")
+    tables.accounts.factor_policy = list(policy)
+    return noted(tables, context, envelope.scope, "factors-required", "", command.required_of)
+
+
+def _changed(
+    tables: Tables, context: ApplyContext, envelope: Envelope, own: UserFactors, what: FactorChange
+) -> Outcome:
+    tables.accounts.put_factors(own)
+    return Outcome(
+        "ok", context.index, context.record(FactorsChanged(own.user_id, what, envelope.scope, context.now_ms))
+    )

@@ -1,0 +1,339 @@
+"""Authenticator apps, recovery codes, the policy and the step-up; and the ways round them that must be closed."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import re
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pyotp
+import pytest
+from aiohttp import ClientResponse
+from click.testing import CliRunner
+from yarl import URL
+
+from deskraft.api.app import API_CALLS, SERVICES
+from deskraft.api.core.openapi_examples import BODIES
+from deskraft.api.factors import codes
+from deskraft.api.factors.step_up_calls import JUDGED_BY_LOG, JUDGED_BY_NODE
+from deskraft.api.keys.upkeep import maintain_keys
+from deskraft.client._async_client import Client
+from deskraft.client.errors import Refused
+from deskraft.console import main
+from deskraft.node.config.derived_secrets import hash_of
+from deskraft.node.config.keyring import Keyring
+from deskraft.statemachine.records.password_recovery import PendingReset
+from tests.api.conftest import PASSWORD, SECRET_LINE, Node, expect_problem
+from tests.api.identity_provider import Visitor, identity_provider
+
+pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
+
+AUTH, ME, USERS, POLICY = "/api/v1/auth", "/api/v1/me", "/api/v1/admin/users", "/api/v1/admin/factor-policy"
+
+
+async def told(answer: ClientResponse) -> Any:
+    assert answer.ok, await answer.text()
+    return await answer.json()
+
+
+def next_code(node: Node, secret: str) -> str:
+    node.replica.advance(30)
+    return pyotp.HOTP(secret).at(node.replica.now_ms() // 30_000)
+
+
+@dataclass
+class Enrolled:
+    token: str
+    secret: str
+    recovery: list[str]
+
+
+async def enrol(node: Node, token: str, password: str = PASSWORD) -> Enrolled:
+    setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp", "password": password}, token))
+    body = {"ticket": setup["ticket"], "name": "Phone", "code": next_code(node, setup["secret"])}
+    first, again = [
+        await told(await node.post(f"{ME}/factors", body, token, Idempotency_Key=setup["secret"][:8]))
+        for _ in range(2)
+    ]
+    assert first == again
+    return Enrolled(token, setup["secret"], first["recovery_codes"])
+
+
+async def administrator(node: Node) -> str:
+    assert (await node.post(f"{USERS}/{await node.register('alice')}/promote", {}, await node.admin())).ok
+    return str((await node.tokens("alice"))["access_token"])
+
+
+async def ticket_of(node: Node, password: str = PASSWORD) -> str:
+    answer = await node.post(f"{AUTH}/login", {"login": "alice", "password": password})
+    return str((await expect_problem(answer, 403, "factor-needed"))["ticket"])
+
+
+async def log_in(node: Node, code: str) -> ClientResponse:
+    return await node.post(f"{AUTH}/factor", {"ticket": await ticket_of(node), "code": code})
+
+
+async def access_token(node: Node, token: str, *scopes: str) -> str:
+    return str(
+        (await told(await node.post(f"{ME}/tokens", {"name": "job", "scopes": scopes}, token)))["token"]
+    )
+
+
+def test_codes_are_those_of_rfc_6238(request_seconds: float) -> None:
+    steps = [
+        codes.step_of(b"12345678901234567890", "081 804", (1111111109 + off) * 1000)
+        for off in (-60, -30, 0, 30, 60)
+    ]
+    assert steps == [None, 0x23523EC, 0x23523EC, 0x23523EC, None]
+
+
+async def test_a_code_works_once_and_a_lost_answer_is_given_again(node: Node) -> None:
+    alice = await enrol(node, await node.user())
+    await expect_problem(
+        await log_in(node, pyotp.HOTP(alice.secret).at(node.replica.now_ms() // 30_000)), 422, "wrong-factor"
+    )
+    for code in (next_code(node, alice.secret), alice.recovery[0].upper()):
+        body = {"ticket": await ticket_of(node), "code": code}
+        first, again = [
+            await told(await node.post(f"{AUTH}/factor", body, Idempotency_Key=code)) for _ in range(2)
+        ]
+        assert first == again
+        await expect_problem(
+            await node.post(f"{AUTH}/factor", body | {"code": "x"}, Idempotency_Key=code), 422, "key-reused"
+        )
+        await expect_problem(await log_in(node, code), 422, "wrong-factor")
+    renewed = (await told(await node.post(f"{ME}/recovery-codes", {}, alice.token)))["recovery_codes"]
+    assert [(await log_in(node, each)).status for each in (alice.recovery[1], renewed[1])] == [422, 200]
+    await node.client.app[SERVICES].failures.flush()
+    recorded = {
+        each["what"] for each in (await told(await node.get(f"{ME}/security-log", alice.token)))["items"]
+    }
+    assert recorded >= {
+        "factor-added",
+        "factor-accepted",
+        "factor-refused",
+        "recovery-code-used",
+        "recovery-codes-renewed",
+    }
+    assert "log-in-failed" not in recorded
+
+
+async def test_guesses_wait_and_then_cost_the_log_nothing(node: Node) -> None:
+    alice = await enrol(node, await node.user())
+    spent = {"ticket": await ticket_of(node), "code": next_code(node, alice.secret)}
+    assert [(await node.post(f"{AUTH}/factor", spent)).status for _ in range(6)] == [200] + [422] * 5
+    index = node.replica.applied_index
+    answer = await node.post(f"{AUTH}/factor", spent)
+    assert (answer.status, answer.headers["Retry-After"], node.replica.applied_index) == (429, "30", index)
+    assert (await log_in(node, alice.recovery[0])).ok
+
+
+async def test_a_stolen_session_enrols_nothing_and_ends_with_the_first_factor(node: Node) -> None:
+    token, stolen, browser = await node.user(), await node.tokens("alice"), Visitor(node)
+    await browser.by_password("alice")
+    thief = stolen["access_token"]
+    program = await access_token(node, thief, "bookings:read")
+    await expect_problem(
+        await node.post(f"{ME}/factor-setup", {"kind": "totp"}, thief), 403, "wrong-password"
+    )
+    setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp", "password": PASSWORD}, token))
+    body = {"ticket": setup["ticket"], "name": "x", "code": next_code(node, setup["secret"])}
+    await expect_problem(await node.post(f"{ME}/factors", body, thief), 403, "ticket-ended")
+    await expect_problem(await node.post(f"{ME}/factors", body | {"code": "ж"}, token), 422, "wrong-factor")
+    await enrol(node, token)
+    assert [(await node.get(ME, each)).status for each in (thief, program, await ticket_of(node), token)] == [
+        401,
+        401,
+        401,
+        200,
+    ]
+    assert (await node.post(f"{AUTH}/refresh", {"refresh_token": stolen["refresh_token"]})).status == 401
+    answer = await browser.ask("POST", f"{AUTH}/browser", json={"login": "alice", "password": PASSWORD})
+    assert (answer.status, await browser.me()) == (403, {})
+
+
+async def test_a_password_reset_ends_tickets_and_leaves_the_factor(node: Node) -> None:
+    alice = await enrol(node, await node.user())
+    (user_id,) = node.replica.state.accounts.factors
+    body = {"ticket": await ticket_of(node), "code": alice.recovery[0]}
+    node.replica.state.accounts.put_reset(
+        PendingReset(user_id, "r", hash_of("mailed"), node.replica.now_ms(), "")
+    )
+    assert (
+        await node.post(f"{AUTH}/reset/confirm", {"code": "mailed", "new_password": "plum kettle orbit"})
+    ).ok
+    await expect_problem(await node.post(f"{AUTH}/factor", body), 401, "credentials-changed")
+    await ticket_of(node, "plum kettle orbit")
+    reset = await told(await node.post(f"{USERS}/{user_id}/reset-password", {}, await node.admin()))
+    body["ticket"] = await ticket_of(node, reset["one_time_password"])
+    node.replica.advance(300)
+    await expect_problem(await node.post(f"{AUTH}/factor", body), 403, "ticket-ended")
+    assert (await node.post(f"{USERS}/{user_id}/reset-factors", {}, await node.admin())).ok
+    await node.tokens("alice", reset["one_time_password"])
+
+
+async def test_single_sign_on_asks_for_the_factor_too(node: Node) -> None:
+    async with identity_provider(node):
+        first, second = Visitor(node), Visitor(node)
+        await first.log_in()
+        ada = await enrol(node, (await first.me())["token"], "")
+        ticket = URL((await second.go(await second.begin())).removeprefix("/#")).query["ticket"]
+        assert await second.me() == {}
+        body = {"ticket": ticket, "code": ada.recovery[0]}
+        await expect_problem(await node.post(f"{AUTH}/browser/factor", body), 403, "foreign-page")
+        assert (await second.ask("POST", f"{AUTH}/browser/factor", json=body)).ok
+        assert ((await second.me())["login"], len(node.replica.state.sso.sessions)) == ("ada", 2)
+        await expect_problem(
+            await node.post(f"{AUTH}/factor", body | {"code": ada.recovery[1]}), 403, "sso-failed"
+        )
+
+
+async def test_the_policy_goes_by_role_and_leaves_a_way_in(node: Node) -> None:
+    alice, clerk, bob = await administrator(node), await node.user("clerk"), await node.user("bob")
+    assert (
+        await node.post(
+            f"{USERS}/{(await told(await node.get(ME, clerk)))['id']}/staff", {"staff_of": ["hq"]}, alice
+        )
+    ).ok
+    await expect_problem(await node.put(POLICY, {"required_of": "admins"}, alice), 403, "factor-setup-needed")
+    await enrol(node, alice)
+    tokens = [await node.admin(), clerk, bob, await access_token(node, bob, "bookings:read")]
+    for who, refused in {"admins": 1, "nobody": 0, "staff": 2, "everybody": 4}.items():
+        assert (await node.put(POLICY, {"required_of": who}, alice)).ok
+        assert [(await node.get("/history", each)).status for each in tokens] == [403] * refused + [200] * (
+            4 - refused
+        )
+    bob = (await node.tokens("bob"))["access_token"]
+    wish = {"seat": "A1", "date": "2026-12-01", "time": "10:00"}
+    await expect_problem(await node.post("/book", wish, bob), 403, "factor-setup-needed")
+    await enrol(node, bob)
+    assert (await node.post("/book", wish, bob)).ok
+    (factor,) = (await told(await node.get(f"{ME}/factors", bob)))["items"]
+    await expect_problem(await node.delete(f"{ME}/factors/{factor['id']}", bob), 409, "last-factor")
+
+
+async def test_under_a_policy_a_service_account_works_but_promotes_nobody(node: Node) -> None:
+    alice, path = (await enrol(node, await administrator(node))).token, "/api/v1/admin/service-accounts"
+    assert (await node.put(POLICY, {"required_of": "everybody"}, alice)).ok
+    service = await told(await node.post(path, {"login": "robot", "role": "admin"}, alice))
+    made = await told(
+        await node.post(f"{path}/{service['id']}/tokens", {"name": "job", "scopes": ["admin:people"]}, alice)
+    )
+    bob = f"{USERS}/{await node.register('bob')}"
+    await expect_problem(await node.post(f"{bob}/promote", {}, made["token"]), 403, "step-up-needed")
+    assert (await node.get(bob, made["token"])).ok and (await node.post(f"{bob}/block", {}, made["token"])).ok
+
+
+async def test_every_sensitive_call_needs_a_step_up(node: Node) -> None:
+    alice, bob = await enrol(node, await administrator(node)), await node.register("bob")
+    program = await access_token(node, alice.token, "admin:people", "admin:reports")
+    setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp"}, alice.token))
+    node.replica.advance(300)
+    bodies = BODIES | {
+        "NewFactorBody": {"ticket": setup["ticket"], "name": "x", "code": next_code(node, setup["secret"])},
+        "SettingsBody": {"backups": None},
+    }
+    calls = {f"{call.method} {call.path}": call for call in API_CALLS}
+    answers = {}
+    for name in JUDGED_BY_LOG | JUDGED_BY_NODE:
+        call = calls[name]
+        path = re.sub(r"\{\w+\}", "n2", call.path.replace("{user_id}", bob))
+        body = (
+            {"role": "admin"} if path.endswith("/invitations") else call.body and bodies[call.body.__name__]
+        )
+        query = {each.name: each.schema["enum"][0] for each in call.query if each.required}
+        answer = await node.client.request(
+            call.method, path, params=query, json=body, headers={"Authorization": f"Bearer {alice.token}"}
+        )
+        answers[name] = await answer.text()
+    assert {name: text for name, text in answers.items() if "step-up-needed" not in text} == {}
+    assert (await node.post(f"{AUTH}/step-up", {"code": next_code(node, alice.secret)}, alice.token)).ok
+    assert [
+        (await node.post(f"{USERS}/{bob}/promote", {}, each)).status for each in (program, alice.token)
+    ] == [403, 204]
+    assert [
+        (await node.get("/api/v1/admin/audit/export", each)).status for each in (program, alice.token)
+    ] == [200, 200]
+
+
+async def test_no_secret_is_stored_or_exported_and_erasing_leaves_nothing(node: Node) -> None:
+    alice = await enrol(node, await node.user())
+    exported = await told(await node.get(f"{ME}/export", alice.token))
+    assert [(each["kind"], each["name"]) for each in exported["factors"]] == [("totp", "Phone")]
+    (own,) = node.replica.state.accounts.factors.values()
+    assert base64.b32decode(alice.secret) not in own.factors[0].seed
+    assert not any(each in f"{exported} {own}" for each in (alice.secret, *alice.recovery))
+    assert (
+        await node.client.delete(
+            ME, json={"password": PASSWORD}, headers={"Authorization": f"Bearer {alice.token}"}
+        )
+    ).ok
+    assert not node.replica.state.accounts.factors
+
+
+async def test_factors_survive_a_rotation_of_the_secret(node: Node) -> None:
+    alice, services, line = (
+        await enrol(node, await node.user()),
+        node.client.app[SERVICES],
+        SECRET_LINE + ", and another",
+    )
+    services.secret = Keyring([line, SECRET_LINE])
+    await maintain_keys(services)
+    services.secret = Keyring([line])
+    assert [
+        (await log_in(node, each)).status for each in (next_code(node, alice.secret), alice.recovery[0])
+    ] == [200, 200]
+
+
+async def test_the_client_asks_once_for_calls_that_wait_together(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
+    alice = await enrol(node, await administrator(node))
+    async with Client(str(node.client.make_url("")), ask_code=alice.recovery.pop) as client:
+        await client.login("alice", PASSWORD)
+        node.replica.advance(300)
+        ends = await asyncio.gather(
+            *(client.stream_backup(client.servers[0], print) for _ in range(2)), return_exceptions=True
+        )
+    assert [each.code for each in ends if isinstance(each, Refused)] == ["no-backup-key"] * 2
+    assert len(alice.recovery) == 8
+
+
+async def test_the_command_line(node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    environment = {
+        "DESKRAFT_SERVER": str(node.client.make_url("")),
+        "XDG_CONFIG_HOME": str(tmp_path),
+        "DESKRAFT_PASSWORD": PASSWORD,
+    }
+    monkeypatch.setattr(
+        "deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None
+    )  # its members are made up
+    monkeypatch.setattr(
+        "deskraft.api.factors.manage.secrets", type("Fixed", (), {"token_bytes": bytes, "token_hex": str})
+    )
+    secret = codes.secret_text(bytes(codes.SEED_BYTES))
+
+    async def run(words: str, typed: str = "", status: int = 0, **more: str) -> str:
+        result = await asyncio.to_thread(CliRunner().invoke, main, words.split(), typed, environment | more)
+        assert result.exit_code == status, (result.output, result.exception)
+        return result.output
+
+    await administrator(node)
+    await run("login alice")
+    assert secret in await run("factor add Phone", next_code(node, secret))
+    assert "DESKRAFT_CODE" in await run("login alice", status=2)
+    await run("login alice", "wrong", 1)
+    await run("login alice", DESKRAFT_CODE=next_code(node, secret))
+    recovery = (await run("factor codes")).split()[0]
+    node.replica.advance(300)
+    await run("factor policy admins", status=2)
+    assert "admins" in await run("factor policy admins", recovery)
+    assert "left: 9" in await run("factor list")
+    await run("factor reset admin")
+    await run("factor policy nobody")
+    await run("factor remove 16")
+    await run("login alice")

@@ -1,0 +1,126 @@
+"""Second factors on the page, with Chromium's virtual authenticator."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.async_api import Page, expect
+
+from tests.api.conftest import PASSWORD, Node
+from tests.api.identity_provider import Visitor, identity_provider
+from tests.api.test_factors import POLICY, administrator, enrol, next_code
+from tests.browser.conftest import OpenPage
+from tests.browser.owners import own_screen, set_clock
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_out
+
+AUTHENTICATOR = {
+    "protocol": "ctap2",
+    "transport": "internal",
+    "hasResidentKey": True,
+    "hasUserVerification": True,
+    "isUserVerified": True,
+}
+
+
+async def press(page: Page, name: str) -> None:
+    await page.get_by_role("button", name=name, exact=True).click()
+
+
+async def begin(page: Page, button: str) -> None:
+    await press(page, button)
+    await page.get_by_label("Name of the device").fill("Mine")
+    await page.locator("dialog [type=password]").fill(PASSWORD)
+    await press(page, "Continue")
+
+
+async def give_password(page: Page, login: str) -> None:
+    await page.locator("#login").click()
+    await page.locator("dialog [name=username]").fill(login)
+    await page.locator("dialog [name=password]").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+
+
+async def test_a_passkey_is_added_logs_in_and_steps_up(node: Node, open_page: OpenPage) -> None:
+    await administrator(node)
+    page = await own_screen(node, open_page, "account", "localhost")
+    devtools = await page.context.new_cdp_session(page)
+    await devtools.send("WebAuthn.enable")
+    await devtools.send("WebAuthn.addVirtualAuthenticator", {"options": AUTHENTICATOR})
+    await begin(page, "Add a passkey")
+    await expect(page.locator("dialog li")).to_have_count(10)
+    await press(page, "I have saved them")
+    await expect(page.get_by_role("button", name="Add a passkey")).to_be_focused()
+    await expect(page.get_by_text("Recovery codes left: 10")).to_be_visible()
+
+    await log_out(page)
+    await page.locator("#login").click()
+    await press(page, "Use a passkey")
+    await expect(page.locator("#who")).to_have_text("alice")
+
+    node.replica.advance(300)
+    await page.evaluate("location.hash = '#/admin/factors'")
+    await page.get_by_label("Who needs a second factor").select_option("admins")
+    await press(page, "Save")
+    await expect(page.get_by_role("dialog")).to_match_aria_snapshot("""
+        - dialog "Confirm it’s you":
+          - paragraph: /five minutes/
+          - button "Use a passkey"
+          - textbox "Recovery code"
+          - button "Confirm"
+    """)
+    async with page.expect_response(lambda answer: answer.url.endswith(POLICY) and answer.status == 204):
+        await page.keyboard.press("Enter")
+    assert node.replica.state.accounts.factor_policy == ["admins"]
+
+
+async def test_the_policy_leads_to_an_app_whose_code_logs_in(node: Node, open_page: OpenPage) -> None:
+    alice = await enrol(node, await administrator(node))
+    assert (await node.put(POLICY, {"required_of": "everybody"}, alice.token)).ok
+    await node.register("bob")
+    page = await open_page("about:blank", device="phone")
+    await set_clock(page, node)
+    await page.goto(str(node.client.make_url("/")))
+    await give_password(page, "bob")
+    await expect(page.get_by_text("A second factor is required here")).to_be_visible()
+    await expect(page.get_by_text("Passkeys work only at localhost")).to_be_visible()
+    await begin(page, "Add an app")
+    secret = (await page.locator("dialog code").inner_text()).replace(" ", "")
+    await assert_accessible(page)
+    await assert_no_sideways_scroll(page)
+    await page.get_by_label("Code from the app").fill(next_code(node, secret))
+    await press(page, "Confirm")
+    await press(page, "I have saved them")
+    await expect(page.locator(".view-book")).to_be_visible()
+
+    await log_out(page)
+    await give_password(page, "bob")
+    await page.get_by_label("Code from your app").fill("wrong")
+    await press(page, "Confirm")
+    await expect(page.get_by_text("That wasn’t accepted")).to_be_visible()
+    await assert_accessible(page)
+    await page.get_by_label("Code from your app").fill(next_code(node, secret))
+    await press(page, "Confirm")
+    await expect(page.locator("#who")).to_have_text("bob")
+    await expect(page.locator("dialog")).to_have_count(0)
+
+
+@pytest.mark.nightly
+async def test_after_single_sign_on_and_an_administrators_reset(node: Node, open_page: OpenPage) -> None:
+    await administrator(node)
+    async with identity_provider(node):
+        visitor = Visitor(node)
+        await visitor.log_in()
+        me = await visitor.me()
+        ada = await enrol(node, me["token"], "")
+        page = await open_page(str(node.client.make_url("/#/history")))
+        await page.locator("#login").click()
+        await page.get_by_role("link", name="Continue with Corp").click()
+        await page.get_by_label("Code from your app").fill(ada.recovery[0])
+        assert "ticket" not in page.url
+        await press(page, "Confirm")
+        await expect(page.locator("#who")).to_have_text("ada")
+        await expect(page.locator(".view-history")).to_be_visible()
+    page = await own_screen(node, open_page, f"admin/people?id={me['id']}")
+    await press(page, "Remove second factors")
+    await page.get_by_role("dialog").get_by_role("button", name="Remove second factors").click()
+    await expect(page.get_by_role("button", name="Remove second factors")).to_have_count(0)
+    assert not node.replica.state.accounts.factors

@@ -1,0 +1,37 @@
+"""Simulated people with second factors."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.accounts import factor_checks
+from scripts.tools.model.derived import differences
+from scripts.tools.simulator.settings import Settings
+from scripts.tools.simulator.workloads.alone import Alone
+from scripts.tools.simulator.world import World
+
+
+@pytest.mark.parametrize("broken", [False, True])
+def test_no_proof_counts_twice(broken: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    if broken:
+        monkeypatch.setattr(factor_checks, "is_valid", lambda *_: True)
+    alone = Alone(1, second_factors=True)
+    alone.run(10.0)
+    assert (alone.parted, differences(alone.state)) == ("", [])
+    assert bool(alone.product.complaints(alone.state)) == broken
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("seed", range(3))
+def test_nor_in_a_cluster_with_faults(seed: int) -> None:
+    settings = Settings(
+        fault_seconds=15.0,
+        calm_seconds=12.0,
+        operation_every_seconds=0.5,
+        product_every_seconds=0.03,
+        second_factors=True,
+    )
+    world = World(seed, settings)
+    world.run()
+    assert world.product is not None
+    assert any(act.operation.kind == "step-up" for act in world.product.acts)

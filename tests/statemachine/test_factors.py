@@ -1,0 +1,115 @@
+"""What only the log can judge about second factors: commands that arrive together."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from deskraft.statemachine.commands import OpenSession
+from deskraft.statemachine.limits import (
+    FIRST_CODE_DELAY_MS,
+    FREE_WRONG_CODES,
+    MAX_FACTORS_PER_USER,
+    RECOVERY_CODES,
+    STEP_UP_MS,
+)
+from deskraft.statemachine.records import FactorProof
+from deskraft.statemachine.records.factors import (
+    AddFactor,
+    CodesThrottled,
+    Factor,
+    Passkey,
+    PasskeyLogIn,
+    RemoveFactor,
+    RenewRecoveryCodes,
+    RequireFactors,
+    ResetFactors,
+    StepUp,
+)
+from deskraft.statemachine.versions import VERSION
+from scripts.tools.model.builders import MONTH_MS, World
+from scripts.tools.model.derived import differences
+
+HASHES = tuple(bytes([each]) for each in range(RECOVERY_CODES))
+CODE, PASSKEY, RECOVERY = (
+    FactorProof("totp", "app", 7),
+    FactorProof("passkey", "key", 1),
+    FactorProof("recovery-code", code_hash=HASHES[0]),
+)
+
+
+def app(factor_id: str = "app") -> AddFactor:
+    return AddFactor(Factor(factor_id, "Phone", b"seed", None), HASHES)
+
+
+@pytest.fixture
+def world() -> Iterator[World]:
+    world = World()
+    world.state.version = VERSION
+    assert world.do(app(), session="s-ann").ok
+    assert world.do(
+        AddFactor(Factor("key", "Key", b"", Passkey(b"id", b"key", 0)), HASHES), session="s-ann"
+    ).ok
+    yield world
+    assert differences(world.state) == []
+
+
+def log_ins(world: World, *proofs: FactorProof | None) -> list[str]:
+    envelopes = [
+        world.envelope(OpenSession(f"s{world.requests}", "ann", "hash-ann", "", MONTH_MS, (), each))
+        for each in proofs
+    ]
+    return [each.code for each in world.batch(*envelopes)]
+
+
+@pytest.mark.parametrize("proof", [CODE, PASSKEY, RECOVERY], ids=lambda each: each.method)
+def test_a_proof_that_two_nodes_have_verified_counts_once(world: World, proof: FactorProof) -> None:
+    assert log_ins(world, None, proof, proof) == ["factor-needed", "ok", "wrong-factor"]
+
+
+def test_a_burst_of_guesses_gains_nothing_and_locks_nobody_out(world: World) -> None:
+    wrong = FactorProof("totp")
+    assert (
+        log_ins(world, *[wrong] * FREE_WRONG_CODES, wrong, CODE)
+        == ["wrong-factor"] * FREE_WRONG_CODES + ["too-many-attempts"] * 2
+    )
+    assert CodesThrottled("ann", world.now_ms) in [event for _, event in world.applied.events]
+    world.now_ms += FIRST_CODE_DELAY_MS
+    assert log_ins(world, wrong) == ["wrong-factor"]
+    world.now_ms += FIRST_CODE_DELAY_MS
+    assert log_ins(world, CODE, RECOVERY, CODE) == ["too-many-attempts", "ok", "ok"]
+
+
+def test_only_a_passkey_logs_in_alone(world: World) -> None:
+    assert [
+        world.do(PasskeyLogIn("s", "ann", MONTH_MS, each)).ok for each in (None, CODE, RECOVERY, PASSKEY)
+    ] == [False, False, False, True]
+    assert not world.do(PasskeyLogIn("t", "bob", MONTH_MS, PASSKEY)).ok
+
+
+def test_a_step_up_is_for_one_session(world: World) -> None:
+    world.now_ms += STEP_UP_MS
+    assert log_ins(world, PASSKEY) == ["ok"]
+    changes = (app("other"), RemoveFactor("key"), RenewRecoveryCodes(HASHES))
+    assert {world.do(each, session="s-ann").code for each in changes} == {"step-up-needed"}
+    assert world.do(StepUp(CODE), session="s-ann").ok
+    assert all(world.do(each, session="s-ann").ok for each in changes)
+
+
+def test_factors_are_limited(world: World) -> None:
+    assert world.do(app(), session="s-ann").code == "wrong-factor"
+    codes = [world.do(app(str(each)), session="s-ann").code for each in range(MAX_FACTORS_PER_USER - 1)]
+    assert codes[-2:] == ["ok", "too-many-factors"]
+
+
+def test_policy_and_reset_are_for_administrators(world: World) -> None:
+    assert world.do(app(), session="s-root").ok
+    for command in (ResetFactors("ann"), RequireFactors("everybody")):
+        assert [world.do(command, session=each).code for each in ("s-bob", "s-root")] == ["forbidden", "ok"]
+    assert world.do(ResetFactors("root"), session="s-root").code == "forbidden"
+    assert [world.book(user=each).code for each in ("ann", "bob", "root")] == [
+        "unauthenticated",
+        "factor-setup-needed",
+        "ok",
+    ]
