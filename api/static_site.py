@@ -181,7 +181,7 @@ class Site:
             self.words[code] = f'<template id="words" {files}>{escape(text, quote=False)}</template>'
         others = Bundle(sources, "others.js", first, f"/web/{addresses['app.js']}")
         late = [name for name in sources if name.endswith(".css") and name not in (*_READER, *_FIRST_STYLES)]
-        text = with_styles(others.text, joined_styles(sources[name] for name in late))
+        text = with_styles(minified(others.text), joined_styles(sources[name] for name in late))
         digest = hashlib.sha256(text.encode()).digest()
         self.policy = f" 'sha256-{base64.b64encode(digest).decode()}'"
         addresses["others.js"] = self._add("others.js", text)
