@@ -385,6 +385,7 @@ async def test_every_view_is_usable_on_a_phone_in_the_dark_and_in_russian(
         "tables",
         "mails",
         "programs",
+        "factors",
         "webhooks",
     ]
     for view in views:
