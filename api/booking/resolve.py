@@ -56,6 +56,8 @@ def parse_time(text: str) -> time | None:
     """A local time without an offset, or None."""
     if not text.isascii() or len(text) not in (5, 8) or text[2] != ":":
         return None
+    if text.startswith("24"):
+        return None  # Python 3.14 reads 24:00 as the midnight at which the same day begins
     try:
         at = time.fromisoformat(text)
     except ValueError:

@@ -54,6 +54,9 @@ def test_every_code_of_the_state_machine_has_its_words() -> None:
 
 # Bodies.
 
+# From Python 3.14 on the parser goes as deep as the stack allows, and finds the wrong type.
+TOO_DEEP = (422, "invalid-body") if sys.version_info >= (3, 14) else (400, "broken-json")
+
 
 @pytest.mark.parametrize(
     ("body", "status", "code"),
@@ -72,8 +75,8 @@ def test_every_code_of_the_state_machine_has_its_words() -> None:
         (b'{"\\ud800": "x"}', 422, "invalid-body"),
         (b'{"login": "a", "password": ' + b"9" * 6000 + b"}", 400, "broken-json"),
         (b"[" * 30_000, 400, "broken-json"),
-        (b'{"login": ' + b"[" * 30_000 + b"]" * 30_000 + b"}", 400, "broken-json"),
-        (b'{"login": ' + b'{"a":' * 10_000 + b"1" + b"}" * 10_000 + b"}", 400, "broken-json"),
+        (b'{"login": ' + b"[" * 30_000 + b"]" * 30_000 + b"}", *TOO_DEEP),
+        (b'{"login": ' + b'{"a":' * 10_000 + b"1" + b"}" * 10_000 + b"}", *TOO_DEEP),
         (b"[]", 422, "invalid-body"),
         (b"null", 422, "invalid-body"),
         (b'"text"', 422, "invalid-body"),

@@ -38,8 +38,8 @@ async def test_a_loop_that_stands_still_ends_the_process(ends: list[str]) -> Non
 async def test_who_is_told_to_end_has_so_much_time(ends: list[str]) -> None:
     """Though the loop goes on."""
     dog = Watchdog(ends.append)
-    dog.start(asyncio.get_running_loop())
     began = time.monotonic()
+    dog.start(asyncio.get_running_loop())
     dog.node_ends()
     while not ends:
         assert time.monotonic() - began < 10.0
