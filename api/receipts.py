@@ -53,6 +53,12 @@ async def seat_day(context: RequestContext, _: None) -> web.Response:
     start_cell = first_instant(zone, day, 0) // CELL_SECONDS
     end_cell = -(-first_instant(zone, day, MINUTES_PER_DAY) // CELL_SECONDS)
     bits = recent.cells_as_of(index, days, start_cell, end_cell)
+    if start_cell < state.archive.mark.used_until_cell:
+        not_taken_since = recent.cells_as_of(index, days, start_cell, end_cell, also=-1)
+        archived = await context.services.replica.archive.taken(
+            state.archive.view(), space_id, [seat_id], start_cell, end_cell
+        )
+        bits |= archived[seat_id] & not_taken_since
     taken = [
         SlotView(instant_of_cell(start_cell + first, zone), instant_of_cell(start_cell + end, zone))
         for first, end in runs_of(bits)

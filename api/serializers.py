@@ -122,6 +122,7 @@ def space_view(space: Space, state: State, reader_id: str) -> SpaceView:
             for each in rules.day_parts
         ],
         anonymous=rules.anonymous,
+        keep_history_months=rules.keep_history_months,
         seat_fields=[
             SeatFieldView(each.id, each.name, each.kind, each.unit or None, list(each.options))
             for each in rules.seat_fields
@@ -225,7 +226,7 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
     """A booking with the status that people see (`status_at`), as somebody may see it who is allowed to; "" is not its user."""
     space = state.spaces.by_id.get(booking.space_id)
     zone = zone_of(space.timezone if space else "UTC")
-    details = state.bookings.details.get(booking.id)
+    details = state.bookings.details_of(booking)
     return BookingView(
         id=booking.id,
         space_id=booking.space_id,
@@ -248,7 +249,7 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
 
 def subject_of(booking: Booking, state: State) -> str:
     """What its user wrote on a booking for themselves: for nobody else."""
-    details = state.bookings.details.get(booking.id)
+    details = state.bookings.details_of(booking)
     return "" if details is None else details.subject
 
 

@@ -20,6 +20,7 @@ from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import ParamSpec, Protocol
 
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import FailStopError, StorageError
@@ -125,6 +126,7 @@ class Driver:
             log.warning("%s", warning)
         self.measurements = Measurements()
         self.pipeline = Pipeline(self, self._disk, opened, config.snapshot_every_entries, time.monotonic)
+        self.archive = ArchiveReader(self._disk, self._disk.path, self.pipeline.archive.report)
         self.sightings = ObservedEvents(node_id, lambda: self.core.now_ms())
         self.writer = JournalWriter(opened.log, self.pipeline.synced, self.pipeline.fail)
         self.writer.timed = self.measurements.sync.observe
@@ -410,6 +412,8 @@ class Driver:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
         await self._mesh.close()
+        if (closing := self.archive.close()) is not None:
+            self._calls.add(asyncio.wrap_future(closing))
         hanging = (await asyncio.wait(self._calls, timeout=CLOSE_SECONDS))[1] if self._calls else None
         if not await asyncio.to_thread(self.writer.close, CLOSE_SECONDS) or hanging:
             # A descriptor that is closed under a write may be another file's when the rest of it is written, and whoever holds the directory

@@ -4,19 +4,18 @@ A booking counts on the local day on which it begins. What was given back is cou
 in: a no-show. What staff has not approved is not counted. Zones, groups and their members are those of today. People are counted once in each row,
 a guest for each booking, and whoever has erased their account not at all.
 
-The work is done in slices between other tasks, over all bookings, as they are not sorted by their time.
+The work is done in slices between other tasks, over all bookings of the state and the archived ones of these days.
 """
 
 from __future__ import annotations
 
-import asyncio
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from datetime import datetime
-from time import perf_counter
 from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo
 
+from deskraft.node.archive.reader import ArchiveReader, scan
 from deskraft.statemachine.records import (
     CELL_MINUTES,
     CELL_MS,
@@ -30,8 +29,6 @@ from deskraft.statemachine.state import State
 
 By = Literal["day", "seat", "zone", "group", "space", "lead"]
 
-SLICE_SECONDS = 0.003
-SCANNED_A_TURN = 500
 HOUR_MS = 3_600_000
 # Hours before the start, and what booking less than that ahead is called.
 LEADS = ((1, "hour"), (24, "day"), (72, "three-days"), (168, "week"), (720, "month"))
@@ -96,25 +93,18 @@ def lead_hours(booking: Booking) -> int:
     return max(0, booking.start_cell * CELL_MS - booking.created_at_ms) // HOUR_MS
 
 
-async def figures_of(state: State, spans: Sequence[Span], by: By) -> tuple[Figures, dict[str, Figures]]:
+async def figures_of(
+    state: State, archive: ArchiveReader | None, spans: Sequence[Span], by: By
+) -> tuple[Figures, dict[str, Figures]]:
     """All of it, and each row by its key. A booking of somebody in two groups is in both rows."""
     total, rows = Figures(), dict[str, Figures]()
-    places = {span.space.id: span for span in spans}
+    ranges = {span.space.id: (span.start_cell, span.end_cell) for span in spans}
     zones = {span.space.id: ZoneInfo(span.space.timezone) for span in spans}
-    position, slice_ends = 0, perf_counter() + SLICE_SECONDS
-    while ids := state.bookings.ids.slice(position, SCANNED_A_TURN):
-        position += len(ids)
-        for booking_id in ids:
-            booking = state.bookings.by_id[booking_id]
-            span = places.get(booking.space_id)
-            if span is None or not span.start_cell <= booking.start_cell < span.end_cell:
-                continue
+    async for bookings in scan(state, archive, ranges):
+        for booking in bookings:
             total.add(booking)
             for key in _keys(state, booking, by, zones[booking.space_id]):
-                rows.setdefault(key, Figures()).add(booking)
-        if perf_counter() >= slice_ends:
-            await asyncio.sleep(0)
-            slice_ends = perf_counter() + SLICE_SECONDS
+                (rows.get(key) or rows.setdefault(key, Figures())).add(booking)
     return total, rows
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from deskraft.node import leader_chores, upgrades
 from deskraft.node.admin_requests import AdminRequests
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.asyncio_driver import IDLE_TICK_SECONDS, PROGRAM, TICK_SECONDS, Driver
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import Keyring
@@ -32,6 +33,7 @@ from deskraft.node.replica import (
 )
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.backup import BackupHead
+from deskraft.node.storage.erasure import FORGOTTEN_WITHIN_MS
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificate
 from deskraft.statemachine.commands import (
@@ -103,6 +105,7 @@ class Member:
         member._driver.spawn(member._probe())
         member._driver.spawn(member._end_the_late())
         member._driver.spawn(leader_chores.run(member, member._driver, config.bootstrap, PROBE_SECONDS))
+        member._driver.spawn(member.archive.keep_up(lambda: member.state, member.now_ms))
         return member
 
     @property
@@ -199,6 +202,11 @@ class Member:
     def state(self) -> State:
         """See `Replica.state`."""
         return self._driver.core.state
+
+    @property
+    def archive(self) -> ArchiveReader:
+        """See `Replica.archive`."""
+        return self._driver.archive
 
     @property
     def applied_index(self) -> int:
@@ -439,7 +447,13 @@ class Member:
             return f"this node is {lag} entries behind"
         if time.monotonic() - self._read_works_at > 3 * PROBE_SECONDS:
             return "no linearizable read has succeeded lately"
-        if self._driver.pipeline.forgetting.is_overdue(core) and not self._driver.pipeline.room.low:
+        index_is_overdue = (
+            not self.archive.has_redacted(core.state)
+            and core.now_ms() > core.state.archive.mark.redacted_at_ms + FORGOTTEN_WITHIN_MS
+        )
+        if (
+            index_is_overdue or self._driver.pipeline.forgetting.is_overdue(core)
+        ) and not self._driver.pipeline.room.low:
             return "this node still has to forget who was erased while it was away"
         return None
 
@@ -484,6 +498,11 @@ class Member:
             disk_low=self._driver.pipeline.room.low,
             may_grow=core.may_grow(),
             clock_skew_seconds=core.clock.skew_ms() / 1000,
+            archive_rows=core.state.archive.mark.rows,
+            archive_pending_rows=core.state.archive.pending_rows,
+            archive_indexed_rows=self.archive.indexed_rows,
+            archive_damaged_segments=len(self._driver.pipeline.archive.damaged),
+            archive_fetched_segments=self._driver.pipeline.archive.fetched,
         )
 
     # Ending.

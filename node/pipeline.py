@@ -19,6 +19,8 @@ Invariants.
 - One sequence touches the disk at a time: an installation waits for the snapshot that is being written, which gives up for it.
 - From the moment a fetched snapshot is complete until it is in force the member is *halted*: no turn is taken and no message is
   received, so nothing is promised that the installation would take back.
+- A snapshot, own or fetched, is published only when the archived rows that it counts are durable (`node.archive.keeper`). While missing rows are
+  fetched the member is not halted, and the log may overtake the snapshot.
 - An installation never removes entries that agree with the snapshot: a member that holds its last entry keeps its log and needs none
   (figure 13 of the same paper, rule 6). Else what this member acknowledged to a later leader could be lost with the log.
 - Fail-stop: whatever is raised in a turn, an effect or an input of the core ends the member (`fail_stop`); after `fail` no effect leaves,
@@ -30,8 +32,10 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Collection, Generator
 from functools import partial
-from typing import Any, NamedTuple, ParamSpec, Protocol
+from typing import Any, ParamSpec, Protocol
 
+from deskraft.node.archive.keeper import ArchiveKeeper
+from deskraft.node.archive.transfer import POLL_SECONDS
 from deskraft.node.errors import FailStopError
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
@@ -39,6 +43,7 @@ from deskraft.node.raft.effects import Answer, Changed, Effect, Fail, ReadReady,
 from deskraft.node.raft.erased_entries import settled_ms
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import RaftLog
+from deskraft.node.sequences import OnJournal, OnThread, Pause, Sequence, Work
 from deskraft.node.snapshot_transfer import SnapshotFetcher, SnapshotSender
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk import Disk
@@ -53,6 +58,8 @@ from deskraft.node.storage.snapshot_files import (
 )
 from deskraft.statemachine.state import FrozenState, State
 
+__all__ = ["OnJournal", "OnThread", "Pause", "Pipeline", "Port", "Sequence", "Work"]
+
 # A snapshot is due after that much journal, however few entries it holds; `node.storage.disk_space` keeps as much free.
 SNAPSHOT_JOURNAL_BYTES = 64 << 20
 # The first one is due at the birth: from then on a directory that has lost its journal is not taken for a new one.
@@ -60,26 +67,6 @@ FIRST_SNAPSHOT_ENTRIES = 1
 SNAPSHOT_PAUSE_SECONDS = 0.002  # between two pieces, so that writing one never holds up the loop
 
 
-class OnJournal(NamedTuple):
-    """Work: done where the journal is written, after all frames submitted so far are durable."""
-
-    task: Callable[[], object]
-
-
-class OnThread(NamedTuple):
-    """Work: blocks on the disk, so it is done beside the turns. Its result comes back into the sequence."""
-
-    task: Callable[[], object]
-
-
-class Pause(NamedTuple):
-    """Work: let turns be taken for a while."""
-
-    seconds: float
-
-
-Work = OnJournal | OnThread | Pause
-Sequence = Generator[Work, Any, None]
 P = ParamSpec("P")
 
 
@@ -162,6 +149,8 @@ class Pipeline:
         self.forgetting = Forgetting(disk)
         self.sender = SnapshotSender(disk, self._send_now)
         self.fetcher = SnapshotFetcher(disk, self._send_now, self.room)
+        self.archive = ArchiveKeeper(port, disk, self.room, lambda: self.core, self._send_now, monotonic)
+        self._installing: SnapshotReceiver | None = None
         self.stopped = False
         self.halted = False  # a snapshot is being installed: the core stands still
         self._gate: deque[tuple[int, list[Effect]]] = deque()
@@ -211,6 +200,7 @@ class Pipeline:
         self._look_after_journal(core)
         self._look_after_snapshots(core)
         self._look_at_room(core)
+        self.archive.tick()
         if (view := core.consistency.take_view()) is not None:
             self._port.run(self._hash_state(core, view))
         if core.alarm != self._alarm:
@@ -298,6 +288,12 @@ class Pipeline:
                 self.fetcher.on_chunk(peer_id, message)
             case m.SnapshotWant():
                 self.sender.on_want(self.core, peer_id, message, self._monotonic())
+            case m.ArchiveWant():
+                self.archive.sender.on_want(peer_id, message, self.core.state.archive.view())
+                return False
+            case m.ArchiveChunk():
+                self.archive.fetcher.on_chunk(peer_id, message)
+                return False
             case m.Forward() if self.congested:
                 # It rests on nothing, so it need not wait for the disk; whoever asked may ask somebody else.
                 self._send_now(peer_id, m.Refused(message.request_ids, overloaded=True))
@@ -306,7 +302,8 @@ class Pipeline:
                 # When there is no room it is lost, as over a bad link: everything is said again until it is answered.
                 return not self.congested and self.core.receive(peer_id, message)
         self.fetcher.drop_overtaken(self.core)
-        if self.fetcher.ready is not None:
+        if self.fetcher.ready is not None and self.fetcher.ready is not self._installing:
+            self._installing = self.fetcher.ready
             self.halted = True
             self._port.run(self._install(self.fetcher.ready))
         return True
@@ -404,7 +401,7 @@ class Pipeline:
         ready = not (self._writing or self.halted or self.stopped)
         if not ready or (self.core.applied_index <= max(2, self.snapshot_index) and not forget):
             return ""
-        shortage = self.room.shortage("a snapshot", self.room.snapshot_bytes)
+        shortage = self.room.shortage("a snapshot", self.room.snapshot_bytes) or self.archive.obstacle()
         if not shortage:
             self._writing = True
             self._port.run(self._write_snapshot(forget))
@@ -452,6 +449,11 @@ class Pipeline:
             self._submit_frames(core)  # the frame repeats what they say
             last_index = journal.last_index
             yield OnJournal(lambda: self.log.begin_anew(repeating, last_index))
+        if not (yield from self.archive.store(frozen.archive, frozen.archive.rows)):
+            return
+        redacts = forget and core.state.archive.mark.redacted_at_ms > self.forgetting.through_ms
+        if redacts and not (yield from self.archive.redact(lambda: self.halted)):
+            return
         # Turns go on beside a disk that is slow, or hangs.
         writer: SnapshotWriter = yield OnThread(lambda: SnapshotWriter(self._disk, head, frozen))
         while (piece := writer.next_piece()) is not None:
@@ -501,19 +503,41 @@ class Pipeline:
         core.durable_index = journal.last_index  # it comes from the disk
         return core
 
+    def _publish_with_archive(self, receiver: SnapshotReceiver, state: State) -> Generator[Work, Any, bool]:
+        """Fetch the rows that a snapshot counts, which may take minutes, and publish it. False when the log has overtaken it."""
+        self.archive.want(state.archive.view(), self.fetcher.ready_from)
+        self.halted = False
+        self.wake()
+        while self.fetcher.ready is receiver and self.archive.stored < state.archive.mark.rows:
+            yield Pause(POLL_SECONDS)
+            if not self.halted:  # else a later snapshot is being installed
+                self.fetcher.drop_overtaken(self.core)
+        if self.fetcher.ready is not receiver:
+            return False
+        self.halted = True
+        while self._writing:
+            yield Pause(SNAPSHOT_PAUSE_SECONDS)
+        versions = state.versions
+        yield OnThread(lambda: receiver.publish(versions, self.archive.stored))
+        return True
+
     def _install(self, receiver: SnapshotReceiver) -> Sequence:
         """Replace journal, state and core by the fetched snapshot."""
         while self._writing:
             yield Pause(SNAPSHOT_PAUSE_SECONDS)
         versions = self.core.state.versions
         try:
-            loaded: tuple[SnapshotHead, State] = yield OnThread(lambda: receiver.publish(versions))
+            loaded: tuple[SnapshotHead, State] = yield OnThread(
+                lambda: receiver.publish(versions, self.archive.stored)
+            )
         except CorruptSnapshotError as error:
             self._port.alarm(f"the fetched snapshot was refused: {error}")
             self.fetcher.ready = None
             self.halted = False
             return
         head, state = loaded
+        if not receiver.published and not (yield from self._publish_with_archive(receiver, state)):
+            return
         old = self.core
         self.snapshot_index = head.last_index
         if old.journal.term_at(head.last_index) != head.last[2]:

@@ -6,7 +6,7 @@ own. All times are seconds, all indexes are log indexes.
 
 from __future__ import annotations
 
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from msgspec import Struct
 
@@ -20,6 +20,9 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.wire.cluster import ClusterStatus
+
+if TYPE_CHECKING:
+    from deskraft.node.archive.reader import ArchiveReader
 
 
 class UnavailableError(Exception):
@@ -86,6 +89,11 @@ class Statistics(Struct, frozen=True):
     disk_low: bool
     may_grow: bool
     clock_skew_seconds: float
+    archive_rows: int = 0
+    archive_pending_rows: int = 0
+    archive_indexed_rows: int = 0
+    archive_damaged_segments: int = 0
+    archive_fetched_segments: int = 0
 
 
 class Replica(Protocol):
@@ -94,6 +102,11 @@ class Replica(Protocol):
     @property
     def state(self) -> State:
         """The local state machine. Never keep it across an `await`: an installed snapshot replaces it."""
+        ...
+
+    @property
+    def archive(self) -> ArchiveReader:
+        """The bookings that have left the state."""
         ...
 
     @property

@@ -63,8 +63,11 @@ async def _serve(config: Config, bookings: int) -> None:
     secret = Keyring.load(config.secret_file)
     member = await Member.open(config=config, node_id=_ID, data_dir=config.data_dir / _ID, secret=secret)
     try:
-        if (found := len(member.state.bookings.by_id)) != bookings:
+        if (found := member.state.booking_count) != bookings:
             raise StorageError(f"it has {found} bookings, and the backup {bookings}")
+        view = member.state.archive.view()
+        for number in view.segments:
+            await member.archive.segment(view, number)
         give_up_at = time.monotonic() + READY_SECONDS
         while reason := member.not_ready_because():  # ready: a linearizable read has succeeded
             if member.failed.done() or time.monotonic() > give_up_at:

@@ -18,6 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import Protocol, TypeVar
 
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.backup_locations import Location, backups_in, location_of, name_of
 from deskraft.node.config.backups import S3Config
 from deskraft.node.config.keyring import Keyring
@@ -26,6 +27,7 @@ from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.loading import on_daemon_thread
+from deskraft.statemachine.archive.rows import ArchiveView
 from deskraft.statemachine.records.backups import BackupSchedule
 from deskraft.statemachine.state import FrozenState, State
 
@@ -46,6 +48,11 @@ class Ground(Protocol):
 
     @property
     def state(self) -> State:
+        """See `node.replica.Replica`."""
+        ...
+
+    @property
+    def archive(self) -> ArchiveReader:
         """See `node.replica.Replica`."""
         ...
 
@@ -175,7 +182,7 @@ class ScheduledBackups:
         )
         try:
             waiting = bytearray()
-            for piece in backup.pieces(head, frozen, self._secret.backup_keys):
+            async for piece in backup.stream(head, frozen, self._secret.backup_keys, self._segment):
                 waiting += piece
                 if len(waiting) >= WRITE_BYTES:
                     await asyncio.to_thread(_write, descriptor, bytes(waiting))
@@ -185,6 +192,12 @@ class ScheduledBackups:
             await asyncio.to_thread(os.fsync, descriptor)
         finally:
             os.close(descriptor)
+
+    async def _segment(self, view: ArchiveView, number: int) -> bytes:
+        try:
+            return await self._ground.archive.segment(view, number)
+        except UnavailableError as error:  # a failure to tell of, unlike a lost leadership
+            raise StorageError(str(error)) from None
 
     async def _own(self, location: Location) -> dict[str, int]:
         """What this very cluster has written. A name from the future neither puts the next backup off nor counts among those kept."""

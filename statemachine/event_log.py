@@ -15,7 +15,7 @@ erased its id is taken out of everything that was kept before (`forget`): the pl
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import get_args
 
@@ -113,6 +113,22 @@ class EventLog:
             if user_id not in _USERS_OF[type(event)](event):
                 return told
             return told[0], told[1], _anonymous(event, user_id)
+
+        self._rows.rewrite(change)
+
+    def forget_before(self, cutoffs: Mapping[str, int]) -> None:
+        """Take their users out of the events about bookings that ended before the cutoff cell of their space."""
+        self.erasures += 1
+
+        def change(told: Told) -> Told:
+            booking = getattr(told[2], "booking", None)
+            if (
+                booking is None
+                or booking.end_cell >= cutoffs.get(booking.space_id, 0)
+                or booking.user_id == ERASED
+            ):
+                return told
+            return told[0], told[1], _anonymous(told[2], booking.user_id)
 
         self._rows.rewrite(change)
 

@@ -102,6 +102,14 @@ MAX_REASON_CHARS = 200  # invalid-body
 MAX_NOTE_CHARS = 200  # on a booking: invalid-body
 MAX_GUEST_CHARS = 100  # of a guest's name: invalid-body
 GUEST_KEPT_MS = 30 * 24 * 3600 * 1000  # after the booking: then the name is forgotten with that day
+# After its end or cancellation a booking leaves the state. As long as the longest booking, so that nothing which can still be booked or moved
+# overlaps an archived one; and longer than an idempotency key lives.
+ARCHIVE_AFTER_MS = 7 * 24 * 3600 * 1000
+ARCHIVE_STEP = (
+    128  # bookings archived by one entry, and two more for each of its commands; the rest by the next ones
+)
+ARCHIVE_SEGMENT_ROWS = 16_384  # of one file of the archive: the next one is begun
+MAX_HISTORY_MONTHS = 1_200  # of a retention period: invalid-body
 MAX_SINKS = 20  # where events are delivered to: too-many-sinks
 MAX_HELD_EVENTS = 500  # held back for one sink: its cursor stops until some are delivered
 MAX_DEAD_LETTERS = 1_000  # of one sink: the oldest is forgotten and counted as dropped

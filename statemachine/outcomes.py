@@ -61,6 +61,7 @@ Code = Literal[
     "past",  # the first slot has begun
     "seat-taken",  # with alternatives
     "booking-not-found",  # or another user's
+    "not-live",  # the state does not hold that id, and the archive may: the node looks there
     "booking-completed",  # too late to cancel
     "booking-cancelled",  # too late to move
     "booking-begun",  # the same

@@ -26,6 +26,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts import administration, audit
 from deskraft.statemachine.accounts.users import MINUTES_PER_DAY, is_space_sound
+from deskraft.statemachine.archive.settling import start_retention
 from deskraft.statemachine.booking.cancellation import cancel_and_free
 from deskraft.statemachine.booking.policies import is_policy_sound
 from deskraft.statemachine.booking.waitlist_refit import (
@@ -43,6 +44,7 @@ from deskraft.statemachine.limits import (
     MAX_CLOSING_RANGES,
     MAX_DAY_PARTS,
     MAX_GROUPS,
+    MAX_HISTORY_MONTHS,
     MAX_ID_CHARS,
     MAX_OUTAGES,
     MAX_PLACE,
@@ -124,6 +126,8 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     was = rules_of(tables, before.id)
     tables.put_space(space)
     tables.spaces.put_rules(command.rules)
+    if command.rules.keep_history_months:
+        start_retention(tables)
     if command.rules.seat_fields != was.seat_fields:
         _refit_values(tables, command.rules)
     anew = refit(tables, before, was, command.windows)
@@ -381,6 +385,7 @@ def _is_revision_sound(command: ReviseSpace) -> bool:
         and all(one.last_day < other.first_day for one, other in pairwise(special))
         and all(_are_hours(days.hours) and len(days.reason) <= MAX_REASON_CHARS for days in special)
         and is_policy_sound(rules.policy)
+        and 0 <= rules.keep_history_months <= MAX_HISTORY_MONTHS
         and len({each.group_id for each in rules.group_policies}) == len(rules.group_policies)
         and all(
             is_policy_sound(each.policy) and not each.policy.one_seat_everywhere

@@ -11,7 +11,7 @@ Bytes that are no envelope answer `malformed`; rules look first and change after
 order of the checks in `_decide` is what makes a retry safe: the memory comes before the deadline, the session
 and the rules, all of which may have changed since the first time.
 
-**Digest.** Each entry chains a hash over the one before, the index, the payload and the encoded outcomes.
+**Digest.** Each entry chains a hash over the one before, the index, the payload, the encoded outcomes and the archive's hash.
 Members whose log or answers differ have different ones from that entry on. A row that changes without an entry does not
 show in it before some outcome depends on that row: `FrozenState.checksum` covers the rows.
 """
@@ -45,6 +45,7 @@ from deskraft.statemachine.accounts import (
     sso_settings,
     users,
 )
+from deskraft.statemachine.archive import settling
 from deskraft.statemachine.booking import (
     approval,
     baskets,
@@ -250,6 +251,7 @@ _NOT_REMEMBERED: frozenset[Code] = frozenset(
 _NEVER_OTHERWISE: frozenset[Code] = frozenset(
     (
         "booking-not-found",
+        "not-live",
         "waiting-not-found",
         "series-not-found",
         "session-not-found",
@@ -417,6 +419,8 @@ class State(Tables):
             if self.accounts.erasing:
                 administration.erase_bookings(self, context)
             timers.carry_out(self, context)
+            if self.now_ms >= self.archive.mark.sweep_at_ms:
+                settling.sweep(self, payload, len(batch.envelopes))
             for data in batch.envelopes:
                 try:
                     envelope = decode_envelope(data)
@@ -520,6 +524,7 @@ class State(Tables):
         chain = blake2b(head, digest_size=DIGEST_BYTES, person=_DIGEST_PERSON)
         chain.update(payload)
         chain.update(encode(outcomes, self.version))
+        chain.update(self.archive.mark.hash)
         return chain.digest()
 
     @property
@@ -530,6 +535,8 @@ class State(Tables):
         if self.accounts.erasing:
             return self.now_ms  # what is left of an erased account goes with the next entries
         first = self.timers.first()
+        if (mark := self.archive.mark).timed and (first is None or mark.sweep_at_ms < first[0]):
+            return mark.sweep_at_ms
         return None if first is None else first[0]
 
     # --- reading --------------------------------------------------------------------------------------------
@@ -563,8 +570,13 @@ class State(Tables):
         days: SeatDays | None = self.occupancy.seat(space_id, seat_id)
         return 0 if days is None else days.get(day, 0)
 
+    @property
+    def booking_count(self) -> int:
+        """How many bookings there have ever been."""
+        return len(self.bookings.by_id) + self.archive.mark.bookings
+
     def user_bookings(self, user_id: str) -> Sequence[str]:
-        """The ids of all bookings of a user, oldest first."""
+        """The ids of the bookings of a user that are not archived, oldest first."""
         return self.bookings.by_user.get(user_id, ())
 
     def user_bookings_on_day(self, user_id: str, day: int) -> Sequence[str]:

@@ -22,13 +22,13 @@ from msgspec.structs import replace
 
 from deskraft.api.account.icalendar import calendar_of, calendar_of_booking
 from deskraft.api.auth.feed_secrets import hash_of
-from deskraft.api.auth.rights import visible_booking
 from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.history.lookup import visible_booking
 from deskraft.api.schemas.common import Body, EmptyBody, Name
 from deskraft.statemachine.accounts.administration import is_blocked
 from deskraft.statemachine.limits import MAX_ID_CHARS
@@ -82,9 +82,7 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    booking = visible_booking(state, user, context.request.match_info["booking_id"])
-    if booking is None:
-        raise Refusal("booking-not-found")
+    booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
     content = calendar_of_booking(state, booking, context.services.config.cluster)
     answer = content_answer(content, _CONTENT_TYPE, context.index)
     answer.headers["Cache-Control"] = "no-store"
@@ -99,7 +97,7 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
     if feed is None or is_blocked(state, feed.user_id):
         raise Refusal("not-found")
     services = context.services
-    content = calendar_of(state, feed, services.config.cluster, services.replica.now_ms())
+    content = await calendar_of(services.replica, feed, services.config.cluster, services.replica.now_ms())
     tag = f'"{hashlib.blake2b(content, digest_size=16).hexdigest()}"'
     # A capability in the address: it must not leave in a Referer, nor stay in a shared cache.
     private = (("ETag", tag), ("Referrer-Policy", "no-referrer"))

@@ -15,8 +15,11 @@ import hashlib
 
 from msgspec.structs import replace
 
+from deskraft.api.history.pages import bookings_of_user
 from deskraft.api.serializers import seats_shown, subject_of
+from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.node.delivery.icalendar import content, event_lines, label_of, text
+from deskraft.node.replica import Replica
 from deskraft.statemachine.booking.policies import is_staff
 from deskraft.statemachine.records import CELL_MS, LIVE, Booking
 from deskraft.statemachine.records.calendar_feed import CalendarFeed
@@ -32,8 +35,9 @@ REFRESH = "PT1H"
 _DAY_MS = 24 * 3600 * 1000
 
 
-def calendar_of(state: State, feed: CalendarFeed, cluster: str, now_ms: int) -> bytes:
+async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms: int) -> bytes:
     """What stands behind an address."""
+    state = replica.state
     name = f"Deskraft {text(cluster)}"
     if feed.space_id:
         space = state.spaces.by_id[feed.space_id]
@@ -46,7 +50,7 @@ def calendar_of(state: State, feed: CalendarFeed, cluster: str, now_ms: int) -> 
         f"X-PUBLISHED-TTL:{REFRESH}",
     ]
     if not feed.space_id:
-        for booking in _shown(state, feed.user_id, now_ms):
+        for booking in await _shown(replica, feed.user_id, now_ms):
             lines += _event(state, booking, cluster, subject_of(booking, state))
     else:
         named = feed.names and is_staff(state, feed.user_id, feed.space_id)
@@ -107,23 +111,20 @@ def _of_place(state: State, feed: CalendarFeed, now_ms: int) -> list[Booking]:
     return found
 
 
-def _shown(state: State, user_id: str, now_ms: int) -> list[Booking]:
+async def _shown(replica: Replica, user_id: str, now_ms: int) -> list[Booking]:
     """Oldest first."""
-    shown = []
-    ids = state.user_bookings(user_id)
-    for number in range(len(ids) - 1, max(-1, len(ids) - 1 - MAX_SCANNED), -1):
-        booking = state.bookings.by_id[ids[number]]
-        if booking.end_cell * CELL_MS < now_ms - PAST_DAYS * _DAY_MS:
-            continue
-        given_up = booking.status not in LIVE
-        if given_up and _changed_ms(state, booking) < now_ms - CANCELLED_DAYS * _DAY_MS:
-            continue
-        shown.append(booking)
-        if len(shown) >= MAX_EVENTS:
-            break
+    state, since_ms = replica.state, now_ms - PAST_DAYS * _DAY_MS
+
+    def fits(booking: Booking) -> bool:
+        return booking.end_cell * CELL_MS >= since_ms and (
+            booking.status in LIVE or _changed_ms(state, booking) >= now_ms - CANCELLED_DAYS * _DAY_MS
+        )
+
+    wanted = Wanted(ends=(since_ms // CELL_MS, ANY_TIME[1]))
+    shown, _ = await bookings_of_user(replica, user_id).page(MAX_EVENTS, wanted, None, fits, MAX_SCANNED)
     return shown[::-1]
 
 
 def _changed_ms(state: State, booking: Booking) -> int:
-    steps = state.bookings.steps_by_booking.get(booking.id)
+    steps = state.bookings.steps_of(booking)
     return steps[-1].at_ms if steps else booking.cancelled_at_ms or booking.created_at_ms

@@ -19,7 +19,6 @@ from deskraft.api.account.notifications import notifications_view
 from deskraft.api.account.tokens import tokens_of
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.sessions import names_here
-from deskraft.api.booking.bookings import position_before
 from deskraft.api.booking.day_grid import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.booking.moves import step_view
 from deskraft.api.booking.series import record_view
@@ -28,13 +27,15 @@ from deskraft.api.core.endpoint import CURSOR, Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.history.pages import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.schemas.accounts import ChangePasswordBody, EraseBody
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.security.views import security_view
 from deskraft.api.serializers import booking_view, group_names, policy_view, staff_of, status_at
+from deskraft.node.replica import Replica
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.accounts import ChangePassword, EndSessions, EraseAccount
-from deskraft.statemachine.records import Session, User
+from deskraft.statemachine.records import Booking, Session, User
 from deskraft.statemachine.records.security_log import SecurityRecord
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import (
@@ -109,22 +110,23 @@ async def export(context: RequestContext, _: None) -> web.Response:
     user = context.user_of(state, identity)
     profile, where = profile_view(state, user), _sessions(context, state, user)
     told = notifications_view(state, user.id)
-    ids = tuple(state.user_bookings(user.id))
-    end = position_before(ids, context.query["cursor"]) if "cursor" in context.query else len(ids)
-    begin = max(0, end - MAX_EXPORTED_BOOKINGS)
+    replica = context.services.replica
+    found, cursor = await bookings_of_user(replica, user.id).page(
+        MAX_EXPORTED_BOOKINGS, ALL_BOOKINGS, context.query.get("cursor")
+    )
+    found = [state.bookings.full(booking) for booking in found]
+    series = await _series(replica, user, found)
     now_ms = context.services.replica.now_ms()
     bookings: list[BookingView] = []
     histories: dict[str, list[StepView]] = {}
-    for number, booking_id in enumerate(reversed(ids[begin:end])):
+    for number, booking in enumerate(found):
         if number % EXPORT_SLICE == EXPORT_SLICE - 1:
             await asyncio.sleep(0)
             state = context.services.replica.state  # an installed snapshot may have replaced it
             context.user_of(state, identity)
-        booking = state.bookings.by_id[booking_id]
         bookings.append(booking_view(booking, state, status_at(booking, now_ms), user.id))
-        if steps := state.bookings.steps_by_booking.get(booking_id):
-            histories[booking_id] = [step_view(step, state) for step in steps]
-    cursor = f"{begin}.{ids[begin]}" if begin > 0 else None
+        if steps := state.bookings.steps_of(booking):
+            histories[booking.id] = [step_view(step, state) for step in steps]
     waiting = [
         waiting_view(state, state.waitlist.by_id[each]) for each in state.waitlist.by_user.get(user.id, ())
     ]
@@ -136,7 +138,6 @@ async def export(context: RequestContext, _: None) -> web.Response:
         tokens_of(state, user.id),
         devices_of(state, user.id),
     )
-    series = _series(state, user, ids[begin:end])
     view = ExportView(
         profile,
         told,
@@ -183,14 +184,17 @@ def factors_of(state: State, user_id: str) -> list[FactorView]:
     ]
 
 
-def _series(state: State, user: User, booking_ids: Sequence[str]) -> list[SeriesRecordView]:
-    """The series whose first bookings are among these."""
-    found = frozenset(booking_ids)
-    return [
-        record_view(each)
-        for each in state.bookings.series_by_user.get(user.id, ())
-        if each.booking_ids[0] in found
-    ]
+async def _series(replica: Replica, user: User, bookings: Sequence[Booking]) -> list[SeriesRecordView]:
+    """The series whose first bookings are among these, which stand newest first."""
+    ids = {booking.id for booking in bookings}
+    found: list[SeriesRecordView] = []
+    cursor = None
+    while bookings:
+        some, cursor = await series_of_user(replica, user.id).page(EXPORT_SLICE, ALL_SERIES, cursor)
+        found += [record_view(each) for each in some if each.booking_ids[0] in ids]
+        if cursor is None or (some and some[-1].created_at_ms < bookings[-1].created_at_ms):
+            break
+    return found[::-1]
 
 
 def profile_view(state: State, user: User) -> ProfileView:

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 
 from aiohttp import web
 
@@ -26,6 +26,7 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer
+from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup as backups
 
 PAUSE_SECONDS = 0.002  # after each piece, for everybody else
@@ -55,21 +56,26 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     extra = (("Content-Disposition", f'attachment; filename="{name}"'),)
     answer = content_answer(b"", MEDIA_TYPE, head.index, extra=extra)
     answer.headers["Cache-Control"] = "no-store"
-    answer.body = _paced(services.chores, backups.pieces(head, frozen, services.secret.backup_keys))
+    answer.body = _paced(
+        services.chores,
+        backups.stream(head, frozen, services.secret.backup_keys, services.replica.archive.segment),
+    )
     return answer
 
 
-async def _paced(chores: ConcurrencyLimits, pieces: Iterator[bytes]) -> AsyncIterator[bytes]:
+async def _paced(chores: ConcurrencyLimits, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
     loop = asyncio.get_running_loop()
     give_up_at = loop.time() + MAX_BACKUP_SECONDS
     chores.backup = True
     try:
-        for piece in pieces:
+        async for piece in pieces:
             if loop.time() > give_up_at:
                 raise ConnectionError(f"the backup was not taken within {MAX_BACKUP_SECONDS:.0f} s")
             if piece:
                 yield piece
             await asyncio.sleep(PAUSE_SECONDS)
+    except UnavailableError as error:
+        raise ConnectionError(f"the backup was cut short: {error}") from None
     finally:
         chores.backup = False
 

@@ -92,8 +92,21 @@ def merged_rules(body: SpaceChangeBody, space: Space, rules: SpaceRules) -> Spac
     if isinstance(body.seat_fields, list):
         fields = _seat_fields(body.seat_fields)
     anonymous = body.anonymous if isinstance(body.anonymous, bool) else rules.anonymous
+    months = (
+        body.keep_history_months if isinstance(body.keep_history_months, int) else rules.keep_history_months
+    )
     return SpaceRules(
-        rules.space_id, retired, week, rules.special_days, policy, zones, limits, parts, fields, anonymous
+        rules.space_id,
+        retired,
+        week,
+        rules.special_days,
+        policy,
+        zones,
+        limits,
+        parts,
+        fields,
+        anonymous,
+        months,
     )
 
 

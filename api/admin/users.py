@@ -135,7 +135,7 @@ async def user(context: RequestContext, _: None) -> web.Response:
 async def bookings(context: RequestContext, _: None) -> web.Response:
     """A page of a user's bookings."""
     state, found = await _named(context)
-    return page_of(context, state, found.id)
+    return await page_of(context, state, found.id)
 
 
 async def _named(context: RequestContext) -> tuple[State, User]:

@@ -22,10 +22,10 @@ def acts_as_staff(state: State, user: User, space_id: str) -> bool:
     return user.role == "admin" or space_id in staff_of(state, user.id)
 
 
-def visible_booking(state: State, user: User, booking_id: str) -> Booking | None:
-    """A booking that is the caller's, of somebody whose deputy they are, or in a space whose staff they are."""
-    booking = state.bookings.by_id.get(booking_id)
-    if booking is None or booking.user_id == user.id:
-        return booking
-    is_deputy = booking.user_id in state.accounts.represents.get(user.id, ())
-    return booking if is_deputy or acts_as_staff(state, user, booking.space_id) else None
+def may_see(state: State, user: User, booking: Booking) -> bool:
+    """Whether it is the caller's, of somebody whose deputy they are, or in a space whose staff they are."""
+    return (
+        booking.user_id == user.id
+        or booking.user_id in state.accounts.represents.get(user.id, ())
+        or acts_as_staff(state, user, booking.space_id)
+    )

@@ -8,14 +8,13 @@ is decided by the log, so that a repeated request meets its first answer and not
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime
+from collections.abc import Callable, Mapping
+from datetime import date, datetime
 from typing import Any
 from urllib.parse import urlencode
 
 from aiohttp import web
 
-from deskraft.api.auth.rights import visible_booking
 from deskraft.api.booking.day_grid import cell_of_instant, zone_of
 from deskraft.api.booking.resolve import carried_out, refusal_of, wish
 from deskraft.api.core.content import FOR_EVER, Content
@@ -31,9 +30,11 @@ from deskraft.api.core.endpoint import (
     Endpoint,
     Parameter,
 )
-from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import raw_json_answer
+from deskraft.api.history.lookup import visible_booking
+from deskraft.api.history.pages import bookings_of_user
 from deskraft.api.schemas.common import (
     MAX_NAME_CHARACTERS,
     Body,
@@ -43,9 +44,10 @@ from deskraft.api.schemas.common import (
     ReasonBody,
 )
 from deskraft.api.serializers import booking_etag, etag, status_at
+from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.statemachine.commands import BookFor, BookSeat, CancelBooking, WriteNote
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, CELL_SECONDS, Booking, Space
+from deskraft.statemachine.records import CELL_MS, CELL_SECONDS, CELLS_PER_DAY, LIVE, Booking, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.bookings import BookingsView, BookingView
@@ -155,9 +157,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    booking = visible_booking(state, user, context.request.match_info["booking_id"])
-    if booking is None:
-        raise Refusal("booking-not-found")
+    booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
     services = context.services
     status = status_at(booking, services.replica.now_ms())
     text = services.booking_texts.text(booking, state, status, user.id)
@@ -172,10 +172,10 @@ async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
     owner_id = context.query.get("user_id", user_id)
     if owner_id != user_id and owner_id not in state.accounts.represents.get(user_id, ()):
         raise Refusal("forbidden", "This person does not let you book for them.")
-    return page_of(context, state, owner_id)
+    return await page_of(context, state, owner_id)
 
 
-def page_of(context: RequestContext, state: State, user_id: str) -> web.Response:
+async def page_of(context: RequestContext, state: State, user_id: str) -> web.Response:
     """The bookings of a user that the query asks for. Whether one may see them has been judged."""
     services, reader_id = context.services, context.identity().user_id
     name = (user_id, reader_id, context.request.raw_path)
@@ -183,46 +183,51 @@ def page_of(context: RequestContext, state: State, user_id: str) -> web.Response
     now_ms = services.replica.now_ms()
     content = services.kept_answers.get(name, changed_index, now_ms)
     if content is None:
-        content, until_ms = _made_page(context, state, user_id, now_ms)
-        services.kept_answers.keep(name, content, state.index, from_ms=now_ms, until_ms=until_ms)
+        index = state.index
+        content, until_ms = await _made_page(context, state, user_id, now_ms)
+        services.kept_answers.keep(name, content, index, from_ms=now_ms, until_ms=until_ms)
     extra = [("Link", content.link)] if content.link else []
     return raw_json_answer(content, context.index, extra=extra)
 
 
-def _made_page(context: RequestContext, state: State, user_id: str, now_ms: int) -> tuple[Content, int]:
+async def _made_page(context: RequestContext, state: State, user_id: str, now_ms: int) -> tuple[Content, int]:
     """The page, and the instant at which the next of its bookings is over."""
     query = context.query
     limit = query.get("limit", DEFAULT_LIMIT)
-    ids = state.user_bookings(user_id)
-    begin = position_before(ids, query["cursor"]) if "cursor" in query else len(ids)
     until_ms = FOR_EVER
+    archived = state.booking_positions.counts.get(user_id)
+    if (
+        archived is not None and archived.until_cell * CELL_MS > now_ms
+    ):  # a cancelled one that is not past yet
+        until_ms = (now_ms // CELL_MS + 1) * CELL_MS
     texts, reader_id = context.services.booking_texts, context.identity().user_id
     when, wanted_status = query.get("when"), query.get("status")
     where_and_when = _filter(query)
-    items: list[bytes] = []
-    position = begin
-    while position > max(0, begin - MAX_SCANNED_BOOKINGS) and len(items) < limit:
-        position -= 1
-        booking = state.bookings.by_id[ids[position]]
+
+    def fits(booking: Booking) -> bool:
+        nonlocal until_ms
         if now_ms < (end_ms := booking.end_cell * CELL_MS) < until_ms:
             until_ms = end_ms
-        status = status_at(booking, now_ms)
-        if wanted_status is not None and status != wanted_status:
-            continue
-        if when is not None and (end_ms <= now_ms) != (when == "past"):
-            continue
-        if not where_and_when(booking, state):
-            continue
-        items.append(texts.text(booking, state, status, reader_id))
-    cursor = f"{position}.{ids[position]}" if position > 0 else None
+        return (
+            (wanted_status is None or status_at(booking, now_ms) == wanted_status)
+            and (when is None or (end_ms <= now_ms) == (when == "past"))
+            and (where_and_when is None or where_and_when(booking, state))
+        )
+
+    listing = bookings_of_user(context.services.replica, user_id)
+    wanted = None if archived is None else _wanted(query, now_ms)
+    found, cursor = await listing.page(limit, wanted, query.get("cursor"), fits, MAX_SCANNED_BOOKINGS)
+    items = [texts.text(booking, state, status_at(booking, now_ms), reader_id) for booking in found]
     return Content(texts.page(items, cursor), next_link(context, cursor) if cursor else ""), until_ms
 
 
-def _filter(query: Mapping[str, Any]) -> Callable[[Booking, State], bool]:
+def _filter(query: Mapping[str, Any]) -> Callable[[Booking, State], bool] | None:
     """Whether a booking is in the asked space and begins on the asked days of its space. Without such a question nothing
     is worked out: the pages of most readers have none.
     """
     space_id, first, last = query.get("space_id"), query.get("from"), query.get("to")
+    if space_id is None and first is None and last is None:
+        return None
 
     def fits(booking: Booking, state: State) -> bool:
         if space_id is not None and booking.space_id != space_id:
@@ -237,18 +242,18 @@ def _filter(query: Mapping[str, Any]) -> Callable[[Booking, State], bool]:
     return fits
 
 
-def position_before(ids: Sequence[str], cursor: str) -> int:
-    """Where the page after a cursor begins. A cursor is `position.id` of the last booking seen; the position is only a
-    hint, so that a list that has lost its oldest entries still continues at the right one.
-    """
-    hint, _, booking_id = cursor.partition(".")
-    if hint.isascii() and hint.isdigit() and len(hint) <= 9 and booking_id:
-        position = int(hint)
-        if position < len(ids) and ids[position] == booking_id:
-            return position
-        if booking_id in ids:
-            return ids.index(booking_id)
-    raise parameter_refusal("cursor", "is not one that this call has given")
+def _wanted(query: Mapping[str, Any], now_ms: int) -> Wanted | None:
+    """The query as the archive's index takes it, with a day more at each end for the time zones."""
+    status, first, last = query.get("status"), query.get("from"), query.get("to")
+    if status in LIVE:
+        return None
+    (earliest, latest), next_cell, epoch = ANY_TIME, now_ms // CELL_MS + 1, date(1970, 1, 1)
+    starts = (
+        earliest if first is None else ((first - epoch).days - 1) * CELLS_PER_DAY,
+        latest if last is None else ((last - epoch).days + 2) * CELLS_PER_DAY,
+    )
+    ends = {None: ANY_TIME, "past": (earliest, next_cell), "upcoming": (next_cell, latest)}[query.get("when")]
+    return Wanted("confirmed" if status == "completed" else status, query.get("space_id"), starts, ends)
 
 
 def next_link(context: RequestContext, cursor: str) -> str:
@@ -288,6 +293,7 @@ BOOK_PROBLEMS = (
     "outcome-unknown",
 )
 NOTE_PROBLEMS = (
+    "booking-completed",
     "forbidden",
     "booking-not-found",
     "booking-cancelled",

@@ -20,6 +20,8 @@ from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.api.serializers import is_seat_unavailable, staff_of, status_at
+from deskraft.node.replica import Replica
+from deskraft.statemachine.archive.rows import was_used
 from deskraft.statemachine.booking.history import is_checked_in
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
@@ -52,7 +54,7 @@ async def day(context: RequestContext, _: None) -> web.Response:
     on: date = context.query["date"]
     zone, now_ms = zone_of(space.timezone), context.services.replica.now_ms()
     items = []
-    for number, booking in enumerate(bookings_on(state, space, on), 1):
+    for number, booking in enumerate(await bookings_on(context.services.replica, space, on), 1):
         if number % ITEMS_A_TURN == 0:
             await asyncio.sleep(0)
         items.append(_item(state, booking, zone, now_ms))
@@ -61,8 +63,9 @@ async def day(context: RequestContext, _: None) -> web.Response:
     return json_answer(DeskDayView(space.id, on.isoformat(), space.timezone, items), context.index)
 
 
-def bookings_on(state: State, space: Space, on: date) -> list[Booking]:
+async def bookings_on(replica: Replica, space: Space, on: date) -> list[Booking]:
     """The bookings that touch a local day, by seat and time: first the seats as the space lists them, then retired ones."""
+    state = replica.state
     first, end = open_cells(space.timezone, _WHOLE_DAY, on)
     days = range((first - MAX_BOOKING_CELLS) // CELLS_PER_DAY, end // CELLS_PER_DAY + 1)  # of their starts
     listed = [seat.id for seat in space.seats]
@@ -73,14 +76,20 @@ def bookings_on(state: State, space: Space, on: date) -> list[Booking]:
         live = state.bookings.live_by_seat.get(seat_name(space.id, seat_id), {})
         ids += [each for one in days for each in live.get(one, ())]
     found = (state.bookings.by_id[each] for each in ids)
-    touching = [each for each in found if each.start_cell < end and first < each.end_cell]
+    touching = [
+        state.bookings.full(each) for each in found if each.start_cell < end and first < each.end_cell
+    ]
+    if first < state.archive.mark.used_until_cell:
+        ranges = {space.id: (first - MAX_BOOKING_CELLS, end)}
+        async for some in replica.archive.beginning_in(state.archive.view(), ranges, ends_after=first):
+            touching += [each for each in some if was_used(each)]
     return sorted(
         touching, key=lambda each: (places[each.seat_id], each.start_cell, each.created_at_ms, each.id)
     )
 
 
 def _item(state: State, booking: Booking, zone: tzinfo, now_ms: int) -> DeskItemView:
-    user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
+    user, details = state.accounts.users.get(booking.user_id), state.bookings.details_of(booking)
     status = status_at(booking, now_ms)
     return DeskItemView(
         id=booking.id,

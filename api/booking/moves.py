@@ -8,7 +8,6 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.rights import visible_booking
 from deskraft.api.booking.bookings import BOOK_PROBLEMS
 from deskraft.api.booking.day_grid import grid_for, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.booking.resolve import LocalDate, LocalTime, carried_out, refusal_of, starter
@@ -16,8 +15,10 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer, raw_json_answer
+from deskraft.api.history.lookup import visible_booking
 from deskraft.api.schemas.common import Body, Name, SlotCount
 from deskraft.api.serializers import booking_etag, etag, status_at
+from deskraft.statemachine.archive.answers import too_late
 from deskraft.statemachine.booking.moves import at_its_time
 from deskraft.statemachine.commands import BookSeat, MoveBooking
 from deskraft.statemachine.records import CELL_MINUTES, Booking, BookingChange, Space
@@ -61,7 +62,14 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
             want = BookSeat(booking.id, space.id, seat_id, start_cell, slots, grid)
         return MoveBooking(expected or booking.revision, want)
 
-    outcome = await carried_out(context, body, make, "booking-not-found")
+    try:
+        outcome = await carried_out(context, body, make, "booking-not-found")
+    except Refusal as refusal:
+        replica = context.services.replica
+        if refusal.code != "booking-not-found" or not replica.state.archive.mark.rows:
+            raise
+        user = context.user_of(replica.state, context.identity())
+        raise Refusal(too_late(await visible_booking(replica, user, booking_id))) from None
     if outcome.code == "booking-changed" and expected is not None:
         raise Refusal("revision-changed", "The booking has changed meanwhile.")
     if not outcome.ok:
@@ -91,9 +99,7 @@ async def history(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    booking = visible_booking(state, user, context.request.match_info["booking_id"])
-    if booking is None:
-        raise Refusal("booking-not-found")
+    booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
     steps = [step_view(step, state) for step in state.history_of(booking)]
     status = status_at(booking, context.services.replica.now_ms())
     if status == "completed":

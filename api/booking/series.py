@@ -10,7 +10,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.booking.bookings import BOOK_PROBLEMS, CANCEL_PROBLEMS, next_link, position_before
+from deskraft.api.booking.bookings import BOOK_PROBLEMS, CANCEL_PROBLEMS, next_link
 from deskraft.api.booking.day_grid import (
     cell_of_instant,
     grid_for,
@@ -45,6 +45,8 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.history.lookup import find_bookings, visible_series
+from deskraft.api.history.pages import ALL_SERIES, series_of_user
 from deskraft.api.schemas.common import Body, Name, ReasonBody, SlotCount
 from deskraft.api.serializers import booking_view, etag, status_at, views_of
 from deskraft.statemachine.booking.moves import at_its_time
@@ -197,11 +199,10 @@ async def get(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    series = state.bookings.series.get(context.request.match_info["series_id"])
-    if series is None or (series.user_id != user.id and user.role != "admin"):
-        raise Refusal("series-not-found")
-    now_ms = context.services.replica.now_ms()
-    bookings = [state.bookings.by_id[each] for each in series.booking_ids]
+    replica = context.services.replica
+    series = await visible_series(replica, user, context.request.match_info["series_id"])
+    now_ms = replica.now_ms()
+    bookings = await find_bookings(replica, series.booking_ids)
     items = [booking_view(booking, state, status_at(booking, now_ms), user.id) for booking in bookings]
     view = SeriesView(series.id, series.user_id, series.rule, items)
     shown = [
@@ -217,17 +218,15 @@ async def mine(context: RequestContext, _: None) -> web.Response:
     user = context.user_of(state, identity)
     query = context.query
     limit, when = query.get("limit", DEFAULT_LIMIT), query.get("when")
-    every = state.bookings.series_by_user.get(user.id, ())
-    ids = [series.id for series in every]
-    begin = position_before(ids, query["cursor"]) if "cursor" in query else len(ids)
     now_ms = context.services.replica.now_ms()
-    items: list[SeriesRecordView] = []
-    position = begin
-    while position > max(0, begin - MAX_SCANNED_SERIES) and len(items) < limit:
-        position -= 1
-        if when is None or _is_past(state, every[position], now_ms) == (when == "past"):
-            items.append(record_view(every[position]))
-    cursor = f"{position}.{ids[position]}" if position > 0 else None
+    found, cursor = await series_of_user(context.services.replica, user.id).page(
+        limit,
+        None if when == "upcoming" else ALL_SERIES,
+        query.get("cursor"),
+        lambda series: when is None or _is_past(state, series, now_ms) == (when == "past"),
+        MAX_SCANNED_SERIES,
+    )
+    items = [record_view(series) for series in found]
     extra = [("Link", next_link(context, cursor))] if cursor else []
     return json_answer(SeriesPageView(items, cursor), context.index, extra=extra)
 
@@ -239,7 +238,7 @@ def record_view(series: Series) -> SeriesRecordView:
 
 
 def _is_past(state: State, series: Series, now_ms: int) -> bool:
-    bookings = (state.bookings.by_id[each] for each in series.booking_ids)
+    bookings = filter(None, map(state.bookings.by_id.get, series.booking_ids))
     return all(each.status not in LIVE or each.end_cell * CELL_MS <= now_ms for each in bookings)
 
 
@@ -287,15 +286,22 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
             raise Refusal("booking-not-found")
         now_cell = context.services.replica.now_ms() // CELL_MS
         first_cell = now_cell + 1
-        if body.from_booking_id is not None:
-            first_cell = max(first_cell, state.bookings.by_id[body.from_booking_id].start_cell)
-        bookings = (state.bookings.by_id[each] for each in series.booking_ids)
+        if first := state.bookings.by_id.get(body.from_booking_id or ""):  # an archived one has begun
+            first_cell = max(first_cell, first.start_cell)
+        bookings = filter(None, map(state.bookings.by_id.get, series.booking_ids))
         left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
         if not left:
             raise Refusal("booking-completed", "Nothing of the series is still to come.")
         return MoveSeries(series_id, tuple(_move_of(state, each, body, at) for each in left))
 
-    outcome = await carried_out(context, body, make, "series-not-found")
+    try:
+        outcome = await carried_out(context, body, make, "series-not-found")
+    except Refusal as refusal:
+        replica = context.services.replica
+        if refusal.code != "series-not-found" or not replica.state.archive.mark.rows:
+            raise
+        await visible_series(replica, context.user_of(replica.state, context.identity()), series_id)
+        raise Refusal("booking-completed", "Nothing of the series is still to come.") from None
     if not outcome.ok:
         raise refusal_of(context, outcome)
     assert isinstance(outcome.result, BasketResult)

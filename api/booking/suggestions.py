@@ -26,12 +26,14 @@ from deskraft.api.core.endpoint import DATE, SPACE, Endpoint, Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.history.pages import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.schemas.spaces import MAX_TITLE_CHARACTERS
 from deskraft.api.serializers import is_retired
+from deskraft.node.replica import Replica, UnavailableError
 from deskraft.statemachine.booking.placement import validate_slots
 from deskraft.statemachine.booking.policies import closed_zones, release_ms
 from deskraft.statemachine.delivery.bursts import may_hear
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Seat, Space
+from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, Seat, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.wire.bookings import SuggestionsView, SuggestionView
@@ -122,14 +124,17 @@ class Habits(NamedTuple):
         return first, self.favourites.get((space_id, seat_id), 0)
 
 
-def habits_of(state: State, user_id: str, start_cell: int) -> Habits:
+async def _recent(replica: Replica, user_id: str) -> list[Booking]:
+    """A user's last bookings, newest first. Suggestions go on without the archived ones while those cannot be read."""
+    try:
+        return (await bookings_of_user(replica, user_id).page(BOOKINGS_LOOKED_AT, ALL_BOOKINGS))[0]
+    except UnavailableError:
+        return (await bookings_of_user(replica, user_id).page(BOOKINGS_LOOKED_AT, None))[0]
+
+
+def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int) -> Habits:
     """What a user likes, usually has, and has last before a cell; of anybody, "", nothing is known."""
     chosen = state.accounts.choices.get(user_id)
-    ids = state.user_bookings(user_id) if user_id else ()
-    recent = (
-        state.bookings.by_id[ids[at]]
-        for at in range(len(ids) - 1, max(-1, len(ids) - 1 - BOOKINGS_LOOKED_AT), -1)
-    )
     kept = [each for each in recent if each.status == "confirmed"]
     had = [(each.space_id, each.seat_id) for each in kept]
     usual: dict[str, tuple[str, str]] = {}
@@ -164,6 +169,7 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     now_ms = context.services.replica.now_ms()
     found: list[tuple[Distance, tuple[int, int], int, int, SuggestionView]] = []
     looked_at = 0
+    recent = await _recent(context.services.replica, reader_id)
     for space in spaces:
         if looked_at >= MAX_LOOKED_AT:
             break
@@ -176,7 +182,7 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
             if len(spaces) == 1:
                 raise
             continue  # it is closed then, or has no such part of the day, or seats without such fields
-        habits = habits_of(state, reader_id, start_cell)
+        habits = habits_of(state, reader_id, recent, start_cell)
         zone = zone_of(space.timezone)
         end_cell = start_cell + slots * space.slot_cells
         colleague_at = _seat_near(state, space, start_cell, end_cell, reader_id, query.get("near", ""))

@@ -29,7 +29,9 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
         raise Refusal("not-found")
     on: date = context.query["date"]
     zone = zone_of(space.timezone)
-    found = [] if rules_of(state, space.id).anonymous else bookings_on(state, space, on)
+    found = (
+        [] if rules_of(state, space.id).anonymous else await bookings_on(context.services.replica, space, on)
+    )
     items = []
     for number, booking in enumerate(found, 1):
         if number % ITEMS_A_TURN == 0:

@@ -347,6 +347,7 @@ KINDS: dict[str, Kind] = {
         "Its secret was made from a line that is no longer in the secret file. Rotate it.",
     ),
     "too-many-sinks": Kind(409, "No more sinks can be created"),
+    "not-live": Kind(503, "The booking may be archived", "Nothing was done.", retry=True),
     "outbox-moved": Kind(503, "The outbox is being changed", "Nothing was done.", retry=True),
     "too-many-notifications": Kind(409, "No more people can be notified"),
     "too-many-addresses": Kind(429, "Too many codes were sent for you", "Try again tomorrow.", retry=True),

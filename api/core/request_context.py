@@ -27,6 +27,7 @@ from deskraft.api.core.client_address import Client, client_of
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.json_body import decode_body
 from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.history.lookup import completed
 from deskraft.api.schemas.common import Body
 from deskraft.api.security.origins import origin_of
 from deskraft.api.services import Services
@@ -34,7 +35,7 @@ from deskraft.statemachine.accounts.factor_checks import must_enrol, must_step_u
 from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import User
+from deskraft.statemachine.records import Booking, User
 from deskraft.statemachine.records.security_log import Failure, Origin
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
@@ -302,6 +303,11 @@ class RequestContext:
         self.index = outcome.index
         if outcome.code in _REFUSED_ALIKE:
             raise Refusal(outcome.code)
+        replica, result = self.services.replica, outcome.result
+        if outcome.code == "not-live" or (
+            type(result) is Booking and result.id not in replica.state.bookings.by_id
+        ):
+            return await completed(replica, session_id, command, outcome)
         return outcome
 
     async def carry_out(self, command: Command, body: Body) -> Outcome:

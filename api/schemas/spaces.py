@@ -14,6 +14,7 @@ from deskraft.statemachine.limits import (
     MAX_DAY_PARTS,
     MAX_FIELD_OPTIONS,
     MAX_GROUPS,
+    MAX_HISTORY_MONTHS,
     MAX_OUTAGES,
     MAX_PLACE,
     MAX_REASON_CHARS,
@@ -206,6 +207,17 @@ class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     anonymous: Annotated[bool, Meta(description="Nobody but staff is shown who sits here.")] | UnsetType = (
         UNSET
     )
+    keep_history_months: (
+        Annotated[
+            int,
+            Meta(
+                ge=0,
+                le=MAX_HISTORY_MONTHS,
+                description="Months after which it is forgotten whose a booking was; 0: never.",
+            ),
+        ]
+        | UnsetType
+    ) = UNSET
     retired: bool | UnsetType = UNSET
 
 

@@ -178,7 +178,7 @@ async def _open_and_serve(
         member.failed.add_done_callback(lambda _: watchdog.node_ends())
     member.measurements.tracing = tracing
     timed = member.measurements.outbox_lag.observe
-    outbox = OutboxRunner(member, couriers, config.cluster, random.Random(), timed)  # noqa: S311 - jitter
+    outbox = OutboxRunner(member, couriers, config.cluster, random.Random(), timed, member.archive)  # noqa: S311 - jitter
     backups = ScheduledBackups(member, secret, config.cluster, config.s3)
     beside = [loop.create_task(outbox.run()), loop.create_task(backups.run())]
     for task in beside:

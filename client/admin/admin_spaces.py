@@ -93,6 +93,7 @@ class Premises:
         day_parts: Sequence[DayPart] | None = None,
         seat_fields: Sequence[SeatField] | None = None,
         anonymous: bool | None = None,
+        keep_history_months: int | None = None,
         retired: bool | None = None,
         reason: str = "",
         agreed: Agreed = NOTHING_AGREED,
@@ -105,7 +106,7 @@ class Premises:
         """
         body = _given(
             name=name, timezone=timezone, slot_minutes=slot_minutes, hours=hours, policy=policy, retired=retired,
-            day_parts=day_parts, anonymous=anonymous,
+            day_parts=day_parts, anonymous=anonymous, keep_history_months=keep_history_months,
         )  # fmt: skip
         if zone_rules is not None:
             body["zone_rules"] = [

@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has less than its reserve of disk left"
           runbook: "#the-disks-are-nearly-full"
+      - alert: DeskraftArchiveDamaged
+        expr: deskraft_archive_damaged_segments > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gets no sound copy of a file of its archive"
+          runbook: "#the-archive"
       - alert: DeskraftDiskFullSoon
         expr: predict_linear(deskraft_disk_free_bytes[6h], 7 * 86400) < deskraft_disk_reserve_bytes
         for: 1h

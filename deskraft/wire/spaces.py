@@ -210,6 +210,9 @@ class SpaceView(Struct, frozen=True):
         list[FloorPictureView],
         Meta(description="Behind the plans; see `GET /api/v1/spaces/{space_id}/picture`."),
     ] = []
+    keep_history_months: Annotated[
+        int, Meta(description="Months after which it is forgotten whose a booking was; 0: never.")
+    ] = 0
 
 
 class SpacesView(Struct, frozen=True):

@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 
 from babel.dates import format_date
 
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_figures import Figures, Span, figures_of
 from deskraft.node.delivery.localization import Language, length
 from deskraft.node.delivery.mail_content import Fact, MailContent
@@ -39,12 +40,14 @@ def month_at(now_ms: int) -> int:
     return 12 * at.year + at.month - 1
 
 
-async def report_of(state: State, user_id: str, language: Language, month: int) -> MailContent | None:
+async def report_of(
+    state: State, archive: ArchiveReader | None, user_id: str, language: Language, month: int
+) -> MailContent | None:
     """The letter to somebody about the spaces whose front desk they tend; None without any."""
     spaces = [space for space in state.spaces.by_id.values() if is_staff(state, user_id, space.id)]
     if not spaces:
         return None
-    _, rows = await figures_of(state, [_span(space, month) for space in spaces], "space")
+    _, rows = await figures_of(state, archive, [_span(space, month) for space in spaces], "space")
     subject, opening, line = _WORDS[language]
     first = datetime(month // 12, month % 12 + 1, 1, tzinfo=UTC)
     name = format_date(first, "LLLL y", language)

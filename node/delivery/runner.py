@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
 import logging
 import random
 import time
 from collections.abc import Callable, Coroutine, Mapping
 from typing import Protocol
 
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.delivery.cloudevents import Data, cloud_event, story_of
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox, Wants
 from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Result, Retry, SinkTransport
@@ -80,7 +82,9 @@ class OutboxRunner:
         cluster: str,
         rng: random.Random,
         timed: Callable[[float], None] = lambda _: None,
+        archive: ArchiveReader | None = None,
     ) -> None:
+        self._archive = archive
         self._timed = timed  # gets the seconds from each event to its delivery
         self._ground = ground
         self._couriers = couriers
@@ -156,7 +160,7 @@ class OutboxRunner:
         result: Result
         try:
             async with asyncio.timeout(DELIVERY_SECONDS):
-                result = await courier.deliver(action.delivery)
+                result = await courier.deliver(dataclasses.replace(action.delivery, archive=self._archive))
         except TimeoutError:
             result = Retry(f"no end within {DELIVERY_SECONDS:g} s")
         except Exception as error:

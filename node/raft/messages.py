@@ -188,6 +188,24 @@ class SnapshotChunk(_Message, frozen=True, tag=18):
     data: bytes
 
 
+class ArchiveWant(_Message, frozen=True, tag=150):
+    """To any member: send that part of a segment of the archive."""
+
+    segment: int
+    offset_bytes: int
+    size_bytes: int
+
+
+class ArchiveChunk(_Message, frozen=True, tag=151):
+    """A part of a file of that size and CRC-32. Size 0: this member does not have it."""
+
+    segment: int
+    offset_bytes: int
+    total_bytes: int
+    crc: int
+    data: bytes
+
+
 Message = (
     AppendEntries
     | AppendAnswer
@@ -209,6 +227,8 @@ Message = (
     | SnapshotOffer
     | SnapshotWant
     | SnapshotChunk
+    | ArchiveWant
+    | ArchiveChunk
 )
 
 _decoder = msgspec.msgpack.Decoder(Message)

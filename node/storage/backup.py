@@ -10,21 +10,25 @@ Opened, the first frame is msgpack of `BackupHead`, those between are the state 
 holds the proofs: 32 bytes for each backup key of the member, over the content and order of all frames before. So frames that were
 left out, changed places or came from another file are noticed. The proof is compared before anything else is decoded.
 
+Between the state and the proofs stands a frame for each segment of the archive (`node.archive.segments`), told by its first bytes.
+
 A restored cluster is a new one: `node.storage.new_cluster`. Passwords are those of the backup, and so is everything else but the sessions.
 """
 
 from __future__ import annotations
 
+import asyncio
 import hmac
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from hashlib import blake2b
-from itertools import chain
+from itertools import chain, pairwise
 from pathlib import Path
 
 import msgspec
 from msgspec import Struct
 
+from deskraft.node.archive import segments
 from deskraft.node.config import sealing
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import Keyring, SecretError
@@ -32,6 +36,7 @@ from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import ConfigurationAt
 from deskraft.node.storage.backup_key import PROOF_BYTES, BackupKey, RecoveryError, RecoveryKey, seal
 from deskraft.node.storage.new_cluster import Origin, make_members
+from deskraft.statemachine.archive.rows import ArchiveView
 from deskraft.statemachine.records.key_ring import DataKey
 from deskraft.statemachine.records.sso import Sealed
 from deskraft.statemachine.snapshot.codec import FrozenState, SnapshotError
@@ -77,23 +82,57 @@ class Restored(Struct, frozen=True):
     directories: list[Path]
 
 
-def pieces(head: BackupHead, frozen: FrozenState, keys: Sequence[BackupKey]) -> Iterator[bytes]:
-    """The file in pieces of some tens of KiB; an empty one says that looking took long enough."""
-    assert keys, "a backup that nobody could open"
-    checksum = blake2b(_MAGIC, digest_size=_HASH_BYTES)
-    yield _MAGIC
-    content = _Content()
-    for piece in chain((msgspec.msgpack.encode(head),), frozen.chunks()):
-        if piece:
-            content.add(piece)
-            frame = _frame(piece, keys)
-            checksum.update(frame)
-            yield frame
-        else:
-            yield b""
-    frame = _frame(b"".join(key.prove(content.digest()) for key in keys), keys)
-    checksum.update(frame + _END)
-    yield frame + _END + checksum.digest()
+def pieces(
+    head: BackupHead, frozen: FrozenState, keys: Sequence[BackupKey], archive: Iterable[bytes] = ()
+) -> Iterator[bytes]:
+    """The file in pieces of some tens of KiB; an empty one says that looking took long enough. `archive` has the content of each segment."""
+    writer = _Writer(keys)
+    yield from writer.begin(head, frozen)
+    for _, data in zip(frozen.archive.segments, archive, strict=True):
+        yield writer.add(data)
+    yield writer.end()
+
+
+async def stream(
+    head: BackupHead,
+    frozen: FrozenState,
+    keys: Sequence[BackupKey],
+    segment: Callable[[ArchiveView, int], Awaitable[bytes]],
+) -> AsyncIterator[bytes]:
+    """The same in a running member: the archive is read and sealed beside the event loop."""
+    writer, view = _Writer(keys), frozen.archive
+    for piece in writer.begin(head, frozen):
+        yield piece
+    del frozen  # while it lives, changes of the state cost memory
+    for number in view.segments:
+        yield await asyncio.to_thread(writer.add, await segment(view, number))
+    yield writer.end()
+
+
+class _Writer:
+    """Seals pieces, and keeps the two hashes that end the file."""
+
+    def __init__(self, keys: Sequence[BackupKey]) -> None:
+        assert keys, "a backup that nobody could open"
+        self._keys = keys
+        self._checksum = blake2b(_MAGIC, digest_size=_HASH_BYTES)
+        self._content = _Content()
+
+    def begin(self, head: BackupHead, frozen: FrozenState) -> Iterator[bytes]:
+        yield _MAGIC
+        for piece in chain((msgspec.msgpack.encode(head),), frozen.chunks()):
+            yield piece and self.add(piece)
+
+    def add(self, piece: bytes) -> bytes:
+        self._content.add(piece)
+        frame = _frame(piece, self._keys)
+        self._checksum.update(frame)
+        return frame
+
+    def end(self) -> bytes:
+        frame = _frame(b"".join(key.prove(self._content.digest()) for key in self._keys), self._keys)
+        self._checksum.update(frame + _END)
+        return frame + _END + self._checksum.digest()
 
 
 def _frame(piece: bytes, keys: Sequence[BackupKey]) -> bytes:
@@ -104,10 +143,8 @@ def _frame(piece: bytes, keys: Sequence[BackupKey]) -> bytes:
 class _Content:
     """What the proofs are of: the pieces, their lengths and their order."""
 
-    def __init__(self, pieces: Iterable[bytes] = ()) -> None:
+    def __init__(self) -> None:
         self._hash = blake2b(digest_size=_HASH_BYTES)
-        for piece in pieces:
-            self.add(piece)
 
     def add(self, piece: bytes) -> None:
         self._hash.update(len(piece).to_bytes(4, "little"))
@@ -154,19 +191,24 @@ def _frames(path: Path) -> Iterator[bytes]:
 
 
 def read(path: Path, key: RecoveryKey) -> tuple[BackupHead, State]:
-    """Open a backup, prove it, and read it whole.
+    """Open a backup, prove it, and read its state. `archive_of` reads the rest.
 
     Raises CorruptBackupError, UnprovedBackupError, or OSError when it cannot be read.
     """
     check(path)  # first, because damage would look like another key
+    content, opened, proofs = _Content(), [], b""
     try:
-        *opened, proofs = [key.open(frame) for frame in _frames(path)]
+        for piece, following in pairwise(map(key.open, _frames(path))):
+            content.add(piece)
+            proofs = following
+            if not piece.startswith(segments.MAGIC):
+                opened.append(piece)
     except RecoveryError as error:
         raise UnprovedBackupError(
             f"this recovery key does not open {path.name} ({error}): it was made for another key, or somebody has changed it. "
             "Try the recovery key that the cluster had then, or another backup"
         ) from None
-    wanted = key.backup_key.prove(_Content(opened).digest())
+    wanted = key.backup_key.prove(content.digest())
     found = [proofs[at : at + PROOF_BYTES] for at in range(0, len(proofs), PROOF_BYTES)]
     if not any(hmac.compare_digest(wanted, proof) for proof in found):
         raise UnprovedBackupError(
@@ -179,6 +221,17 @@ def read(path: Path, key: RecoveryKey) -> tuple[BackupHead, State]:
         raise StorageError(f"{path.name}: {error}") from None
     except (SnapshotError, IndexError, ValueError, msgspec.DecodeError) as error:
         raise CorruptBackupError(f"{path.name} is proved, and cannot be read: {error}") from error
+
+
+def archive_of(path: Path, key: RecoveryKey, state: State) -> Iterator[bytes]:
+    """The segments of a backup, one at a time, checked by the hashes in its proved state. Raises CorruptBackupError."""
+    view = state.archive.view()
+    found = (piece for piece in map(key.open, _frames(path)) if piece.startswith(segments.MAGIC))
+    try:
+        for number in view.segments:
+            yield segments.checked(view, number, next(found, b""))
+    except (segments.DamagedSegmentError, RecoveryError) as error:
+        raise CorruptBackupError(f"the archive in {path.name} cannot be read: {error}") from error
 
 
 def restore_cluster(path: Path, config: Config, key: RecoveryKey) -> Restored:
@@ -199,7 +252,7 @@ def restore_cluster(path: Path, config: Config, key: RecoveryKey) -> Restored:
         head.index, head.term, "cluster-restored", f"from a backup of {head.made_at:%Y-%m-%d %H:%M:%S} UTC"
     )
     _reseal(state, config, key)
-    made = make_members(config, folders, state, origin)
+    made = make_members(config, folders, state, origin, archive_of(path, key, state))
     return Restored(head.made_at, made.founding, made.index, list(folders.values()))
 
 

@@ -130,6 +130,11 @@ class RealDisk:
                 f"{path} is in use by another deskraft node process; stop that one first"
             ) from None
 
+    @property
+    def path(self) -> Path:
+        """Where it is."""
+        return self._path
+
     def close(self) -> None:
         """Give the directory free for another process."""
         os.close(self._lock)

@@ -16,12 +16,14 @@ gets a link that names the new cluster.
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+from contextlib import ExitStack, closing
 from hashlib import blake2b
 from pathlib import Path
 
 from msgspec import Struct, structs
 
+from deskraft.node.archive import segments
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.raft.log import NO_OP, Entry, RaftLog
 from deskraft.node.raft.membership import (
@@ -58,8 +60,11 @@ class Made(Struct, frozen=True):
     index: int
 
 
-def make_members(config: Config, folders: Mapping[str, Path], state: State, origin: Origin) -> Made:
+def make_members(
+    config: Config, folders: Mapping[str, Path], state: State, origin: Origin, archive: Iterable[bytes]
+) -> Made:
     """Make the directory of each node of `config`, in `folders` by id, which are new or empty. `state` is changed and used up.
+    `archive` has the content of each segment.
 
     Raises StorageError or OSError; then some of the folders may have been made.
     """
@@ -81,6 +86,11 @@ def make_members(config: Config, folders: Mapping[str, Path], state: State, orig
     _renew(state, founding)
     now_ms = time.time_ns() // 1_000_000  # the time of the log stands still since its last entry
     audit.record(state, index, 0, "", origin.act, config.cluster, origin.detail, now_ms)
+    with ExitStack() as stack:
+        disks = [stack.enter_context(closing(RealDisk(folder))) for folder in folders.values()]
+        for number, data in enumerate(archive):
+            for disk in disks:
+                segments.write(disk, number, data)
     for seat in seats:
         _make_member(folders[seat.id], config.cluster, seat, begin, state)
     return Made(founding, index)

@@ -23,6 +23,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
+from deskraft.node.archive import segments
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration
@@ -48,6 +49,7 @@ class Survivor:
     members: Configuration
     lost: list[str]  # voters whose disks are not among the survivors
     state: State
+    folder: Path  # has the archive
 
 
 class Recovered(NamedTuple):
@@ -101,7 +103,7 @@ def _end(replayed: Replayed) -> tuple[int, int]:
 
 
 def _survivor(best: Replayed, disks: dict[str, str], examined: list[Examined]) -> Survivor:
-    identity, journal, state = best
+    identity, journal, state, folder = best
     members = journal.placed.configuration
     here = [id_ for id_ in members.voters if id_ in disks and members.counts(id_, disks[id_])]
     if len(here) >= members.majority:
@@ -120,6 +122,7 @@ def _survivor(best: Replayed, disks: dict[str, str], examined: list[Examined]) -
         members,
         [id_ for id_ in members.voters if id_ not in here],
         state,
+        folder,
     )
 
 
@@ -138,9 +141,11 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
     drafts = {node_id: place.with_name(f"{node_id}.new-{name}") for node_id, place in places.items()}
     detail = f"from {survivor.node_id}, entry {survivor.index} of {survivor.at:%Y-%m-%d %H:%M:%S} UTC; lost: {', '.join(survivor.lost)}"
     try:
-        made = make_members(
-            config, drafts, survivor.state, Origin(survivor.index, survivor.term, "cluster-recovered", detail)
-        )
+        origin = Origin(survivor.index, survivor.term, "cluster-recovered", detail)
+        with ReadOnlyDisk(survivor.folder) as disk:
+            made = make_members(
+                config, drafts, survivor.state, origin, segments.contents(disk, survivor.state.archive.view())
+            )
         _refuse_running(places.values())
     except (StorageError, OSError):
         for draft in drafts.values():

@@ -168,6 +168,8 @@ class SnapshotReceiver:
         self.offset_bytes = 0
         self._disk = disk
         self._file = disk.create(name + _PART)
+        self._loaded: tuple[SnapshotHead, State] | None = None  # checked and closed, waiting for its archive
+        self.published = False
 
     @property
     def complete(self) -> bool:
@@ -180,20 +182,29 @@ class SnapshotReceiver:
             self._file.write(data, offset_bytes)
             self.offset_bytes += len(data)
 
-    def publish(self, versions: range = VERSIONS) -> tuple[SnapshotHead, State]:
-        """Check the whole file, make it durable, give it its name. Blocks. Raises what `load` does (file dropped)."""
-        self._file.sync()
-        self._file.close()
-        try:
-            loaded = load(self._disk, self.name, _PART, versions=versions)
-        except StorageError:
-            self._disk.remove(self.name + _PART)
-            raise
-        self._disk.rename(self.name + _PART, self.name)
-        self._disk.sync_directory()
+    def publish(self, versions: range = VERSIONS, archived_rows: int = 0) -> tuple[SnapshotHead, State]:
+        """Check the whole file, make it durable, give it its name. Blocks. Raises what `load` does (file dropped).
+
+        It gets no name while it counts more than the `archived_rows` that are durable here: call again when they are.
+        """
+        if self._loaded is None:
+            self._file.sync()
+            self._file.close()
+            try:
+                self._loaded = load(self._disk, self.name, _PART, versions=versions)
+            except StorageError:
+                self._disk.remove(self.name + _PART)
+                raise
+        loaded = self._loaded
+        if loaded[1].archive.mark.rows <= archived_rows:
+            self._disk.rename(self.name + _PART, self.name)
+            self._disk.sync_directory()
+            self.published, self._loaded = True, None
         return loaded
 
     def abandon(self) -> None:
         """Another one is offered."""
-        self._file.close()
+        if self._loaded is None:
+            self._file.close()
+        self._loaded = None
         self._disk.remove(self.name + _PART)

@@ -10,6 +10,7 @@ A directory is proved in this order; whatever does not hold is a *fault*, and th
    under it, the same, until its time is over; and every booking there ever was is still there.
 4. Each state is sound by itself (`faults_of_state`), by a count of its own: no two live bookings of a seat overlap, the bitmaps are
    those of the live bookings, and a snapshot of it gives the same state back.
+5. Every row of the archive is read, and its rolling hash is the one in the state, and so in the digest that members are compared by.
 
 What it cannot know: entries at the end of a journal may not have been committed; they are replayed like the others and counted as
 such. Damage that a member would take for an unfinished write is only noted (`node.storage.wal` says why that must be so).
@@ -24,6 +25,7 @@ from typing import NamedTuple
 
 from msgspec import Struct
 
+from deskraft.node.archive import segments
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import ENTRY_PREFIX
@@ -34,6 +36,7 @@ from deskraft.node.storage.data_directory import Identity
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.wal import SEGMENT_BYTES, scan_journal
+from deskraft.statemachine.archive.rows import decode_facts
 from deskraft.statemachine.events.accounts import AccountErased, UserBlocked
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import LIVE, Booking
@@ -89,6 +92,7 @@ class Replayed(NamedTuple):
     identity: Identity
     journal: RaftLog
     state: State
+    folder: Path
 
 
 def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
@@ -102,6 +106,8 @@ def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
             )
             return examined
         head, state = backup.read(path, key)
+        for _ in backup.archive_of(path, key, state):
+            pass
     except (StorageError, OSError) as error:
         examined.faults.append(str(error))
         return examined
@@ -194,7 +200,24 @@ def _examine(disk: ReadOnlyDisk, examined: Examined, segment_bytes: int) -> Repl
     replay.finish()
     journal.base = placed
     _sum_up(examined, replay.state)
-    return Replayed(identity, journal, replay.state)
+    _examine_archive(disk, examined, replay.state, replay.gone)
+    return Replayed(identity, journal, replay.state, Path(examined.subject))
+
+
+def _examine_archive(disk: ReadOnlyDisk, examined: Examined, state: State, gone: set[str]) -> None:
+    """`gone`: the bookings that have left the state during the replay."""
+    view, damage = state.archive.view(), []
+    for number in view.segments:
+        try:
+            rows = segments.load(disk, view, number)
+        except segments.DamagedSegmentError as error:
+            damage.append(
+                f"{error}: a running member fetches it from the others; or copy the file from one of them"
+            )
+            continue
+        if gone:
+            gone = gone.difference(decode_facts(row.facts).id for row in rows)
+    examined.faults += _shortened(damage or [f"booking {each} is lost" for each in sorted(gone)])
 
 
 class _Replay:
@@ -210,6 +233,7 @@ class _Replay:
             tuple[str, str], tuple[int, Outcome]
         ] = {}  # by scope and key: until when, and what
         self._bookings: set[str] = set()
+        self.gone: set[str] = set()  # of these, what a later state did not have
 
     def reach(self, name: str, head: SnapshotHead, state: State) -> None:
         """Go on to a snapshot and compare; begin there when the journal does not lead to it."""
@@ -292,7 +316,7 @@ class _Replay:
                 lost.append(
                     f"the acknowledged outcome {outcome.index}.{outcome.position} ({outcome.code}) is lost"
                 )
-        lost += [f"booking {each} is lost" for each in sorted(self._bookings - state.bookings.by_id.keys())]
+        self.gone |= self._bookings - state.bookings.by_id.keys()
         faults += _shortened(lost)
 
     def _judge(self, where: str, state: State) -> None:
@@ -324,7 +348,9 @@ def faults_of_state(state: State) -> Iterator[str]:
 
 
 def _sum_up(examined: Examined, state: State) -> None:
-    examined.digest, examined.bookings = state.digest.hex(), len(state.bookings.by_id)
+    examined.digest, examined.bookings = state.digest.hex(), state.booking_count
+    if (mark := state.archive.mark).rows:
+        examined.notes.append(f"{mark.bookings} bookings are archived, hash {mark.hash.hex()[:32]}")
     state_hash = state.checksum()
     examined.state_hash = state_hash.hex()
     if not examined.index:

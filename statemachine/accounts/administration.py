@@ -23,6 +23,7 @@ from typing import Literal
 from msgspec import structs
 
 from deskraft.statemachine.accounts import access_tokens, audit, users
+from deskraft.statemachine.archive.settling import erase_archived
 from deskraft.statemachine.booking.cancellation import cancel_and_free
 from deskraft.statemachine.booking.waitlist import forget_user, serve_again
 from deskraft.statemachine.commands import CloseSession, Envelope
@@ -274,6 +275,7 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
     tables.notifications.drop_settings(user.id)
     tables.notifications.end_burst(burst_name("bookings", user.id))
     tables.idempotency.forget(scopes)
+    erase_archived(tables, user.id)
     tables.bookings.forget_series(user.id)
     forget_user(tables, context, user.id)
     tables.forget_told(user.id)

@@ -17,7 +17,7 @@ from msgspec import structs
 
 from deskraft.statemachine.accounts import audit
 from deskraft.statemachine.booking import checkin, history, policies
-from deskraft.statemachine.booking.cancellation import booking_for, decline
+from deskraft.statemachine.booking.cancellation import booking_for, decline, why_not_found
 from deskraft.statemachine.booking.placement import look_after
 from deskraft.statemachine.commands import AnswerRequest, Envelope
 from deskraft.statemachine.events import BookingApproved
@@ -34,7 +34,7 @@ def answer_request(
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, actor_id, command.booking_id)
     if before is None:
-        return context.refuse("booking-not-found")
+        return context.refuse(why_not_found(tables, command.booking_id))
     if not policies.is_staff(tables, actor_id, before.space_id):
         return context.refuse("forbidden")
     if len(command.reason) > MAX_REASON_CHARS:

@@ -14,7 +14,7 @@ from deskraft.statemachine.booking.waitlist import drop_promoted, offer, serve_a
 from deskraft.statemachine.commands import CancelBooking, Envelope
 from deskraft.statemachine.events import BookingCancelled, BookingDeclined, BookingReleased
 from deskraft.statemachine.limits import MAX_REASON_CHARS
-from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.records import CELL_MS, GUEST, LIVE, Booking
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -31,7 +31,7 @@ def cancel_booking(
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, user_id, command.booking_id)
     if before is None:
-        return context.refuse("booking-not-found")
+        return context.refuse(why_not_found(tables, command.booking_id))
     if before.status == "cancelled":
         return Outcome("ok", context.index, len(context.events), before)  # nothing changes the second time
     if command.revision not in ("", before.revision):
@@ -60,6 +60,15 @@ def booking_for(tables: Tables, user_id: str, booking_id: str) -> Booking | None
     ):
         return None
     return booking
+
+
+def why_not_found(tables: Tables, booking_id: str) -> Code:
+    """The refusal when `booking_for` finds nothing."""
+    return (
+        "not-live"
+        if tables.archive.mark.rows and booking_id not in tables.bookings.by_id
+        else "booking-not-found"
+    )
 
 
 def cancel_and_free(

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts import audit
 from deskraft.statemachine.booking import history, policies
-from deskraft.statemachine.booking.cancellation import booking_for, release
+from deskraft.statemachine.booking.cancellation import booking_for, release, why_not_found
 from deskraft.statemachine.commands import CheckIn, Envelope, SetCheckIn
 from deskraft.statemachine.events import BookingCheckedIn, CheckInSet
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
@@ -45,7 +45,7 @@ def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     booking = booking_for(tables, user_id, command.booking_id)
     if booking is None:
-        return context.refuse("booking-not-found")
+        return context.refuse(why_not_found(tables, command.booking_id))
     if booking.status != "confirmed":
         return context.refuse("booking-requested" if booking.status == "requested" else "booking-cancelled")
     if booking.end_cell * CELL_MS <= context.now_ms:

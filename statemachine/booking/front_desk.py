@@ -20,7 +20,7 @@ from msgspec import structs
 
 from deskraft.statemachine.accounts import audit
 from deskraft.statemachine.booking import checkin, history, placement, policies
-from deskraft.statemachine.booking.cancellation import booking_for
+from deskraft.statemachine.booking.cancellation import booking_for, why_not_found
 from deskraft.statemachine.commands import BookFor, Envelope, WriteNote
 from deskraft.statemachine.events import BookingNoted
 from deskraft.statemachine.events.accounts import BookingsErased
@@ -75,7 +75,7 @@ def write_note(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     booking = booking_for(tables, user_id, command.booking_id)
     if booking is None:
-        return context.refuse("booking-not-found")
+        return context.refuse(why_not_found(tables, command.booking_id))
     if _are_too_long(command.note or "", command.subject or ""):
         return context.refuse("malformed")
     if command.subject is not None and booking.user_id != user_id:

@@ -43,8 +43,7 @@ def note_made(tables: Tables, booking: Booking, by_user_id: str) -> None:
 
 def steps_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
     """The history of a booking, oldest first."""
-    steps = tables.bookings.steps_by_booking.get(booking.id)
-    if steps is not None:
+    if steps := tables.bookings.steps_of(booking):
         return steps
     if booking.status in LIVE:
         return (_step(booking, booking.status, booking.created_at_ms, booking.user_id, ""),)
@@ -55,7 +54,7 @@ def steps_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
 
 def is_checked_in(tables: Tables, booking: Booking) -> bool:
     """Whether somebody has said that the booking's user is there, at the time that it has now."""
-    for step in reversed(tables.bookings.steps_by_booking.get(booking.id, ())):
+    for step in reversed(tables.bookings.steps_of(booking)):
         if step.start_cell != booking.start_cell:
             return False
         if step.kind == "checked-in":

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts import audit
 from deskraft.statemachine.booking import history, policies
-from deskraft.statemachine.booking.cancellation import booking_for
+from deskraft.statemachine.booking.cancellation import booking_for, why_not_found
 from deskraft.statemachine.booking.placement import (
     ask_staff,
     claim,
@@ -43,7 +43,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, user_id, want.booking_id)
     if before is None:
-        return context.refuse("booking-not-found")
+        return context.refuse(why_not_found(tables, want.booking_id))
     if before.user_id != user_id and not policies.may_act_for(tables, user_id, before.user_id, want.space_id):
         return context.refuse("forbidden")  # into a space where they are nobody
     stays = (before.space_id, before.start_cell, before.end_cell) == (

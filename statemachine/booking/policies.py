@@ -270,6 +270,7 @@ def _too_much(
             return "malformed", Limit(0)  # nodes say in which week and month a place begins
         places = [*_places_of(tables, user_id, want.space_id, first, last, leaving), *others]
         used = sum(end - start for start, end in places if first <= start < last) * CELL_MINUTES
+        used += tables.archive.used_cells(user_id, want.space_id, first, last) * CELL_MINUTES
         stays = (
             leaving is not None
             and leaving.space_id == want.space_id

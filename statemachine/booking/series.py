@@ -112,14 +112,17 @@ def cancel_series(
         return context.refuse("malformed")
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     series = tables.bookings.series.get(command.series_id)
+    if series is None and tables.archive.mark.rows:
+        return context.refuse("not-live")
     if series is None or (series.user_id != user_id and not policies.is_administrator(tables, user_id)):
         return context.refuse("series-not-found")
     first_cell = context.now_ms // CELL_MS + 1
     if command.from_booking_id:
         if command.from_booking_id not in series.booking_ids:
             return context.refuse("booking-not-found")
-        first_cell = max(first_cell, tables.bookings.by_id[command.from_booking_id].start_cell)
-    bookings = [tables.bookings.by_id[each] for each in series.booking_ids]
+        if first := tables.bookings.by_id.get(command.from_booking_id):  # an archived one has begun
+            first_cell = max(first_cell, first.start_cell)
+    bookings = filter(None, map(tables.bookings.by_id.get, series.booking_ids))
     left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
     return _given_up(tables, context, user_id, left, command.reason)
 
@@ -152,7 +155,8 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     if not ids or len(set(ids)) < len(ids) or not set(ids) <= set(series.booking_ids):
         return context.refuse("malformed")
     for move in command.moves:  # nothing is done before everything is known to rest on how things are now
-        if tables.bookings.by_id[move.want.booking_id].revision != move.from_revision:
+        before = tables.bookings.by_id.get(move.want.booking_id)
+        if before is None or before.revision != move.from_revision:
             return context.refuse("booking-changed")
         space = tables.spaces.by_id.get(move.want.space_id)
         if space is not None and space.revision != move.want.grid.rules_revision:

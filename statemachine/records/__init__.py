@@ -205,6 +205,13 @@ class BookingChange(Record, frozen=True):
     revision: str
 
 
+class FullBooking(Booking, frozen=True, tag="full-booking"):
+    """A booking that carries what the state keeps beside it, as an archived one does. For reads: never in the log or a snapshot."""
+
+    details: BookingDetails | None
+    steps: tuple[BookingChange, ...]
+
+
 class Alternative(Record, frozen=True):
     """A free place to offer instead of a taken one."""
 

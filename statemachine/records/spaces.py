@@ -131,6 +131,7 @@ class SpaceRules(Record, frozen=True, tag="space-rules"):
     day_parts: tuple[DayPart, ...] = ()
     seat_fields: tuple[SeatField, ...] = ()  # in the order in which they are shown
     anonymous: bool = False
+    keep_history_months: int = 0  # after its end it is forgotten whose a booking was; 0: never
 
 
 class Outage(Record, frozen=True):

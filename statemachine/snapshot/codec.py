@@ -83,13 +83,14 @@ _beginning_decoder = msgspec.msgpack.Decoder(_Beginning)
 class FrozenState(PreImages):
     """The state at one index. It stays so whatever is applied; its memory goes when nobody holds it."""
 
-    __slots__ = ("_born", "_now_ms", "_upgrades_held", "digest", "index", "tables", "version")
+    __slots__ = ("_born", "_now_ms", "_upgrades_held", "archive", "digest", "index", "tables", "version")
 
     def __init__(self, tables: Tables) -> None:
         super().__init__()
         tables.views.add(self)
         self.index = tables.index
         self.digest = tables.digest
+        self.archive = tables.archive.view()  # its rows are in no snapshot
         self._born = tables.born
         self._now_ms = tables.now_ms
         self.version = tables.version

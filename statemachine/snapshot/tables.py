@@ -15,6 +15,7 @@ from msgspec import Raw
 from msgspec.msgpack import Decoder
 from msgspec.structs import replace
 
+from deskraft.statemachine.archive.store import ArchiveMark
 from deskraft.statemachine.event_log import FeedRow
 from deskraft.statemachine.outcomes import Outcome, Remembered
 from deskraft.statemachine.records import (
@@ -60,6 +61,7 @@ from deskraft.statemachine.records.sso import (
     UsedFlow,
 )
 from deskraft.statemachine.records.waitlist import Postponed, WaitlistEntry
+from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
 from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.statemachine.store.frozen_view import (
@@ -199,11 +201,22 @@ def _load_step(tables: Tables, step: BookingChange) -> None:
     tables.bookings.add_step(step)
 
 
+@_table("archive", ArchiveMark, lambda tables, _: listed({tables.archive.mark} - {ArchiveMark()}))
+def _load_archive_mark(tables: Tables, mark: ArchiveMark) -> None:
+    require(0 <= mark.swept <= len(tables.bookings.by_id), "a sweep beyond the bookings")
+    tables.archive.mark = mark
+
+
 @_table("series", Series, lambda tables, _: paged(tables.bookings.series_list.view()))
 def _load_series(tables: Tables, series: Series) -> None:
     require(series.id not in tables.bookings.series, "a series twice")
-    require(all(each in tables.bookings.by_id for each in series.booking_ids), "a series of no bookings")
+    held = any if tables.archive.mark.rows else all
+    require(held(each in tables.bookings.by_id for each in series.booking_ids), "a series of no bookings")
     tables.bookings.add_series(series)
+
+
+for _name, (_row_type, _freeze, _load) in archive_tables.AFTER_SERIES.items():
+    _table(_name, _row_type, _freeze)(_load)
 
 
 @_table("audit", AuditRecord, lambda tables, _: listed(tables.audit))

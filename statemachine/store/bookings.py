@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.limits import GUEST_KEPT_MS
@@ -15,11 +15,12 @@ from deskraft.statemachine.records import (
     Booking,
     BookingChange,
     BookingDetails,
+    FullBooking,
     Series,
 )
 from deskraft.statemachine.records.spaces import seat_name
 from deskraft.statemachine.store.last_changes import LastChanges
-from deskraft.statemachine.store.paged_list import Pages
+from deskraft.statemachine.store.paged_list import Pages, SplicedPages
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.timers import GUEST_DUE, Timers
 
@@ -42,7 +43,7 @@ class BookingStore:
         self.series: dict[str, Series] = {}
         self.details: dict[str, BookingDetails] = {}  # by booking; only where something was written
         # Derived from here on.
-        self.ids: Pages[str] = Pages()  # in the order in which they came; none is dropped
+        self.ids: SplicedPages[str] = SplicedPages()  # in the order in which they came
         self.series_list: Pages[Series] = Pages()  # the same
         self.series_by_user: dict[str, list[Series]] = {}  # oldest first
         self.by_user: dict[str, list[str]] = {}  # oldest first
@@ -194,6 +195,42 @@ class BookingStore:
         for step in self.steps_by_booking.pop(booking.id, ()):
             self.steps.forget(step)
 
+    def remove(self, booking: Booking, at: int) -> None:
+        """Drop an archived booking, which stands at that place in its user's list. The caller sees to its cells and to `ids`."""
+        for view in self._views.all():
+            view.bookings_before.setdefault(booking.id, booking)
+        if booking.status in LIVE:
+            self._leave_user(booking)
+            self._leave_seat(booking)
+            self._leave_days(booking)
+        elif ended := self.ended_early.get(
+            name := day_name(booking.space_id, booking.start_cell // CELLS_PER_DAY)
+        ):
+            ended.pop(booking.id, None)
+            if not ended:
+                del self.ended_early[name]
+        if booking.user_id not in NOBODY:
+            del self.by_user[booking.user_id][at]
+            if not self.by_user[booking.user_id]:
+                del self.by_user[booking.user_id]
+        del self.by_id[booking.id]
+        self.details.pop(booking.id, None)
+        for step in self.steps_by_booking.pop(booking.id, ()):
+            self.steps.forget(step)
+
+    def details_of(self, booking: Booking) -> BookingDetails | None:
+        """What was written on a booking, archived or not."""
+        return booking.details if type(booking) is FullBooking else self.details.get(booking.id)
+
+    def steps_of(self, booking: Booking) -> tuple[BookingChange, ...]:
+        """The recorded steps of a booking, archived or not."""
+        return booking.steps if type(booking) is FullBooking else self.steps_by_booking.get(booking.id, ())
+
+    def full(self, booking: Booking) -> Booking:
+        """A booking that can still be shown after it has left the state: for a read that awaits something."""
+        details, steps = self.details_of(booking), self.steps_of(booking)
+        return with_details(booking, details, steps) if details or steps else booking
+
     def _replace(self, booking: Booking) -> None:
         before = self.by_id[booking.id]
         for view in self._views.all():
@@ -267,11 +304,26 @@ class BookingStore:
         self.series_list.append(series)
         self.series_by_user.setdefault(series.user_id, []).append(series)
 
+    def remove_series(self, series: Series) -> None:
+        """Drop an archived series."""
+        del self.series[series.id]
+        self.series_list.forget(series)
+        self.series_by_user[series.user_id].remove(series)
+        if not self.series_by_user[series.user_id]:
+            del self.series_by_user[series.user_id]
+
     def forget_series(self, user_id: str) -> None:
         """Forget the series of a user; their bookings are looked after by themselves."""
         for series in self.series_by_user.pop(user_id, ()):
             del self.series[series.id]
             self.series_list.forget(series)
+
+
+def with_details(
+    booking: Booking, details: BookingDetails | None, steps: tuple[BookingChange, ...]
+) -> FullBooking:
+    """The booking, carrying these."""
+    return FullBooking(**{**asdict(booking), "details": details, "steps": steps})
 
 
 def _of_day(ids: tuple[str, ...]) -> LiveOfDay:

@@ -1,8 +1,8 @@
 """The rows of a table as they were at one index, without a copy of them.
 
 **How.** Records never change, so what a view has to protect itself against is records being replaced or dropped. Of the large tables
-only the lists of pages are copied (`paged_list.py`): the ids of users and bookings are kept in the order in which they came, and none is
-ever dropped; remembered outcomes are queues of the records themselves. Tables of few rows are listed. Before a user, a booking or the
+only the lists of pages are copied (`paged_list.py`): the ids of users and bookings are kept in the order in which they came;
+remembered outcomes are queues of the records themselves. Tables of few rows are listed. Before a user, a booking or the
 sessions of a user change, the tables hand every living view what it was (a *pre-image*, `pre_images.py`), and the view keeps the first it is
 given. A row of the view is its pre-image, or, where there is none, the row of the living table. No dictionary that changes is ever walked.
 
@@ -23,7 +23,7 @@ from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from deskraft.statemachine.records import Session
 from deskraft.statemachine.store.accounts import AccountStore
-from deskraft.statemachine.store.paged_list import RUN_ITEMS, Pages, View
+from deskraft.statemachine.store.paged_list import RUN_ITEMS, Pages, SplicedPages, View
 
 Row = TypeVar("Row")
 
@@ -57,7 +57,13 @@ def one_by_one(rows: Iterable[Row]) -> FrozenTable[Row]:
     return FrozenTable(len(copy), lambda: ([row] for row in copy))
 
 
-def nested(rows: Mapping[str, Mapping[Any, Row]]) -> FrozenTable[Row]:
+def pairs(rows: dict[str, int]) -> FrozenTable[tuple[str, int]]:
+    """A table of numbers by name."""
+    copy = rows.copy()
+    return FrozenTable(len(copy), partial(_runs_of, copy.items()))
+
+
+def nested(rows: Mapping[Any, Mapping[Any, Row]]) -> FrozenTable[Row]:
     """A table of few rows that stand in several dictionaries."""
     return listed(chain.from_iterable(each.values() for each in rows.values()))
 
@@ -67,8 +73,10 @@ def paged(view: _Paged[Row]) -> FrozenTable[Row]:
     return FrozenTable(len(view), view.runs)
 
 
-def records(ids: Pages[str], before: Mapping[str, Row], now: Mapping[str, Row]) -> FrozenTable[Row]:
-    """A table of which no row is ever dropped, with the pre-images of those that are replaced."""
+def records(
+    ids: Pages[str] | SplicedPages[str], before: Mapping[str, Row], now: Mapping[str, Row]
+) -> FrozenTable[Row]:
+    """A table in the order of its ids, with the pre-images of the rows that are replaced or dropped."""
     frozen = ids.view()
     return FrozenTable(len(frozen), partial(_walk_records, frozen, before, now))
 
@@ -79,7 +87,7 @@ def sessions(accounts: AccountStore, before: Mapping[str, list[Session]]) -> Fro
     return FrozenTable(len(accounts.sessions), partial(_walk_sessions, accounts, user_ids, before))
 
 
-def _runs_of(rows: list[Row]) -> Iterator[list[Row]]:
+def _runs_of(rows: Iterable[Row]) -> Iterator[list[Row]]:
     left = iter(rows)
     while run := list(islice(left, RUN_ITEMS)):
         yield run

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 
 from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
-from deskraft.statemachine.records import CELLS_PER_DAY, Space
+from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Space
 from deskraft.statemachine.records.spaces import Outage
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
 
@@ -102,8 +102,15 @@ class Occupancy:
 
     def release(self, days: SeatDays, start_cell: int, end_cell: int) -> None:
         """Mark the cells free. A day without a taken cell keeps no bitmap."""
-        self.changes += 1
         self.recent.note(days, start_cell, end_cell, False)
+        self._clear(days, start_cell, end_cell)
+
+    def drop_archived(self, booking: Booking) -> None:
+        """Forget the cells of a booking that leaves for the archive. They were not given back, so `recent` is not told."""
+        self._clear(self._spaces[booking.space_id][booking.seat_id], booking.start_cell, booking.end_cell)
+
+    def _clear(self, days: SeatDays, start_cell: int, end_cell: int) -> None:
+        self.changes += 1
         for day, mask in day_masks(start_cell, end_cell):
             left = days.get(day, 0) & ~mask
             if left:

@@ -13,9 +13,10 @@ million ids or records cost a collection nothing.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterator
-from itertools import chain, islice
+from itertools import accumulate, chain, islice
 from operator import is_not
 from typing import Generic, TypeVar
 
@@ -78,6 +79,13 @@ class Pages(Generic[T]):
         """Pass over an item from now on: this very object, which stands in the sequence once and is in nobody's way."""
         self._gone.add(id(item))
 
+    def compact(self) -> None:
+        """Free the memory of forgotten items, once they are a quarter of all."""
+        if 3 * len(self._gone) > len(self):
+            pages = list(self.view().runs(PAGE_ITEMS))
+            self._tail = pages.pop() if pages and len(pages[-1]) < PAGE_ITEMS else []
+            self._full, self._skip, self._gone = deque(map(tuple, pages)), 0, set()
+
     def slice(self, first: int, count: int) -> list[T]:
         """Some items by their places. Only for a sequence of which nothing is ever forgotten."""
         assert not self._gone
@@ -122,6 +130,63 @@ class Pages(Generic[T]):
         return View(tuple(self._full), self._tail, self._skip, raw, frozenset(self._gone))
 
 
+class SplicedPages(Generic[T]):
+    """Append at the end, remove anywhere. Its pages have any length up to PAGE_ITEMS."""
+
+    __slots__ = ("_full", "_tail")
+
+    def __init__(self) -> None:
+        self._full: list[tuple[T, ...]] = []
+        self._tail: list[T] = []
+
+    def __len__(self) -> int:
+        return sum(map(len, self._full)) + len(self._tail)
+
+    def __iter__(self) -> Iterator[T]:
+        return chain(*self._full, self._tail)
+
+    def __eq__(self, other: object) -> bool:
+        return list(self) == list(other) if isinstance(other, SplicedPages) else NotImplemented
+
+    __hash__ = None  # type: ignore[assignment] # it changes
+
+    def append(self, item: T) -> None:
+        """Add an item at the end."""
+        tail = self._tail
+        tail.append(item)
+        if len(tail) == PAGE_ITEMS:
+            self._full.append(tuple(tail))
+            self._tail = []
+
+    def _find(self, place: int) -> tuple[int, int]:
+        """The page that holds a place, and where that page begins."""
+        starts = list(accumulate(map(len, self._full), initial=0))
+        page = bisect_right(starts, place) - 1
+        return page, starts[page]
+
+    def slice(self, first: int, count: int) -> list[T]:
+        """Some items by their places."""
+        page, start = self._find(first)
+        return list(islice(chain(*self._full[page:], self._tail), first - start, first - start + count))
+
+    def splice(self, first: int, count: int, kept: list[T]) -> None:
+        """Put `kept` in the place of `count` items. Views that were taken before still show what was."""
+        low, start = self._find(max(0, first - PAGE_ITEMS))  # with the page before, so that short ones merge
+        high, _ = self._find(first + count)
+        items = list(chain(*self._full[low : high + 1]))
+        if high == len(self._full):
+            items += self._tail
+            self._tail = []
+        items[first - start : first - start + count] = kept
+        self._full[low : high + 1] = [
+            tuple(items[at : at + PAGE_ITEMS]) for at in range(0, len(items), PAGE_ITEMS)
+        ]
+
+    def view(self) -> View[T]:
+        """The sequence as it is now; what happens later does not change it."""
+        return View(tuple(self._full), self._tail, 0, len(self), frozenset())
+
+
 class View(Generic[T]):
     """What a sequence was. It may be walked any number of times."""
 
@@ -139,15 +204,15 @@ class View(Generic[T]):
     def __len__(self) -> int:
         return self._length - len(self._gone)
 
-    def runs(self) -> Iterator[list[T]]:
-        """The items in order, RUN_ITEMS at a time wherever the pages end: how a sequence is cut follows from its
+    def runs(self, size: int = 0) -> Iterator[list[T]]:
+        """The items in order, `size` or RUN_ITEMS at a time wherever the pages end: how a sequence is cut follows from its
         items alone.
         """
         items: Iterator[T] = chain.from_iterable(self._pieces())
         if self._gone:
             gone = self._gone
             items = (item for item in items if id(item) not in gone)
-        while run := list(islice(items, RUN_ITEMS)):
+        while run := list(islice(items, size or RUN_ITEMS)):
             yield run
 
     def _pieces(self) -> Iterator[Iterator[T]]:

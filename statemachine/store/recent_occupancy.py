@@ -45,16 +45,20 @@ class OccupancyHistory:
         if len(changes) > self._limit:
             self.floor = changes.popleft()[0]
 
-    def cells_as_of(self, index: int, days: dict[int, int], start_cell: int, end_cell: int) -> int:
+    def cells_as_of(
+        self, index: int, days: dict[int, int], start_cell: int, end_cell: int, also: int = 0
+    ) -> int:
         """The cells of `[start_cell, end_cell)` that were taken when entry `index` had been applied, the next had not; bit 0
-        is `start_cell`. `index` is not below `floor`. Takes a few milliseconds at worst.
+        is `start_cell`. `index` is not below `floor`. Takes a few milliseconds at worst. The cells of `also` count as taken now.
         """
         assert index >= self.floor, "that long ago is forgotten"
         first_day = start_cell // CELLS_PER_DAY
         bits = 0
         for day in range(first_day, (end_cell - 1) // CELLS_PER_DAY + 1):
             bits |= days.get(day, 0) << ((day - first_day) * CELLS_PER_DAY)
-        bits = (bits >> (start_cell - first_day * CELLS_PER_DAY)) & ((1 << (end_cell - start_cell)) - 1)
+        bits = (bits >> (start_cell - first_day * CELLS_PER_DAY) | also) & (
+            (1 << (end_cell - start_cell)) - 1
+        )
         seat = id(days)
         for at, of, first, end, taken in reversed(self._changes):
             if at <= index:

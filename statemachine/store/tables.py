@@ -10,6 +10,7 @@ to be shown to before it is made: `pre_images.py`.
 
 from __future__ import annotations
 
+from deskraft.statemachine.archive.store import ArchiveStore, Positions
 from deskraft.statemachine.booking.alternatives import Finder
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.event_log import EventLog
@@ -63,6 +64,9 @@ class Tables:
         self.occupancy = Occupancy()
         self.alternatives = Finder(self.occupancy)
         self.bookings = BookingStore(self.views, self.timers, self.changes)
+        self.archive = ArchiveStore()
+        self.booking_positions = Positions()
+        self.series_positions = Positions()
         self.check_ins = CheckInStore(self.timers)
         self.requests = RequestStore(self.timers)
         self.waitlist = WaitlistStore(self.timers)

@@ -212,3 +212,5 @@ async def node(replica: FakeReplica, request_seconds: float) -> AsyncIterator[No
     )
     async with TestClient(_Server(app, replica)) as client:
         yield Node(client, replica)
+    if "archive" in vars(replica) and (closed := replica.archive.close()):
+        closed.result()

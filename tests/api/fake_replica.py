@@ -8,9 +8,16 @@ its failures are switched on by the test. Its record of members has the three of
 from __future__ import annotations
 
 import asyncio
+import shutil
+import tempfile
+import weakref
 from datetime import datetime
+from functools import cached_property
 from itertools import count
+from pathlib import Path
 
+from deskraft.node.archive import segments
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.measured_core import Measurements
 from deskraft.node.observed_events import ObservedEvent, ObservedEvents
 from deskraft.node.raft.digest_history import DigestHistory
@@ -25,6 +32,7 @@ from deskraft.node.raft.membership import (
 )
 from deskraft.node.replica import ChangeRefusedError, ChangeResult, Statistics, UnavailableError
 from deskraft.node.storage.backup import BackupHead
+from deskraft.node.storage.disk import RealDisk
 from deskraft.node.transport.certificates import Certificate
 from deskraft.statemachine.commands import (
     KEEP_CLIENT_KEY_MS,
@@ -57,6 +65,7 @@ class FakeReplica:
         self.hang_seconds = 0.0  # how long execute and read_index sleep, whatever the timeout says
         self.commands: list[Command] = []
         self.reads = 0
+        self.damage: list[segments.DamagedSegmentError] = []
         self.not_ready: str | None = None
         self.configuration = Configuration(
             "f0",
@@ -80,6 +89,25 @@ class FakeReplica:
         self.changes: list[Change] = []
         self.change_failure: Exception | None = None  # raised by the three calls of operators
         self._request_ids = count(1)
+
+    @cached_property
+    def disk(self) -> RealDisk:
+        """For the archive alone; made when it is first needed."""
+        disk = RealDisk(Path(tempfile.mkdtemp(prefix="deskraft-archive-")))
+        disk.close()
+        weakref.finalize(self, shutil.rmtree, disk.path, ignore_errors=True)
+        return disk
+
+    @cached_property
+    def archive(self) -> ArchiveReader:
+        return ArchiveReader(self.disk, self.disk.path, self.damage.append)
+
+    def store_archive(self) -> None:
+        """Write the pending rows, as a member does before a snapshot."""
+        view = self.state.archive.view()
+        for number, data in enumerate(segments.contents(self.disk, view)):
+            segments.write(self.disk, number, data)
+        self.state.archive.release(view.rows)
 
     def set_clock(self, now: str) -> None:
         """Set the cluster's clock to an instant in RFC 3339."""

@@ -100,7 +100,9 @@ async def test_any_cells_are_counted_in_the_hour_that_the_wall_clock_shows(node:
                 shown = datetime.fromtimestamp(cell * CELL_SECONDS, zone)
                 expected[shown.date(), shown.hour] = expected.get((shown.date(), shown.hour), 0) + 5
         at = end
-    counted = await utilisation_tally.tally_of(state, state.spaces.by_id["howe"], first, 7, hourly=True)
+    counted = await utilisation_tally.tally_of(
+        state, node.replica.archive, state.spaces.by_id["howe"], first, 7, hourly=True
+    )
     for number in range(7):
         day = first + timedelta(days=number)
         for hour in range(24):  # seven days: each weekday is one of them

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from deskraft.node import scheduled_backups
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.backup_locations import Folder, newest_in
 from deskraft.node.config.backups import S3Config
 from deskraft.node.config.keyring import Keyring
@@ -27,6 +28,8 @@ HOUR_MS = 3_600_000
 
 class Ground:
     """A member that leads, as far as backups know it."""
+
+    archive: ArchiveReader  # never asked: nothing is archived
 
     def __init__(self) -> None:
         world = World()

@@ -37,7 +37,9 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
         )
     spaces = [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
     with context.services.chores.report():
-        total, found = await figures_of(state, [span_of(space, first, last) for space in spaces], by)
+        total, found = await figures_of(
+            state, context.services.replica.archive, [span_of(space, first, last) for space in spaces], by
+        )
     names = _names(state, spaces, first, last, by)
     rows = [_row(key, label, found.get(key, Figures())) for key, label in names.items()]
     rows += [_row(key, key, found[key]) for key in sorted(found.keys() - names.keys())]

@@ -18,13 +18,14 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_figures import Figures, Span, figures_of
 from deskraft.statemachine.records import CELL_SECONDS, Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import OccupancyRowView, OccupancyView
 
 MAX_REPORT_DAYS = 366
-MAX_REPORT_SEAT_DAYS = 50_000  # seats times days: some tenths of a second of counting
+MAX_REPORT_SEAT_DAYS = 1_000_000  # seats times days: some tenths of a second of counting
 
 
 async def occupancy(context: RequestContext, _: None) -> web.Response:
@@ -38,7 +39,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     if days > MAX_REPORT_DAYS:
         raise parameter_refusal("to", f"may be {MAX_REPORT_DAYS} days from `from` at most")
     await administrator(context)
-    state = context.services.replica.state
+    state, archive = context.services.replica.state, context.services.replica.archive
     context.index = context.services.replica.applied_index
     spaces = _chosen(state, query.get("space_id"), by)
     seat_days = days * sum(len(list(state.occupancy.seat_ids(space.id))) for space in spaces)
@@ -47,10 +48,12 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
         raise Refusal("report-too-large", detail, members={"limit": MAX_REPORT_SEAT_DAYS})
     with context.services.chores.report():
         hourly = by in ("hour", "weekday-hour")
-        tallies = [(space, await tally_of(state, space, first, days, hourly=hourly)) for space in spaces]
+        tallies = [
+            (space, await tally_of(state, archive, space, first, days, hourly=hourly)) for space in spaces
+        ]
         total = _sum([tally.all for _, tally in tallies])
         if by == "group":
-            rows = await _group_rows(state, span_of(spaces[0], first, last), total.open_minutes)
+            rows = await _group_rows(state, archive, span_of(spaces[0], first, last), total.open_minutes)
         else:
             rows = _rows(state, tallies, first, by)
     one = spaces[0] if query.get("space_id") else None
@@ -78,9 +81,11 @@ def span_of(space: Space, first: date, last: date) -> Span:
     return Span(space, edges[0], edges[1])
 
 
-async def _group_rows(state: State, span: Span, open_minutes: int) -> list[OccupancyRowView]:
+async def _group_rows(
+    state: State, archive: ArchiveReader, span: Span, open_minutes: int
+) -> list[OccupancyRowView]:
     """What the members of each group have of all open time; "" is everybody else. Bitmaps know no people, so bookings are counted."""
-    _, found = await figures_of(state, [span], "group")
+    _, found = await figures_of(state, archive, [span], "group")
     names = {group.id: group.name for group in state.accounts.groups.values()} | {"": ""}
     return [
         _row(key, name, Count(found.get(key, Figures()).minutes, open_minutes)) for key, name in names.items()

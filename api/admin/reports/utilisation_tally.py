@@ -1,6 +1,6 @@
 """Counting how seats are used: taken and open cells of a space's local days, by hour, day and seat.
 
-Read from the bitmaps of occupancy, so what counts is what is taken by bookings that were not given back, completed ones included.
+Read from the bitmaps of the state and the archive, so what counts is what is taken by bookings that were not given back, completed ones included.
 A local day is cut into the hours that its wall clock shows: one that the clock skips is empty, one that it shows twice is
 as long as two. *Open* are the cells within the opening hours by the rules of today, times the seats that are listed
 today, without those out of service. So taken may exceed open where hours or seats have been taken away since.
@@ -12,21 +12,24 @@ show later bookings. Days that are over do not change.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterable
 from datetime import date, timedelta
 from functools import lru_cache
 from itertools import pairwise
 from time import perf_counter
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from deskraft.api.booking.day_grid import first_instant, window_of, zone_of
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.statemachine.records import CELL_MINUTES, CELL_SECONDS, CELLS_PER_DAY, Space
 from deskraft.statemachine.state import State
-from deskraft.statemachine.store.occupancy import SeatDays, cells_between
+from deskraft.statemachine.store.occupancy import SeatDays
 
 SLICE_SECONDS = 0.003
 HOURS = 24
 MAX_REMEMBERED_DAYS = 2048
+
+T = TypeVar("T")
 
 
 class _Day(NamedTuple):
@@ -70,53 +73,91 @@ def _day(zone_name: str, day: date) -> _Day:
     return _Day(edges[0], edges[-1], hours)
 
 
-async def tally_of(state: State, space: Space, first: date, days: int, *, hourly: bool) -> Tally:
+class _Sums:
+    """For each cell, in how many bitmaps it is set: binary counters side by side, a bitmap for each digit."""
+
+    def __init__(self, digits: list[int]) -> None:
+        self._digits = digits
+
+    def add(self, bits: int) -> None:
+        for at, digit in enumerate(self._digits):
+            self._digits[at], bits = digit ^ bits, digit & bits
+            if not bits:
+                return
+        self._digits.append(bits)
+
+    def part(self, first: int, length: int) -> _Sums:
+        mask = (1 << length) - 1
+        return _Sums([digit >> first & mask for digit in self._digits])
+
+    def total(self) -> int:
+        return sum(digit.bit_count() << at for at, digit in enumerate(self._digits))
+
+
+async def _sliced(items: Iterable[T]) -> AsyncIterator[T]:
+    slice_ends = perf_counter() + SLICE_SECONDS
+    for item in items:
+        yield item
+        if perf_counter() >= slice_ends:
+            await asyncio.sleep(0)
+            slice_ends = perf_counter() + SLICE_SECONDS
+
+
+async def tally_of(
+    state: State, archive: ArchiveReader, space: Space, first: date, days: int, *, hourly: bool
+) -> Tally:
     """Count `days` local days of a space from `first` on. Without `hourly`, `cells` stay empty, and it is faster."""
     tally = Tally(days)
     dates = [first + timedelta(days=number) for number in range(days)]
     rules = state.spaces.rules.get(space.id)
-    shapes = [_day(space.timezone, each) for each in dates]
-    opened = []
-    for each, shape in zip(dates, shapes, strict=True):
+    shapes = [_day(space.timezone, each) async for each in _sliced(dates)]
+    start, end = shapes[0].start_cell, shapes[-1].end_cell
+    opened = 0
+    async for each, shape in _sliced(zip(dates, shapes, strict=True)):
         window = window_of(space, each, rules)
-        length = window.slot_count * space.slot_cells
-        opened.append(((1 << length) - 1) << max(0, window.start_cell - shape.start_cell))
+        opened |= ((1 << window.slot_count * space.slot_cells) - 1) << (
+            max(window.start_cell, shape.start_cell) - start
+        )
+    seat_ids = list(state.occupancy.seat_ids(space.id))
+    # The state first: what leaves it meanwhile is in the archive afterwards.
+    held = {
+        each: _bits(state.occupancy.seat(space.id, each) or {}, start, end)
+        async for each in _sliced(seat_ids)
+    }
+    archived = (
+        await archive.taken(state.archive.view(), space.id, seat_ids, start, end)
+        if start < state.archive.mark.used_until_cell
+        else {}
+    )
     listed = {seat.id for seat in space.seats}
-    slice_ends = perf_counter() + SLICE_SECONDS
-    for seat_id in list(state.occupancy.seat_ids(space.id)):
-        seat_days = state.occupancy.seat(space.id, seat_id)
-        assert seat_days is not None
-        count = tally.seats[seat_id] = Count()
-        for number, (shape, open_bits) in enumerate(zip(shapes, opened, strict=True)):
-            out = state.occupancy.out_cells(space.id, seat_id, shape.start_cell, shape.end_cell)
-            free_to_take = open_bits & ~out if seat_id in listed else 0
-            bits = _bits(seat_days, shape)
-            if not bits and not free_to_take:
-                continue
-            numbers = bits.bit_count(), free_to_take.bit_count()
-            count.add(*numbers)
-            tally.days[number].add(*numbers)
-            tally.all.add(*numbers)
-            if hourly:
-                weekday = tally.cells[dates[number].weekday()]
-                for hour, taken, opens in _by_hour(shape, bits, free_to_take):
-                    weekday[hour].add(taken, opens)
-            if perf_counter() >= slice_ends:
-                await asyncio.sleep(0)
-                slice_ends = perf_counter() + SLICE_SECONDS
+    taken, free_to_take = _Sums([]), _Sums([])
+    async for seat_id in _sliced(seat_ids):
+        bits = held[seat_id] | archived.get(seat_id, 0)
+        open_bits = (
+            opened & ~state.occupancy.out_cells(space.id, seat_id, start, end) if seat_id in listed else 0
+        )
+        tally.seats.setdefault(seat_id, Count()).add(bits.bit_count(), open_bits.bit_count())
+        taken.add(bits)
+        free_to_take.add(open_bits)
+    tally.all.add(taken.total(), free_to_take.total())
+    async for day, shape, count in _sliced(zip(dates, shapes, tally.days, strict=True)):
+        sums = [
+            each.part(shape.start_cell - start, shape.end_cell - shape.start_cell)
+            for each in (taken, free_to_take)
+        ]
+        count.add(*(each.total() for each in sums))
+        for hour, cells in enumerate(shape.hours if hourly else ()):
+            tally.cells[day.weekday()][hour].add(*(each.part(*cells).total() for each in sums))
     return tally
 
 
-def _bits(days: SeatDays, shape: _Day) -> int:
-    first, last = shape.start_cell // CELLS_PER_DAY, (shape.end_cell - 1) // CELLS_PER_DAY
-    if not any(day in days for day in range(first, last + 1)):
-        return 0
-    return cells_between(days, shape.start_cell, shape.end_cell)
-
-
-def _by_hour(shape: _Day, bits: int, opened: int) -> Iterator[tuple[int, int, int]]:
-    for hour, (first, length) in enumerate(shape.hours):
-        mask = (1 << length) - 1
-        taken, opens = (bits >> first & mask).bit_count(), (opened >> first & mask).bit_count()
-        if taken or opens:
-            yield hour, taken, opens
+def _bits(days: SeatDays, start_cell: int, end_cell: int) -> int:
+    """As `cells_between`, in time that grows with the days and not with their square."""
+    first, last = start_cell // CELLS_PER_DAY, (end_cell - 1) // CELLS_PER_DAY
+    size = CELLS_PER_DAY // 8
+    parts = [bytes(size)] * (last - first + 1)
+    for day in days.keys() & range(first, last + 1):
+        parts[day - first] = days[day].to_bytes(size, "little")
+    return int.from_bytes(b"".join(parts), "little") >> start_cell % CELLS_PER_DAY & (
+        (1 << (end_cell - start_cell)) - 1
+    )

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import replace
 from datetime import date, timedelta
+from operator import itemgetter
 from typing import Any
 
 from aiohttp import web
@@ -18,6 +19,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.spreadsheet import CSV_TYPE, csv_answer, csv_of
 from deskraft.api.serializers import status_at
+from deskraft.node.archive.reader import scan
 from deskraft.statemachine.booking.history import is_checked_in
 from deskraft.statemachine.records import CELL_SECONDS, Booking, Space
 from deskraft.statemachine.records.seat_fields import Condition
@@ -26,7 +28,7 @@ from deskraft.statemachine.state import State
 from deskraft.wire.spaces import Clock
 
 MAX_EXPORTED = 20_000  # rows: some tenths of a second of work
-SCANNED_A_TURN = 2_000  # users or bookings that are looked at before others have their turn
+SCANNED_A_TURN = 2_000  # users that are looked at before others have their turn
 
 COLUMNS: dict[str, tuple[str, ...]] = {
     "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id"),
@@ -99,23 +101,20 @@ async def _bookings(context: RequestContext, state: State, spaces: list[Space]) 
     }
     wanted, now_ms = context.query.get("status"), context.services.replica.now_ms()
     zones = {space.id: zone_of(space.timezone) for space in spaces}
-    position = 0
-    while ids := list(state.bookings.ids.slice(position, SCANNED_A_TURN)):
-        for booking_id in ids:
-            booking = state.bookings.by_id[booking_id]
-            first, end = ranges.get(booking.space_id, (0, 0))
-            if not first <= booking.start_cell < end:
-                continue
-            status = status_at(booking, now_ms)
-            if wanted in (None, status):
-                yield _booking(state, booking, status, zones)
-        position += len(ids)
-        await asyncio.sleep(0)
+    rows: list[tuple[int, Cells]] = []
+    async for bookings in scan(state, context.services.replica.archive, ranges):
+        for booking in bookings:
+            if wanted in (None, status := status_at(booking, now_ms)):
+                rows.append((booking.created_at_ms, _booking(state, booking, status, zones)))
+        if len(rows) > MAX_EXPORTED:
+            break
+    for _, row in sorted(rows, key=itemgetter(0)):
+        yield row
 
 
 def _booking(state: State, booking: Booking, status: str, zones: dict[str, Any]) -> Cells:
     zone = zones[booking.space_id]
-    user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
+    user, details = state.accounts.users.get(booking.user_id), state.bookings.details_of(booking)
     return (
         booking.space_id,
         booking.seat_id,

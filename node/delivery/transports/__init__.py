@@ -26,11 +26,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.records.delivery import Place, Sink
 from deskraft.statemachine.state import State
+
+if TYPE_CHECKING:
+    from deskraft.node.archive.reader import ArchiveReader
 
 DELIVERY_SECONDS = 10.0
 
@@ -51,6 +54,7 @@ class Delivery:
     attempt: int
     now_ms: int
     state: State
+    archive: ArchiveReader | None = None  # of a member that is a process
 
     @property
     def event_id(self) -> str:

@@ -28,8 +28,9 @@ from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLin
 from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
 from deskraft.node.delivery.monthly_report import report_of
-from deskraft.node.delivery.transports import Delivered, Delivery, Result
+from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.smtp import MailServer
+from deskraft.node.replica import UnavailableError
 from deskraft.statemachine.delivery.notifications import addressee
 from deskraft.statemachine.events import (
     BookingApproved,
@@ -96,7 +97,12 @@ class MailTransport:
             return Delivered()
         event = delivery.event
         if isinstance(event, ReportDue):
-            letter = await report_of(delivery.state, event.user_id, settings.language, event.month)
+            try:
+                letter = await report_of(
+                    delivery.state, delivery.archive, event.user_id, settings.language, event.month
+                )
+            except UnavailableError as error:
+                return Retry(str(error))
         else:
             letter = self._letter(delivery, settings)
         if letter is None:

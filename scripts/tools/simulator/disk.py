@@ -279,6 +279,8 @@ class SimDisk:
         if self.enter("read", _getframe(1)) or self.unreadable:
             self.unreadable = False
             raise OSError(errno.EIO, "Input/output error", "simulated")
+        if name not in self._files:
+            raise FileNotFoundError(errno.ENOENT, "No such file or directory", name)
         content = self._files[name].cache
         data = content[offset_bytes:] if size_bytes < 0 else content[offset_bytes : offset_bytes + size_bytes]
         if self.misreading and (used := len(data.rstrip(b"\0"))):
@@ -383,6 +385,19 @@ class SimDisk:
         name = self.rng.choice(names)
         del self._files[name]
         return f"without {name}"
+
+    def peek(self, name: str) -> bytes:
+        """A file as a judge reads it, past all faults; empty when there is none."""
+        return bytes(self._files[name].cache) if name in self._files else b""
+
+    def harm(self, name: str, dice: random.Random) -> str:
+        """Lose a file, or flip a bit in it; says which."""
+        if dice.random() < 0.5:
+            self._change({name: None})
+            return f"{name} is lost"
+        content = self._files[name].cache
+        content[dice.randrange(len(content))] ^= 1 << dice.randrange(8)
+        return f"a bit of {name} flips"
 
     def image(self) -> dict[str, bytes]:
         """Everything on the disk, to put back with `restore`."""

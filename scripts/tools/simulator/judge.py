@@ -144,7 +144,7 @@ class Judge:
         result = operation.outcome.result if operation.outcome is not None else None
         if not isinstance(result, Booking):
             return
-        booking = state.bookings.by_id.get(result.id)
+        booking = state.bookings.by_id.get(result.id) or self._world.archives.bookings(state).get(result.id)
         if booking is None or (operation.kind == "cancel" and booking.status != "cancelled"):
             raise ViolationError(
                 f"{where}: acknowledged {operation.kind} {operation.key} is missing (entry {result.revision})"
@@ -192,6 +192,8 @@ class Judge:
                 and len(names := snapshot_files.published(node.disk)) > snapshot_files.KEPT
             ):
                 raise ViolationError(f"{id_} keeps {names}, though nobody fetches any")
+            if node.core is not None:
+                self._world.archives.judge(node)
             if self._world.settings.forgets_soon and node.core is not None:
                 self._has_forgotten(node, node.core.state)
         if {core.journal.placed for core in cores} != {cores[0].applied_placed}:

@@ -445,6 +445,7 @@ class SimNode:
             self.disk.spoiled -= 1
         elif not (
             self._is_about_room(message)
+            or self.world.archives.has_cause(message)
             or (self.world.life.may_disagree and message.startswith("members disagree about the state"))
         ):
             raise ViolationError(f"{self.node_id} raises an alarm without cause: {message}")

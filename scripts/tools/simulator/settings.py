@@ -40,6 +40,7 @@ PROGRAMS_SHARE = 0.25  # of the worlds with the whole product: those with servic
 QUOTAS_SHARE = 0.5  # the same
 VISITORS_SHARE = 0.3  # of the worlds from FIRST_VISITORS_SEED on
 FIRST_VISITORS_SEED = 6_000_000  # lower seeds are in the corpus, and keep their worlds
+ARCHIVES_SHARE = 0.4  # of the worlds; the others stay as they were
 PRODUCT_SHARE = 0.5  # of the seeds, those in whose worlds the whole product is used
 
 
@@ -84,6 +85,7 @@ class Settings:
         default_factory=dict
     )  # constants by module.NAME: see `scripts.tools.small_limits`
     forgets_soon: bool = False  # disks have to forget who was erased within seconds
+    archives: bool = False  # bookings settle within seconds: see `archive`
     scarce_disks: bool = False  # all disks are nearly full for a while: see `scarcity`
     upgrades: bool = False  # members are given a newer program: see `upgrades`
     mutate: Callable[[SimNode], None] | None = None  # a planted defect, applied to each node at boot
@@ -127,6 +129,7 @@ class Settings:
                 gate_turns=limits.choice(GATE_TURNS), unsynced_bytes=limits.choice(UNSYNCED_BYTES)
             ),
             forgets_soon=stream(seed, "forgetting drawn").random() < FORGETS_SHARE,
+            archives=stream(seed, "archives drawn").random() < ARCHIVES_SHARE,
             front_desk=stream(seed, "front desk drawn").random() < FRONT_DESK_SHARE,
             visitors_every_seconds=0.5
             if seed >= FIRST_VISITORS_SEED and stream(seed, "visitors drawn").random() < VISITORS_SHARE

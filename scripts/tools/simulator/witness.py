@@ -59,7 +59,11 @@ class Witness:
                 answer |= state.seat_cells(space_id, ask.seat, day) << (day * CELLS_PER_DAY - ask.first)
         else:
             assert isinstance(ask, ReadUser)
-            bookings = (state.bookings.by_id[name] for name in state.user_bookings(ask.user))
+            bookings = [state.bookings.by_id[name] for name in state.user_bookings(ask.user)]
+            if state.booking_positions.archived(ask.user):
+                bookings = [
+                    it for it in self._world.archives.bookings(state).values() if it.user_id == ask.user
+                ]
             answer = frozenset(Listed(it.id, it.status, it.seat_id, it.start_cell) for it in bookings)
         self._told(operation, answer, index, 0)
 

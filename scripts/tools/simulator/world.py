@@ -9,6 +9,7 @@ Where what is:
 - `events`: virtual time, the streams of chance, the trace and its hash;
 - `plan` and `faults` (with `faults_network`, `faults_disk`): the faults of a run as a list made up before it begins, and what each kind does;
 - `network`: connections between members; `disk` and `failpoints`: disks; `member`: one member, the driver around the shipped core;
+- `archive`: bookings that settle within seconds, and reads across the seam;
 - `scarcity`: disks that are all nearly full for a while;
 - `life`: operators who change the membership;
 - `upgrades`: members of two programs, and the moment when the cluster's version rises; `elder`: the last release, which looks on;
@@ -30,6 +31,7 @@ from contextlib import contextmanager
 from typing import Protocol
 
 from deskraft.node.raft import engine
+from scripts.tools.simulator.archive import ARCHIVES_SOON, Archives
 from scripts.tools.simulator.events import Timeline, Trace, stream
 from scripts.tools.simulator.judge import Judge
 from scripts.tools.simulator.member import SimNode, ViolationError
@@ -135,6 +137,7 @@ class World:
         every = self.settings.visitors_every_seconds
         self.visitors = None if every is None else Visitors(self, every)
         self.sinks = Sinks(self)
+        self.archives = Archives(self)
         self.scarcity = Scarcity(self)
         self.upgrades = Upgrades(self)
         self.calm = False
@@ -199,7 +202,8 @@ class World:
     def run(self) -> None:
         """Both phases. Raises ViolationError."""
         forgets = FORGETS_SOON if self.settings.forgets_soon else {}
-        limits = {**COMPARED_OFTEN, **SPEAKS_SELDOM, **forgets, **self.settings.small_limits}
+        archives = ARCHIVES_SOON if self.settings.archives else {}
+        limits = {**COMPARED_OFTEN, **SPEAKS_SELDOM, **forgets, **archives, **self.settings.small_limits}
         with limited(limits), self.upgrades.news():
             self._run()
 
@@ -215,6 +219,7 @@ class World:
             self.visitors.start()
         self.sinks.start()
         self.scarcity.start()
+        self.archives.start()
         self.upgrades.start()
         self.faults.start(self.plan)
         if self.settings.loses_disks:

@@ -492,6 +492,7 @@ function traits({ space, retired, retired_seats: gone }) {
     [t("name"), space.name],
     [t("timezone"), space.timezone],
     [t("slot"), String(space.slot_minutes)],
+    [t("keepHistory"), String(space.keep_history_months)],
     [t("anonymous"), space.anonymous ? t("yes") : t("no")],
     [t("retired"), retired ? t("yes") : t("no")],
   ]);

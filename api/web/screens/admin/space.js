@@ -30,6 +30,7 @@ function general(body, held, redraw) {
   const { space, retired } = held;
   const slots = [...new Set([5, 10, 15, 20, 30, 60, 90, 120, 180, 240, 480, 720, 1440, space.slot_minutes])];
   const anonymous = el("input", { type: "checkbox", checked: space.anonymous });
+  const months = el("input", { type: "number", min: 0, max: 1200, value: space.keep_history_months || "" });
   const shape = settings(
     [
       field(t("name"), el("input", { name: "name", value: space.name, required: true, maxlength: 100 })),
@@ -43,6 +44,7 @@ function general(body, held, redraw) {
         ),
         t("slotHint"),
       ),
+      field(t("keepHistory"), months, t("keepHistoryHint")),
       check(t("anonymous"), anonymous),
     ],
     async () => {
@@ -55,6 +57,7 @@ function general(body, held, redraw) {
             timezone,
             slot_minutes: Number(slot),
             anonymous: anonymous.checked,
+            keep_history_months: Number(months.value),
           }),
           title: t("save"),
         },

@@ -350,9 +350,17 @@ def open_days(space_id: str, first: str, last: str | None, given: str | None, **
     default=None,
     help="Nobody has a seat in another space at the same time.",
 )
+@click.option(
+    "--keep-history-months",
+    "months",
+    type=click.IntRange(0),
+    help="Then forget whose a booking was, for good.",
+)
 @limit_options
 @context.writing
-def policy(space_id: str, group_id: str | None, as_others: bool, **limits: int | bool | None) -> None:
+def policy(
+    space_id: str, group_id: str | None, as_others: bool, months: int | None, **limits: int | bool | None
+) -> None:
     """Limit how people can book a space; 0 removes a limit. Administrators can go over them.
 
     \b
@@ -360,14 +368,17 @@ def policy(space_id: str, group_id: str | None, as_others: bool, **limits: int |
       deskraft space policy hq --horizon-days 30 --live-bookings 5 --one-seat-at-a-time
       deskraft space policy hq --weekly-minutes 1200 --gap-minutes 60
       deskraft space policy hq --group founders --weekly-minutes 2400
+      deskraft space policy hq --keep-history-months 24
     """
     given = {name: value for name, value in limits.items() if value is not None}
-    if bool(given) == as_others or (as_others and group_id is None):
+    if months is not None and group_id is not None:
+        raise click.UsageError("--keep-history-months is for the whole space: leave out --group")
+    if (bool(given) or months is not None) == as_others or (as_others and group_id is None):
         raise click.UsageError("name a limit, such as --horizon-days 30, or --group GROUP --as-others")
 
     async def work(client: Client) -> SpaceChange:
         if group_id is None:
-            return await client.premises.revise(space_id, policy=given)
+            return await client.premises.revise(space_id, policy=given or None, keep_history_months=months)
         here = (await client.premises.space(space_id)).space
         before = next((each.policy for each in here.group_policies if each.group.id == group_id), NO_LIMITS)
         others = [each for each in here.group_policies if each.group.id != group_id]

@@ -46,6 +46,7 @@ PASSED_SHARE: Final = 0.8  # of the choices that can come true at once
 _DISK_MODULE: Final = "disk.py"  # the port itself is not a user of it
 
 
+ARCHIVE: Final = "segments."  # passed only in worlds with an archive, which arm these points themselves
 OFFLINE: Final = {  # places that no member passes, by the beginning of their names: why
     "read_only_disk.": "the offline proof looks at a copy of a directory; it only reads",
     "data_directory.owner_of:": "asked by the offline proof alone; a member asks read_identity",
@@ -174,8 +175,13 @@ def all_points() -> list[str]:
 
 @functools.cache
 def points() -> list[str]:
-    """Those that a member passes."""
-    return [name for name in all_points() if not name.startswith(tuple(OFFLINE))]
+    """Those that a member passes in any world."""
+    return [name for name in all_points() if not name.startswith((*OFFLINE, ARCHIVE))]
+
+
+def archive_points() -> list[str]:
+    """Those of the archive's files."""
+    return [name for name in all_points() if name.startswith(ARCHIVE)]
 
 
 def never_struck(struck: Iterable[str]) -> list[str]:

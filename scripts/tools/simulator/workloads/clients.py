@@ -186,6 +186,8 @@ class Clients:
             if outcome is None or outcome.code in operation.again:
                 world.at(again, retry)
                 return
+            if operation.number >= 0 and node.core is not None:
+                outcome = world.archives.resolved(node.core.state, command, outcome)
             self.answered(operation, outcome)
             if then is not None:
                 then()
@@ -232,7 +234,7 @@ class Clients:
         else:
             cell = FIRST_DAY + 12 * rng.randrange(DAY_CELLS)
             seat = f"A{rng.randrange(world.settings.seats)}"
-            revision = self._revision()
+            revision = self.revision()
             if revision is None:
                 return
             shift = rng.choice(
@@ -244,7 +246,7 @@ class Clients:
             operation.user = rng.choice(self._users)
         self.begin(operation, operation.user, f"s-{operation.user}")
 
-    def _revision(self) -> str | None:
+    def revision(self) -> str | None:
         """Of the space that is booked, as some member knows it."""
         for node in self._world.nodes.values():
             if node.core is not None and node.core.state.spaces.by_id:

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from deskraft.statemachine.archive.rows import decode_facts
 from deskraft.statemachine.commands import (
     Command,
     CreateSpace,
@@ -211,8 +212,11 @@ class Product:
 
     def complaints(self, state: State) -> list[str]:
         """Where the state is not what was promised."""
+        stored = self._world.archives.bookings(state) if state.archive.view().stored else ()
+        pending = (decode_facts(row.facts).id for row in state.archive.view().pending)
+        bookings = {*state.bookings.by_id, *pending, *stored}
         return [
-            *complaints(self.acts, state),
+            *complaints(self.acts, state, bookings),
             *token_complaints(self.acts, state),
             *factors.complaints([act.operation for act in self.acts]),
         ]

@@ -6,7 +6,7 @@ bookings everybody has, who waits in which order. Each event must be one that wa
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from typing import TYPE_CHECKING
 
 from deskraft.statemachine.commands import BookSeat, BookSeries, BookTogether, ImportBookings
@@ -73,14 +73,14 @@ Place = tuple[int, int]
 ALWAYS = (0, 1 << 40)
 
 
-def complaints(acts: list[Act], state: State) -> list[str]:
+def complaints(acts: list[Act], state: State, bookings: Container[str]) -> list[str]:
     """Everything that is not as it was promised."""
     events = [(row[:2], row[2]) for row in state.feed.after((0, 0), len(state.feed))]
     replay = Replay(acts)
     for place, event in events:
         replay.see(place, event)
     replay.end(state)
-    return [*replay.found, *_kept(acts, state), *_sessions(acts, events)]
+    return [*replay.found, *_kept(acts, state, bookings), *_sessions(acts, events)]
 
 
 class Replay:
@@ -413,7 +413,7 @@ def _wish(waiter: WaitlistEntry) -> tuple[str, int, int]:
     return waiter.want.seat_id, waiter.want.start_cell, waiter.end_cell
 
 
-def _kept(acts: list[Act], state: State) -> list[str]:
+def _kept(acts: list[Act], state: State, bookings: Container[str]) -> list[str]:
     """Everything was answered; what was acknowledged is there, whole, and nothing of what was refused."""
     found = []
     for act in acts:
@@ -425,9 +425,9 @@ def _kept(acts: list[Act], state: State) -> list[str]:
         items: tuple[BookSeat, ...] = ()
         if isinstance(command, BookTogether) or (isinstance(command, BookSeries) and command.whole):
             items = command.items
-        there = [item.booking_id for item in items if item.booking_id in state.bookings.by_id]
+        there = [item.booking_id for item in items if item.booking_id in bookings]
         if isinstance(command, ImportBookings):
-            there = [it.want.booking_id for it in command.items if it.want.booking_id in state.bookings.by_id]
+            there = [it.want.booking_id for it in command.items if it.want.booking_id in bookings]
         elif isinstance(command, ImportPeople):
             there = [it.user_id for it in command.people if it.user_id in state.accounts.users]
         whole = outcome.result.added if isinstance(outcome.result, Imported) else len(items)
@@ -444,7 +444,7 @@ def _kept(acts: list[Act], state: State) -> list[str]:
                 made = [want.booking_id]
             case _:
                 made = []
-        gone = [name for name in made if outcome.ok and name not in state.bookings.by_id]
+        gone = [name for name in made if outcome.ok and name not in bookings]
         if gone:
             found.append(f"{operation.key} was acknowledged, and {gone} are missing")
     return found

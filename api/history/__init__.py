@@ -1,0 +1,1 @@
+"""Reads that span the state and the archive."""

@@ -1,0 +1,92 @@
+"""Bookings and series by their ids, archived or not; and the answers to commands about archived ones."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from deskraft.api.auth.rights import acting_user, acts_as_staff, may_see
+from deskraft.api.core.problems import Refusal
+from deskraft.node.replica import Replica
+from deskraft.statemachine.archive.answers import answer_to
+from deskraft.statemachine.archive.rows import booking_of, series_of
+from deskraft.statemachine.commands import (
+    AnswerRequest,
+    CancelBooking,
+    CancelSeries,
+    CheckIn,
+    Command,
+    MoveBooking,
+    WriteNote,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records import BasketResult, Booking, Series, User
+from deskraft.statemachine.store.bookings import with_details
+
+
+async def find_bookings(replica: Replica, ids: Sequence[str]) -> list[Booking]:
+    """Those that exist, in the order of `ids`. Raises UnavailableError, as does everything here."""
+    state = replica.state
+    held = state.bookings.by_id
+    found: dict[str, Booking | None] = {each: state.bookings.full(held[each]) for each in ids if each in held}
+    if state.archive.mark.rows:
+        rows = await replica.archive.with_ids(state.archive.view(), set(ids) - found.keys())
+        found |= {each: booking_of(row) for each, row in rows.items()}
+    return [booking for each in ids if (booking := found.get(each))]
+
+
+async def visible_booking(replica: Replica, user: User, booking_id: str) -> Booking:
+    """A booking that the caller may see. Raises `Refusal`."""
+    state = replica.state
+    booking = state.bookings.by_id.get(booking_id) or next(
+        iter(await find_bookings(replica, [booking_id])), None
+    )
+    if booking is None or not may_see(state, user, booking):
+        raise Refusal("booking-not-found")
+    return booking
+
+
+async def visible_series(replica: Replica, user: User, series_id: str) -> Series:
+    """One of the caller's; an administrator sees anybody's. Raises `Refusal`."""
+    state = replica.state
+    series = state.bookings.series.get(series_id)
+    if series is None and state.archive.mark.rows:
+        rows = await replica.archive.with_ids(state.archive.view(), [series_id])
+        series = series_of(rows[series_id]) if rows else None
+    if series is None or (series.user_id != user.id and user.role != "admin"):
+        raise Refusal("series-not-found")
+    return series
+
+
+async def completed(replica: Replica, session_id: str, command: Command, outcome: Outcome) -> Outcome:
+    """An outcome that this node has applied, with what only the archive knows. Raises `Refusal`."""
+    state, result = replica.state, outcome.result
+    if outcome.code == "not-live":
+        session = state.accounts.session(session_id)
+        if session is None:
+            raise Refusal("unauthenticated")
+        return await _resolved(replica, acting_user(state, session), command, outcome)
+    if (
+        isinstance(result, Booking) and result.id not in state.bookings.by_id
+    ):  # archived since the first answer under this key
+        for archived in await find_bookings(replica, [result.id]):
+            return replace(outcome, result=with_details(result, state.bookings.details_of(archived), ()))
+    return outcome
+
+
+async def _resolved(replica: Replica, user: User, command: Command, outcome: Outcome) -> Outcome:
+    if isinstance(command, CancelSeries):
+        series = await visible_series(replica, user, command.series_id)
+        if command.from_booking_id not in ("", *series.booking_ids):
+            raise Refusal("booking-not-found")
+        return replace(outcome, code="ok", result=BasketResult(()))
+    if not isinstance(command, CancelBooking | CheckIn | WriteNote | AnswerRequest | MoveBooking):
+        raise Refusal("booking-not-found")  # a repeated move, for which no command could be made
+    booking = await visible_booking(
+        replica, user, command.want.booking_id if isinstance(command, MoveBooking) else command.booking_id
+    )
+    code = answer_to(
+        command, booking, replica.now_ms(), is_staff=acts_as_staff(replica.state, user, booking.space_id)
+    )
+    return replace(outcome, code=code, result=booking if code == "ok" else None)

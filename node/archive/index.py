@@ -1,0 +1,259 @@
+"""The SQLite index of the archive: which rows to read, and what was taken of each seat. Everything here blocks.
+
+It holds nothing that the segments do not, and is thrown away whenever it is in doubt. One thread writes; any thread may read.
+Rows go in and out as JSON arrays, one statement for many: `sqlite3` gives up the interpreter lock for each row, and beside a busy event loop it
+would wait for it each time.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sqlite3
+import threading
+import zlib
+from collections import defaultdict
+from collections.abc import Iterable
+from functools import cache
+from hashlib import blake2s
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from msgspec import json, msgpack
+
+from deskraft.node.archive.segments import block_start
+from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, decode_facts, decode_personal
+from deskraft.statemachine.records import CELLS_PER_DAY, ERASED
+
+if TYPE_CHECKING:
+    from deskraft.node.archive.reader import Wanted
+
+FORMAT = 1
+PERIOD_CELLS = 8 * CELLS_PER_DAY  # of one row of `taken`
+CACHE_KIB = 32 << 10  # while it is written
+_PERIOD_BYTES = PERIOD_CELLS // 8
+_STATUSES = ("confirmed", "cancelled", "released", "declined", "requested", "series")
+_UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}")
+_SCHEMA = f"""
+PRAGMA journal_mode = WAL;
+PRAGMA synchronous = NORMAL;
+PRAGMA secure_delete = ON;
+PRAGMA journal_size_limit = {4 << 20};
+PRAGMA cache_size = -{CACHE_KIB};
+CREATE TABLE IF NOT EXISTS mark (format, origin, count, hash, redactions);
+CREATE TABLE IF NOT EXISTS by_id (key, number, PRIMARY KEY (key, number)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS by_owner (key, position, number, space, status, start, cells, PRIMARY KEY (key, position)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS by_day (space, day, more_days, block, PRIMARY KEY (space, day, more_days, block)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS taken (space, period, seats, PRIMARY KEY (space, period));
+"""
+
+_decode_seats = msgpack.Decoder(dict[str, bytes]).decode
+
+
+def id_key(item_id: str) -> int:
+    """Nearly unique. It rises with the time in a UUIDv7, so that new keys fill the last pages."""
+    crc = zlib.crc32(item_id.encode(errors="replace"))
+    return int(item_id[:8] + item_id[9:13], 16) << 15 | crc & 0x7FFF if _UUID.match(item_id) else crc
+
+
+def owner_key(user_id: str, series: bool) -> int:
+    """Of a user's list of bookings, or of series."""
+    return int.from_bytes(blake2s(user_id.encode()).digest()[:8], "big", signed=True) & ~1 | series
+
+
+def remove(path: Path) -> None:
+    """Delete an index that nobody has open."""
+    for suffix in ("-wal", "-shm", "-journal", ""):
+        Path(f"{path}{suffix}").unlink(missing_ok=True)
+
+
+class Index:
+    """Covers `rows` rows, whose rolling hash is `hash`, without what `redactions` took. Methods raise `sqlite3.Error`."""
+
+    def __init__(self, path: Path, view: ArchiveView) -> None:
+        if not path.exists():
+            remove(path)
+            os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600))
+        self._lock = threading.Lock()  # of `_reading`
+        self._writing = sqlite3.connect(path, check_same_thread=False)
+        self._reading = sqlite3.connect(path, check_same_thread=False)
+        self._origin = view.hashes[0]
+        try:
+            self._writing.executescript(_SCHEMA)
+            mark = self._writing.execute("SELECT * FROM mark").fetchone()
+        except sqlite3.Error:
+            self.close()
+            raise
+        if mark is not None and mark[:2] != (FORMAT, self._origin):
+            self.close()
+            raise sqlite3.DatabaseError("it is of another cluster or format")
+        self.rows: int = mark[2] if mark else 0
+        self.hash: bytes = mark[3] if mark else self._origin
+        self.redactions: int = mark[4] if mark else view.redaction.serial
+
+    def interrupt(self) -> None:
+        """End a long statement of the writer, from another thread."""
+        self._writing.interrupt()
+
+    def close(self) -> None:
+        """What was not committed is lost."""
+        with self._lock:
+            self._reading.close()
+        self._writing.close()
+
+    # Writing.
+
+    def add(self, view: ArchiveView, first: int, rows: list[Row]) -> None:
+        """Enter redacted rows, from number `first` on. Readers see them after `commit`."""
+        ids, owned, days = [], [], set()
+        taken: dict[tuple[str, int], dict[str, int]] = defaultdict(lambda: defaultdict(int))
+        key_of = cache(owner_key)
+        for number, row in enumerate(rows, first):
+            facts = decode_facts(row.facts)
+            space_id, start, cells = facts.space_id, facts.start_cell, facts.end_cell - facts.start_cell
+            ids.append((id_key(facts.id), number))
+            day = start // CELLS_PER_DAY
+            days.add((space_id, day, (facts.end_cell - 1) // CELLS_PER_DAY - day, block_start(view, number)))
+            if row.owner and row.owner != ERASED:
+                key, position = (
+                    key_of(row.owner, facts.status == "series"),
+                    decode_personal(row.personal).position,
+                )
+                owned.append((key, position, number, space_id, _STATUSES.index(facts.status), start, cells))
+            while facts.status == "confirmed" and start < facts.end_cell:
+                period, low = divmod(start, PERIOD_CELLS)
+                length = min(facts.end_cell - start, PERIOD_CELLS - low)
+                taken[space_id, period][facts.seat_id] |= ((1 << length) - 1) << low
+                start += length
+        self._insert("by_id", ids)
+        self._insert("by_owner", owned)
+        self._insert("by_day", list(days))
+        for place, seats in taken.items():
+            self._add_taken(place, seats)
+
+    def _insert(self, table: str, rows: list[Any]) -> None:
+        if rows:
+            columns = ", ".join(f"json_extract(value, '$[{at}]')" for at in range(len(rows[0])))
+            statement = f"INSERT OR IGNORE INTO {table} SELECT {columns} FROM json_each(?)"  # noqa: S608 - our own names
+            self._writing.execute(statement, (json.encode(rows).decode(),))
+
+    def _add_taken(self, place: tuple[str, int], more: dict[str, int]) -> None:
+        found = self._writing.execute(
+            "SELECT seats FROM taken WHERE space = ? AND period = ?", place
+        ).fetchone()
+        seats = _seats(found[0]) if found else {}
+        for seat_id, bits in more.items():
+            seats[seat_id] = (bits | int.from_bytes(seats.get(seat_id, b""), "little")).to_bytes(
+                _PERIOD_BYTES, "little"
+            )
+        self._writing.execute(
+            "REPLACE INTO taken VALUES (?, ?, ?)", (*place, zlib.compress(msgpack.encode(seats), 1))
+        )
+
+    def commit(self, rows: int, rolling_hash: bytes, redactions: int) -> None:
+        """Say what the index covers now."""
+        self._writing.execute("DELETE FROM mark")
+        self._writing.execute(
+            "INSERT INTO mark VALUES (?, ?, ?, ?, ?)", (FORMAT, self._origin, rows, rolling_hash, redactions)
+        )
+        self._writing.commit()
+        self._writing.execute("PRAGMA shrink_memory")
+        self.rows, self.hash, self.redactions = rows, rolling_hash, redactions
+
+    def redact(self, redaction: Redaction) -> None:
+        """Take away whose the redacted rows were, down to the bytes."""
+        keys = [owner_key(user_id, series) for user_id in redaction.users for series in (False, True)]
+        execute = self._writing.execute
+        execute(
+            "DELETE FROM by_owner WHERE key IN (SELECT value FROM json_each(?))",
+            (json.encode(keys).decode(),),
+        )
+        for cell in set(redaction.cutoffs.values()):
+            spaces = [space_id for space_id, cutoff in redaction.cutoffs.items() if cutoff == cell]
+            execute(
+                "DELETE FROM by_owner WHERE start + cells < ? AND space IN (SELECT value FROM json_each(?))",
+                (cell, json.encode(spaces).decode()),
+            )
+        self._writing.commit()
+        execute(
+            "VACUUM"
+        )  # `secure_delete` does not reach the copies that splitting a page leaves in its unused part
+        with self._lock:
+            if execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()[0]:
+                raise sqlite3.OperationalError("another program has it open")
+        self.commit(self.rows, self.hash, redaction.serial)
+
+    # Reading. The index may be ahead of the reader, who says how many `rows` there are.
+
+    def _numbers(self, query: str, *values: object) -> list[Any]:
+        with self._lock:
+            ((text,),) = self._reading.execute(query, values).fetchall()
+        return sorted(json.decode(text))
+
+    def with_ids(self, ids: Iterable[str], rows: int) -> list[int]:
+        """The rows that may have one of these ids."""
+        return self._numbers(
+            "SELECT json_group_array(number) FROM by_id WHERE key IN (SELECT value FROM json_each(?)) AND number < ?",
+            json.encode([id_key(each) for each in ids]).decode(),
+            rows,
+        )
+
+    def owned(self, user_id: str, wanted: Wanted, positions: range, limit: int, rows: int) -> list[list[int]]:
+        """Position and number of a user's newest rows among `positions`, oldest first."""
+        return self._numbers(
+            """SELECT json_group_array(json_array(position, number)) FROM (
+                SELECT position, number FROM by_owner
+                WHERE key = ? AND position >= ? AND position < ? AND number < ? AND space = coalesce(?, space) AND status = coalesce(?, status)
+                    AND start >= ? AND start < ? AND start + cells >= ? AND start + cells < ?
+                ORDER BY position DESC LIMIT ?)""",
+            owner_key(user_id, wanted.status == "series"),
+            positions.start,
+            positions.stop,
+            rows,
+            wanted.space_id,
+            _STATUSES.index(wanted.status) if wanted.status else None,
+            *wanted.starts,
+            *wanted.ends,
+            limit,
+        )
+
+    def blocks(self, space_id: str, first_cell: int, end_cell: int, ends_after: int, rows: int) -> list[int]:
+        """The blocks, by their first row, with bookings that begin on the UTC days of these cells and reach that of `ends_after`."""
+        return self._numbers(
+            "SELECT json_group_array(DISTINCT block) FROM by_day WHERE space = ? AND day BETWEEN ? AND ? AND day + more_days >= ? AND block < ?",
+            space_id,
+            first_cell // CELLS_PER_DAY,
+            (end_cell - 1) // CELLS_PER_DAY,
+            ends_after // CELLS_PER_DAY,
+            rows,
+        )
+
+    def taken(self, space_id: str, seat_ids: Iterable[str], first_cell: int, end_cell: int) -> dict[str, int]:
+        """By seat, the taken cells of `[first_cell, end_cell)`; bit 0 is the first."""
+        first, last = first_cell // PERIOD_CELLS, (end_cell - 1) // PERIOD_CELLS
+        with self._lock:
+            found = dict(
+                self._reading.execute(
+                    "SELECT period, seats FROM taken WHERE space = ? AND period BETWEEN ? AND ?",
+                    (space_id, first, last),
+                )
+            )
+        periods = [_seats(found[period]) if period in found else {} for period in range(first, last + 1)]
+        empty, mask, shift = (
+            bytes(_PERIOD_BYTES),
+            (1 << (end_cell - first_cell)) - 1,
+            first_cell % PERIOD_CELLS,
+        )
+        return {
+            seat_id: int.from_bytes(b"".join([seats.get(seat_id, empty) for seats in periods]), "little")
+            >> shift
+            & mask
+            for seat_id in seat_ids
+        }
+
+
+def _seats(data: bytes) -> dict[str, bytes]:
+    try:
+        return _decode_seats(zlib.decompress(data))
+    except (zlib.error, ValueError) as error:
+        raise sqlite3.DatabaseError(f"a bitmap is damaged: {error}") from error

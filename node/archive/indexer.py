@@ -1,0 +1,133 @@
+"""Keeps the index up with the archive, on one thread of its own. Loaded only when there is an archive."""
+
+from __future__ import annotations
+
+import logging
+import sqlite3
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import TypeVar
+
+from deskraft.node.archive import segments
+from deskraft.node.archive.index import Index, remove
+from deskraft.node.errors import StorageError
+from deskraft.node.storage.disk import Disk
+from deskraft.statemachine.archive.rows import ArchiveView, Row, chained, segment_of
+
+INDEX_NAME = "archive-index.sqlite"
+SEGMENTS_PER_COMMIT = 16  # each commit rewrites a page for every user
+MIN_FREE_BYTES = 64 << 20  # the rest of the disk is the journal's
+
+T = TypeVar("T")
+log = logging.getLogger("deskraft.archive")
+
+
+class Indexer:
+    """`rows` can be searched. `redactions` is the serial of the last redaction of which nothing is left in the index."""
+
+    def __init__(self, disk: Disk, folder: Path) -> None:
+        self._disk = disk
+        self._path = folder / INDEX_NAME
+        self._index: Index | None = None
+        self._proved = False  # its hash has been compared since it was opened
+        self._stopping = False
+        self._doubted: Index | None = None
+        self.rows = 0
+        self.redactions = 0
+
+    def covers(self, view: ArchiveView) -> bool:
+        """Whether the view can be searched now."""
+        return self.rows >= view.rows and self._index is not self._doubted
+
+    def step(self, view: ArchiveView, redact: bool) -> None:
+        """Index some more of the view, and apply its redaction if asked to. Blocks. Raises StorageError or OSError."""
+        for last_attempt in (False, True):
+            try:
+                self._step(view, redact)
+            except sqlite3.Error as error:
+                if self._stopping:
+                    return
+                log.warning("%s is built anew: %s", INDEX_NAME, error)
+                self.close()
+                remove(self._path)
+                self.redactions = view.redaction.serial
+                if last_attempt:
+                    raise StorageError(f"{INDEX_NAME} cannot be written: {error}") from error
+            else:
+                return
+
+    def _step(self, view: ArchiveView, redact: bool) -> None:
+        if self._index is None:
+            self._index, self._proved = Index(self._path, view), False
+        index = self._index
+        if index is self._doubted:
+            raise sqlite3.DatabaseError("a search has failed")
+        if redact and index.redactions < view.redaction.serial:
+            if self._disk.free_bytes() < 2 * self._path.stat().st_size + MIN_FREE_BYTES:
+                raise sqlite3.OperationalError("there is no room to redact it")
+            index.redact(view.redaction)
+        self.redactions = index.redactions
+        if not self._proved and index.rows <= view.rows:  # else the replay has yet to get there
+            self._prove(index, view)
+        if index.rows < view.rows:
+            self._extend(index, view)
+        self.rows = index.rows if self._proved else view.rows
+        self.redactions = index.redactions
+
+    def _prove(self, index: Index, view: ArchiveView) -> None:
+        segment = segment_of(index.rows)
+        expected = view.hashes[-1 if index.rows == view.rows else segment]
+        if view.span(segment).start < index.rows < view.rows:
+            expected = chained(
+                expected, segments.load(self._disk, view, segment)[: index.rows - view.span(segment).start]
+            )
+        if index.hash != expected:
+            raise sqlite3.DatabaseError("it is of other rows")
+        self._proved = True
+
+    def _extend(self, index: Index, view: ArchiveView) -> None:
+        done, rolling_hash = index.rows, index.hash
+        try:
+            for segment in view.segments[segment_of(done) :][:SEGMENTS_PER_COMMIT]:
+                if self._stopping:
+                    break
+                index.add(view, done, self._rows_from(view, done))
+                done, rolling_hash = view.span(segment).stop, view.hashes[segment + 1]
+        except (StorageError, OSError):
+            index.commit(done, rolling_hash, min(index.redactions, view.redaction.serial))
+            raise
+        index.commit(done, rolling_hash, min(index.redactions, view.redaction.serial))
+
+    def _rows_from(self, view: ArchiveView, first: int) -> list[Row]:
+        """To the end of their segment."""
+        span = view.span(segment_of(first))
+        if first >= view.stored:
+            return view.redaction.applied(list(view.pending_in(range(first, span.stop))))
+        if self._disk.free_bytes() < MIN_FREE_BYTES:
+            raise StorageError(f"the disk has no room for {INDEX_NAME}: make room")
+        return segments.load(self._disk, view, segment_of(first))[first - span.start :]
+
+    def search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
+        """On any thread. Raises StorageError."""
+        index = self._index
+        if index is None or index.rows < view.rows:
+            raise StorageError(f"{INDEX_NAME} is being built anew")
+        try:
+            return query(index)
+        except sqlite3.Error as error:
+            self._doubted = index
+            raise StorageError(f"{INDEX_NAME} is damaged, and is built anew: {error}") from error
+
+    def stop(self) -> None:
+        """Let `step` end soon. On any thread."""
+        self._stopping = True
+        if (index := self._index) is not None:
+            with suppress(sqlite3.ProgrammingError):  # it was closed this moment
+                index.interrupt()
+
+    def close(self) -> None:
+        """Blocks."""
+        index, self._index, self.rows = self._index, None, 0
+        if index is not None:
+            index.close()

@@ -1,0 +1,259 @@
+"""Keeps a member's archive files complete, sound and redacted. Sequences of `node.pipeline`: the same code is shipped and simulated.
+
+Invariants.
+
+- `stored` rows are durable, and it never falls while the process lives. A snapshot is published only when its mark is at most `stored`.
+- A start sets `stored` to the snapshot's mark. What the files hold beyond is ignored, and overwritten when the replay has made it again.
+- Only rows of committed entries are written, so writing them before a snapshot needs them is harmless.
+- One file is written at a time, checked by the hash, with the newest redaction that this member knows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator
+from functools import partial
+from typing import Any, Protocol
+
+from deskraft.node.archive import segments
+from deskraft.node.archive.segments import DamagedSegmentError
+from deskraft.node.archive.transfer import POLL_SECONDS, SegmentFetcher, SegmentSender, Send
+from deskraft.node.raft.core import Core
+from deskraft.node.sequences import OnThread, Pause, Sequence, Work
+from deskraft.node.storage.disk import Disk
+from deskraft.node.storage.disk_space import Room
+from deskraft.statemachine.archive.rows import ArchiveView, segment_of
+from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
+
+PATROL_SECONDS = 60.0  # between the checks of two segments
+RETRY_SECONDS = 1.0  # after no member could give a segment; doubled each time
+MAX_RETRY_SECONDS = 60.0
+ROW_BYTES = 250  # to judge whether rows fit on the disk
+
+Outcome = Generator[Work, Any, bool]
+
+
+class Host(Protocol):
+    """A part of `node.pipeline.Port`."""
+
+    def run(self, sequence: Sequence) -> None:
+        """Carry a sequence out."""
+
+    def note(self, message: str) -> None:
+        """A line for the log."""
+
+    def alarm(self, message: str) -> None:
+        """Something that people must look at."""
+
+
+class ArchiveKeeper:
+    """See the module."""
+
+    def __init__(
+        self,
+        host: Host,
+        disk: Disk,
+        room: Room,
+        core: Callable[[], Core],
+        send: Send,
+        monotonic: Callable[[], float],
+    ) -> None:
+        self._host = host
+        self._disk = disk
+        self._room = room
+        self._core = core
+        self._monotonic = monotonic
+        self.sender = SegmentSender(disk, send, host.run)
+        self.fetcher = SegmentFetcher(send, monotonic)
+        self._files = self._goal = (
+            core().state.archive.view()._replace(pending=())
+        )  # what they hold, and shall hold
+        self.damaged: dict[int, str] = {}  # by segment: why
+        self.fetched = 0  # segments
+        self._busy = False  # a file is being written
+        self._running: set[str] = set()
+        self._patrol_at = self._retry_at = 0.0
+        self._retry_seconds = RETRY_SECONDS
+        self._patrolled = 0
+        self._source = ""  # the member that gave the last segment
+
+    @property
+    def stored(self) -> int:
+        """How many rows are durable."""
+        return self._files.rows
+
+    def tick(self) -> None:
+        """Start what is due. Called in each turn."""
+        archive = self._core().state.archive
+        if not (archive.mark.rows or self._goal.rows):
+            return
+        now = self._monotonic()
+        if archive.pending_rows:
+            archive.release(self.stored)
+            if segment_of(archive.mark.rows) > segment_of(self.stored) and not self.obstacle():
+                self._start(self._store_full)
+        if (self.damaged or self.stored < self._goal.rows) and now >= self._retry_at:
+            self._start(self._fetch_missing)
+        if self.stored and now >= self._patrol_at:
+            self._patrol_at = now + PATROL_SECONDS
+            self._start(self._patrol)
+
+    def _start(self, task: Callable[[], Sequence]) -> None:
+        def once() -> Sequence:
+            yield from task()
+            self._running.discard(task.__name__)
+
+        if task.__name__ not in self._running:
+            self._running.add(task.__name__)
+            self._host.run(once())
+
+    def report(self, error: DamagedSegmentError) -> None:
+        """Somebody has found damage."""
+        if error.segment not in self.damaged and error.segment in self._files.segments:
+            self.damaged[error.segment] = str(error)
+            self._host.alarm(
+                f"{error}: it is fetched from another member. If none has it, restore it from a backup"
+            )
+
+    def obstacle(self) -> str:
+        """Why pending rows cannot be written now; "" when they can, or there are none."""
+        waiting = self._core().state.archive.mark.rows - self.stored
+        if waiting <= 0:
+            return ""
+        rewritten = self.stored % ARCHIVE_SEGMENT_ROWS
+        return self.damaged.get(segment_of(self.stored)) or self._room.shortage(
+            "the archive", (waiting + rewritten) * ROW_BYTES
+        )
+
+    # Writing.
+
+    def _turn(self) -> Sequence:
+        while self._busy:
+            yield Pause(POLL_SECONDS)
+
+    def _alone(self, task: Callable[[], object]) -> Sequence:
+        assert not self._busy, "after `_turn`"
+        self._busy = True
+        try:
+            yield OnThread(task)
+        finally:
+            self._busy = False
+
+    def _redacting(self, view: ArchiveView) -> ArchiveView:
+        known = (self._core().state.archive.view().redaction, self._goal.redaction)
+        return view._replace(redaction=max(known, key=lambda each: each.serial))
+
+    def _write(self, view: ArchiveView, segment: int, fetched: bytes = b"") -> Sequence:
+        """Write a segment from a fetched file, or from our own and the pending rows. Raises DamagedSegmentError."""
+        yield from self._turn()
+        if view.span(segment).stop < self._files.span(segment).stop:
+            return  # more of it was written meanwhile
+        view = self._redacting(view)
+
+        def task() -> None:
+            data = (
+                segments.checked(view, segment, fetched)
+                if fetched
+                else segments.content(self._disk, view, segment)
+            )
+            segments.write(self._disk, segment, data)
+
+        yield from self._alone(task)
+        if view.span(segment).stop > self.stored:
+            self._files = view.stored_through(segment)
+        if self.damaged.pop(segment, None):
+            self._host.note(f"{segments.name_of(segment)} is sound again")
+
+    def store(self, view: ArchiveView, rows: int) -> Outcome:
+        """Make at least that many of the view's rows durable. False when the last file has to be repaired first."""
+        try:
+            while self.stored < rows:
+                yield from self._write(view, segment_of(self.stored))
+        except DamagedSegmentError as error:
+            if error.segment not in self._files.segments:
+                raise  # no file was read: the rows in memory are wrong
+            self.report(error)
+            return False
+        return True
+
+    def _store_full(self) -> Sequence:
+        view = self._core().state.archive.view()
+        yield from self.store(view, view.rows - view.rows % ARCHIVE_SEGMENT_ROWS)
+
+    def redact(self, give_up: Callable[[], bool]) -> Outcome:
+        """Take from all files what the state has made anonymous. A damaged file is redacted when it is replaced."""
+        yield from self._turn()
+        yield from self._alone(partial(segments.remove_beyond, self._disk, self._files))
+        for segment in self._files.segments:
+            yield Pause(POLL_SECONDS)
+            yield from self._turn()
+            if give_up():
+                return False
+            try:
+                yield from self._alone(
+                    partial(segments.redact, self._disk, self._redacting(self._files), segment)
+                )
+            except DamagedSegmentError as error:
+                self.report(error)
+        return True
+
+    # Checking and fetching.
+
+    def _patrol(self) -> Sequence:
+        """See that all files are there, and check one by its hash: the newest first."""
+        view = self._files
+        names = set((yield OnThread(self._disk.names)))
+        for segment in view.segments:
+            if segments.name_of(segment) not in names:
+                self.report(DamagedSegmentError(segment, "is missing"))
+        self._patrolled = (self._patrolled - 1) % len(view.segments)
+        try:
+            yield OnThread(partial(segments.load, self._disk, view, self._patrolled))
+        except DamagedSegmentError as error:
+            self.report(error)
+
+    def want(self, view: ArchiveView, peer_id: str) -> None:
+        """Fetch what is missing of the archive of a snapshot that came from that peer."""
+        self._source, self._retry_at = peer_id, 0.0
+        if view.rows > self._goal.rows:
+            self._goal = view._replace(pending=())
+
+    def _fetch_missing(self) -> Sequence:
+        for segment in sorted(self.damaged, reverse=True):
+            yield from self._fetch(self._files, segment)
+        while self.stored < self._goal.rows:
+            segment = segment_of(self.stored)
+            if not (yield from self._fetch(self._goal, segment)):
+                self._host.note(
+                    f"{segments.name_of(segment)} could not be fetched; the leader's snapshot waits for it"
+                )
+                break
+        if self.damaged or self.stored < self._goal.rows:
+            self._retry_at = self._monotonic() + self._retry_seconds
+            self._retry_seconds = min(2 * self._retry_seconds, MAX_RETRY_SECONDS)
+        else:
+            self._retry_seconds = RETRY_SECONDS
+
+    def _fetch(self, view: ArchiveView, segment: int) -> Outcome:
+        if self._room.shortage("the archive", len(view.span(segment)) * ROW_BYTES):
+            return False
+        if (yield from self._take(view, segment, b"")):
+            return True  # it was fetched before a restart, or an operator has put it there
+        core = self._core()
+        for peer_id in sorted(
+            core.linked, key=lambda each: (not core.reachable(each), each != self._source, each)
+        ):
+            data = yield from self.fetcher.fetch(peer_id, segment)
+            if data and (yield from self._take(view, segment, data)):
+                self._source = peer_id
+                self.fetched += 1
+                return True
+        return False
+
+    def _take(self, view: ArchiveView, segment: int, fetched: bytes) -> Outcome:
+        try:
+            yield from self._write(view, segment, fetched)
+        except DamagedSegmentError as error:
+            if fetched:
+                self._host.note(f"a fetched file was refused: {error}")
+            return False
+        return True

@@ -1,0 +1,250 @@
+"""Reads of the archive for the event loop. SQLite, files and decoding run on threads.
+
+Each read takes an `ArchiveView`. Whoever takes it together with what they need of the state, with no `await` between, sees each booking exactly once.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import AsyncIterator, Callable, Collection, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import cache, cached_property, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from deskraft.node.archive import segments
+from deskraft.node.archive.segments import DamagedSegmentError
+from deskraft.node.errors import StorageError
+from deskraft.node.replica import UnavailableError
+from deskraft.node.storage.disk import Disk
+from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts
+from deskraft.statemachine.records import Booking
+from deskraft.statemachine.state import State
+
+if TYPE_CHECKING:
+    from deskraft.node.archive.index import Index
+    from deskraft.node.archive.indexer import Indexer
+
+READ_THREADS = 2
+MAX_READS = 256  # under way; more are refused
+MAX_CACHED_ROWS = 16_384
+BLOCKS_A_TURN = 32
+SCANNED_A_TURN = 512
+WAIT_SECONDS = 2.0  # for the index to catch up
+WAIT_ROWS = 100_000  # further behind, waiting is of no use
+LOOK_SECONDS = 1.0
+REDACT_EVERY_MS = 10 * 60_000  # at most: it rewrites the index
+ANY_TIME = (0, 1 << 40)
+
+T = TypeVar("T")
+Ranges = Mapping[str, tuple[int, int]]  # by space: half-open, of cells
+log = logging.getLogger("deskraft.archive")
+
+
+class Wanted(NamedTuple):
+    """Which of a user's rows. `status` is that of `Facts`; None is any booking. Ranges are half-open, of cells."""
+
+    status: str | None = None
+    space_id: str | None = None
+    starts: tuple[int, int] = ANY_TIME
+    ends: tuple[int, int] = ANY_TIME
+
+
+class ArchiveReader:
+    """Reads raise UnavailableError when this member cannot answer now; another one may. Costs nothing while the archive is empty."""
+
+    def __init__(self, disk: Disk, folder: Path, report: Callable[[DamagedSegmentError], None]) -> None:
+        self._disk = disk
+        self._folder = folder
+        self._report = report
+        self._writer = ThreadPoolExecutor(1, "archive-index")
+        self._readers = ThreadPoolExecutor(READ_THREADS, "archive-read")
+        self._step: asyncio.Task[None] | None = None
+        self._reads = 0
+        self._cached: dict[int, Row] = {}  # by number; redacted after they are taken from here
+        self._closed = False
+        self.trouble = ""  # why the last step of indexing failed
+
+    @cached_property
+    def _indexer(self) -> Indexer:
+        from deskraft.node.archive.indexer import Indexer  # loads SQLite
+
+        return Indexer(self._disk, self._folder)
+
+    @property
+    def indexed_rows(self) -> int:
+        """How many rows can be searched."""
+        return 0 if self._step is None else self._indexer.rows
+
+    def has_redacted(self, state: State) -> bool:
+        """Whether the index holds nothing that the state has made anonymous."""
+        serial = state.archive.mark.redactions
+        return not serial or self._indexer.redactions >= serial
+
+    async def keep_up(self, state: Callable[[], State], now_ms: Callable[[], int]) -> None:
+        """Index and redact in the background, until cancelled."""
+        redact_at_ms = 0
+        while True:
+            if state().archive.mark.rows:
+                view = state().archive.view()
+                redact = not self.has_redacted(state()) and now_ms() >= redact_at_ms
+                if redact or not self._indexer.covers(view):
+                    await asyncio.shield(self._advance(view, redact))
+                    if redact and self._indexer.redactions >= view.redaction.serial:
+                        self._cached = {}
+                        redact_at_ms = min(now_ms(), state().archive.mark.redacted_at_ms) + REDACT_EVERY_MS
+                    if not (self.trouble or self._indexer.covers(view)):
+                        continue
+            await asyncio.sleep(LOOK_SECONDS)
+
+    def _advance(self, view: ArchiveView, redact: bool) -> asyncio.Task[None]:
+        """The step of indexing that is under way, or a new one."""
+
+        async def step(indexer: Indexer) -> None:
+            try:
+                await self._on(self._writer, lambda: indexer.step(view, redact))
+                self.trouble = ""
+            except UnavailableError as error:
+                if str(error) != self.trouble:
+                    log.warning("%s", error)
+                self.trouble = str(error)
+
+        if self._step is None or self._step.done():
+            self._step = asyncio.create_task(step(self._indexer))
+        return self._step
+
+    async def _on(self, threads: ThreadPoolExecutor, task: Callable[[], T]) -> T:
+        if self._closed or self._reads >= MAX_READS:
+            raise UnavailableError("this node takes no more reads of its archive now")
+        self._reads += 1
+        try:
+            return await asyncio.get_running_loop().run_in_executor(threads, task)
+        except (StorageError, OSError) as error:
+            if isinstance(error, DamagedSegmentError):
+                self._report(error)
+            why = error.strerror if isinstance(error, OSError) else error
+            raise UnavailableError(f"this node cannot read its archive now: {why}") from None
+        finally:
+            self._reads -= 1
+
+    async def _search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
+        indexer, give_up_at = self._indexer, time.monotonic() + WAIT_SECONDS
+        while not indexer.covers(view):
+            step = self._advance(view, False)
+            if view.rows - indexer.rows > WAIT_ROWS or time.monotonic() >= give_up_at:
+                raise UnavailableError(
+                    f"this node has indexed {indexer.rows} of the {view.rows} rows of its archive"
+                )
+            await asyncio.wait([step], timeout=give_up_at - time.monotonic())
+            if step.done() and self.trouble:
+                raise UnavailableError(self.trouble)
+        return await self._on(self._readers, lambda: indexer.search(view, query))
+
+    def _rows(self, view: ArchiveView, numbers: list[int]) -> list[Row]:
+        if len(self._cached) >= MAX_CACHED_ROWS:
+            self._cached = {}
+        cached, block = self._cached, cache(partial(segments.load_block, self._disk, view))
+        for number in numbers:
+            if number not in cached:
+                first = segments.block_start(view, number)
+                cached[number] = block(first)[number - first]
+        return view.redaction.applied([cached[number] for number in numbers])
+
+    async def with_ids(self, view: ArchiveView, ids: Collection[str]) -> dict[str, Row]:
+        """The rows of those of these bookings or series that are archived."""
+        if not (view.rows and ids):
+            return {}
+        rows = await self._search(view, lambda index: self._rows(view, index.with_ids(ids, view.rows)))
+        return {found: row for row in rows if (found := decode_facts(row.facts).id) in ids}
+
+    async def owned(
+        self,
+        view: ArchiveView,
+        user_id: str,
+        wanted: Wanted,
+        positions: range,
+        limit: int,
+        opened: Callable[[Row], T | None],
+    ) -> list[tuple[int, T | None]]:
+        """A user's newest rows among `positions`, newest first, each with its position. None stands for one that is theirs no longer."""
+
+        def query(index: Index) -> list[tuple[int, T | None]]:
+            found = index.owned(user_id, wanted, positions, limit, view.rows)[::-1]
+            rows = self._rows(view, [number for _, number in found])
+            return [
+                (position, opened(row) if row.owner == user_id else None)
+                for (position, _), row in zip(found, rows, strict=True)
+            ]
+
+        return await self._search(view, query)
+
+    async def beginning_in(
+        self, view: ArchiveView, ranges: Ranges, ends_after: int = 0
+    ) -> AsyncIterator[list[Booking]]:
+        """The archived bookings that begin in these ranges and end after a cell, some hundreds at a time."""
+
+        def blocks_of(index: Index) -> list[int]:
+            return sorted(
+                {
+                    block
+                    for space_id, cells in ranges.items()
+                    for block in index.blocks(space_id, *cells, ends_after, view.rows)
+                }
+            )
+
+        def read(blocks: list[int]) -> list[Booking]:
+            rows = list(segments.load_blocks(self._disk, view, blocks))
+            return [
+                each
+                for each in map(booking_of, view.redaction.applied(rows))
+                if each and each.end_cell > ends_after and _begins_in(each, ranges)
+            ]
+
+        blocks = await self._search(view, blocks_of) if view.rows else []
+        for at in range(0, len(blocks), BLOCKS_A_TURN):
+            yield await self._on(self._readers, partial(read, blocks[at : at + BLOCKS_A_TURN]))
+
+    async def taken(
+        self, view: ArchiveView, space_id: str, seat_ids: list[str], first_cell: int, end_cell: int
+    ) -> dict[str, int]:
+        """By seat, the cells that archived bookings took; bit 0 is `first_cell`. May include bookings that settled after the view."""
+        if not view.rows:
+            return dict.fromkeys(seat_ids, 0)
+        return await self._search(view, lambda index: index.taken(space_id, seat_ids, first_cell, end_cell))
+
+    async def segment(self, view: ArchiveView, segment: int) -> bytes:
+        """A checked and redacted file, for a backup."""
+        return await self._on(self._readers, lambda: segments.content(self._disk, view, segment))
+
+    def close(self) -> Future[object] | None:
+        """End the threads. The future, if there was an index, says when it is closed."""
+        closed: Future[object] | None = None
+        if self._step is not None and not self._closed:
+            self._indexer.stop()
+            closed = self._writer.submit(self._indexer.close)
+        self._closed = True
+        self._writer.shutdown(wait=False)
+        self._readers.shutdown(wait=False)
+        return closed
+
+
+async def scan(state: State, archive: ArchiveReader | None, ranges: Ranges) -> AsyncIterator[list[Booking]]:
+    """All bookings that begin in these ranges, each once: those of the state, then the archived ones. The state may go on meanwhile."""
+    seen: set[str] = set()
+    for ids in state.bookings.ids.view().runs(SCANNED_A_TURN):
+        found = [each for each in map(state.bookings.by_id.get, ids) if each and _begins_in(each, ranges)]
+        seen.update(each.id for each in found)
+        yield found
+        await asyncio.sleep(0)
+    if not state.archive.mark.rows:
+        return
+    assert archive is not None, "a state with an archive has a reader"
+    async for found in archive.beginning_in(state.archive.view(), ranges):
+        yield [each for each in found if each.id not in seen]
+
+
+def _begins_in(booking: Booking, ranges: Ranges) -> bool:
+    first, end = ranges.get(booking.space_id, (0, 0))
+    return first <= booking.start_cell < end

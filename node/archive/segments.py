@@ -1,0 +1,197 @@
+"""The files of the archive. Everything here blocks.
+
+    archive-<segment>.arc: "DKRARCH1" | number of blocks u32 | offset u32 of each block and of the end | blocks
+    block: CRC-32 u32 | zlib of a msgpack array of up to BLOCK_ROWS rows
+
+The CRC is seeded with the rolling hash before the segment and the block's number, so a block that is read by itself is known to belong there.
+A file is never changed in place: it is written under another name, synced and renamed. Rows beyond those that the reader expects are ignored.
+"""
+
+from __future__ import annotations
+
+import errno
+import struct
+import zlib
+from collections.abc import Iterator
+from itertools import accumulate, groupby, pairwise
+
+from msgspec import msgpack
+
+from deskraft.node.errors import StorageError
+from deskraft.node.storage.disk import Disk
+from deskraft.statemachine.archive.rows import ArchiveView, Row, chained, segment_of
+
+MAGIC = b"DKRARCH1"
+BLOCK_ROWS = 16  # what is read and inflated for one row
+MAX_BLOCK_BYTES = 4 << 20  # a damaged offset must not allocate gigabytes
+_HEAD_BYTES = len(MAGIC) + 4
+_PREFIX, _SUFFIX, _PART = "archive-", ".arc", "archive.part"
+
+_decode = msgpack.Decoder(list[Row]).decode
+
+
+class DamagedSegmentError(StorageError):
+    """A file of the archive is not what the state says."""
+
+    def __init__(self, segment: int, why: str) -> None:
+        super().__init__(f"{name_of(segment)} {why}")
+        self.segment = segment
+
+
+def name_of(segment: int) -> str:
+    """The name of its file."""
+    return f"{_PREFIX}{segment:08d}{_SUFFIX}"
+
+
+def _crc(view: ArchiveView, segment: int, block: int, body: bytes) -> bytes:
+    return zlib.crc32(body, zlib.crc32(view.hashes[segment], block)).to_bytes(4, "little")
+
+
+def pack(view: ArchiveView, segment: int, rows: list[Row]) -> bytes:
+    """The content of a file."""
+    bodies = (
+        zlib.compress(msgpack.encode(rows[at : at + BLOCK_ROWS]), 1) for at in range(0, len(rows), BLOCK_ROWS)
+    )
+    blocks = [_crc(view, segment, number, body) + body for number, body in enumerate(bodies)]
+    offsets = accumulate(map(len, blocks), initial=_HEAD_BYTES + 4 * (len(blocks) + 1))
+    return b"".join((MAGIC, struct.pack(f"<{len(blocks) + 2}I", len(blocks), *offsets), *blocks))
+
+
+def _unpack_block(view: ArchiveView, segment: int, block: int, data: bytes) -> list[Row]:
+    if data[:4] != _crc(view, segment, block, data[4:]):
+        raise DamagedSegmentError(segment, "is damaged, or of another cluster")
+    try:
+        return _decode(zlib.decompress(data[4:]))
+    except (zlib.error, ValueError) as error:
+        raise DamagedSegmentError(segment, f"is damaged ({error})") from error
+
+
+def unpack(view: ArchiveView, segment: int, data: bytes) -> list[Row]:
+    """All rows of a file, checked by CRC only. Raises DamagedSegmentError."""
+    blocks = int.from_bytes(data[len(MAGIC) : _HEAD_BYTES], "little")
+    if not data.startswith(MAGIC) or len(data) < _HEAD_BYTES + 4 * (blocks + 1):
+        raise DamagedSegmentError(segment, "is damaged: it does not begin like a segment")
+    rows: list[Row] = []
+    for block, (first, end) in enumerate(pairwise(struct.unpack_from(f"<{blocks + 1}I", data, _HEAD_BYTES))):
+        rows += _unpack_block(view, segment, block, data[first:end])
+    return rows
+
+
+def proved(view: ArchiveView, segment: int, found: list[Row]) -> list[Row]:
+    """The view's rows of a segment, from those of a file and the pending ones: checked by the hash, and redacted. Raises DamagedSegmentError."""
+    span = view.span(segment)
+    pending = view.pending_in(span)
+    stored = len(span) - len(pending)
+    if len(found) < stored:
+        raise DamagedSegmentError(segment, f"is an older copy: it has {len(found)} of {stored} rows")
+    rows = [*found[:stored], *pending]
+    if chained(view.hashes[segment], rows) != view.hashes[segment + 1]:
+        raise DamagedSegmentError(segment, "has other rows than the cluster has archived")
+    return view.redaction.applied(rows)
+
+
+def checked(view: ArchiveView, segment: int, data: bytes) -> bytes:
+    """A file with exactly the `proved` rows, made from `data`, which is empty when all are pending. Raises DamagedSegmentError."""
+    found = unpack(view, segment, data) if data else []
+    rows = proved(view, segment, found)
+    return data if rows == found else pack(view, segment, rows)
+
+
+def read(disk: Disk, segment: int, offset_bytes: int = 0, size_bytes: int = -1) -> bytes:
+    """Unchecked bytes. Raises DamagedSegmentError when the file is at fault, else OSError."""
+    try:
+        return disk.read(name_of(segment), offset_bytes, size_bytes)
+    except FileNotFoundError:
+        raise DamagedSegmentError(segment, "is missing") from None
+    except OSError as error:
+        if error.errno != errno.EIO:
+            raise
+        raise DamagedSegmentError(segment, f"cannot be read ({error.strerror})") from error
+
+
+def load(disk: Disk, view: ArchiveView, segment: int) -> list[Row]:
+    """The `proved` rows of a segment."""
+    has_file = view.stored > view.span(segment).start
+    return proved(view, segment, unpack(view, segment, read(disk, segment)) if has_file else [])
+
+
+def content(disk: Disk, view: ArchiveView, segment: int) -> bytes:
+    """The `checked` file of a segment."""
+    return checked(view, segment, read(disk, segment) if view.stored > view.span(segment).start else b"")
+
+
+def contents(disk: Disk, view: ArchiveView) -> Iterator[bytes]:
+    """The same of every segment."""
+    return (content(disk, view, segment) for segment in view.segments)
+
+
+def block_start(view: ArchiveView, row_number: int) -> int:
+    """The number of the first row in a row's block."""
+    return row_number - (row_number - view.span(segment_of(row_number)).start) % BLOCK_ROWS
+
+
+def load_block(disk: Disk, view: ArchiveView, first: int, count: int = 1) -> list[Row]:
+    """The rows of `count` blocks of a segment, from row `first`. The caller redacts them. Raises DamagedSegmentError."""
+    segment = segment_of(first)
+    whole = view.span(segment)
+    span, at = range(first, min(first + count * BLOCK_ROWS, whole.stop)), first - whole.start
+    pending = view.pending_in(span)
+    stored = len(span) - len(pending)
+    rows = _read_blocks(disk, view, segment, at // BLOCK_ROWS, -(-stored // BLOCK_ROWS)) if stored else []
+    if (
+        len(rows) < stored
+    ):  # damage, or the file was replaced between two reads: one read of all of it tells which
+        return load(disk, view, segment)[at : at + len(span)]
+    return [*rows[:stored], *pending]
+
+
+def load_blocks(disk: Disk, view: ArchiveView, firsts: list[int]) -> Iterator[Row]:
+    """The same of several, in rising order. Neighbours are read together."""
+    for _, group in groupby(
+        enumerate(firsts), lambda each: (segment_of(each[1]), each[1] - each[0] * BLOCK_ROWS)
+    ):
+        run = [first for _, first in group]
+        yield from load_block(disk, view, run[0], len(run))
+
+
+def _read_blocks(disk: Disk, view: ArchiveView, segment: int, block: int, count: int) -> list[Row]:
+    rows: list[Row] = []
+    try:
+        offsets = struct.unpack(
+            f"<{count + 1}I", read(disk, segment, _HEAD_BYTES + 4 * block, 4 * (count + 1))
+        )
+        base = offsets[0]
+        data = read(disk, segment, base, min(abs(offsets[-1] - base), MAX_BLOCK_BYTES))
+        for number, (first, end) in enumerate(pairwise(offsets), block):
+            rows += _unpack_block(view, segment, number, data[first - base : end - base])
+    except (DamagedSegmentError, struct.error):
+        return []
+    return rows
+
+
+def write(disk: Disk, segment: int, data: bytes) -> None:
+    """Make a file durable, whole or not at all. One call at a time."""
+    file = disk.create(_PART)
+    try:
+        file.write(data, 0)
+        file.sync()
+    finally:
+        file.close()
+    disk.rename(_PART, name_of(segment))
+    disk.sync_directory()
+
+
+def redact(disk: Disk, view: ArchiveView, segment: int) -> None:
+    """Rewrite a file if it holds what the view redacts, or rows beyond the view. Raises DamagedSegmentError."""
+    found = unpack(view, segment, read(disk, segment))
+    if view.redaction.applied(found[: len(view.span(segment))]) != found:
+        write(disk, segment, pack(view, segment, proved(view, segment, found)))
+
+
+def remove_beyond(disk: Disk, view: ArchiveView) -> None:
+    """Remove what a crash has left behind the view's last segment."""
+    first = name_of(len(view.segments))
+    for name in disk.names():
+        if name == _PART or (name.startswith(_PREFIX) and name.endswith(_SUFFIX) and name >= first):
+            disk.remove(name)
+    disk.sync_directory()

@@ -1,0 +1,128 @@
+"""Segments from one member to another. Any member serves any other; the receiver checks them by the hashes in its own state.
+
+The receiver asks for one chunk at a time and sizes it to the link, so the transfer paces itself and goes on after a cut.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Callable, Generator
+from typing import Any
+
+from deskraft.node.archive import segments
+from deskraft.node.raft.guards import ProtocolError
+from deskraft.node.raft.messages import ArchiveChunk, ArchiveWant, Message
+from deskraft.node.sequences import OnThread, Pause, Sequence, Work
+from deskraft.node.storage.disk import Disk
+from deskraft.statemachine.archive.rows import ArchiveView
+
+MIN_ARCHIVE_CHUNK_BYTES = 8 << 10
+MAX_ARCHIVE_CHUNK_BYTES = 512 << 10
+ROUND_TRIP_SECONDS = 0.25  # aimed at: longer chunks would hold up heartbeats
+ASK_AGAIN_SECONDS = 1.0
+ATTEMPTS = 3  # without an answer; then another member is asked
+POLL_SECONDS = 0.01
+
+Send = Callable[[str, Message], None]
+
+
+class SegmentSender:
+    """Holds at most one segment in memory for each peer."""
+
+    def __init__(self, disk: Disk, send: Send, run: Callable[[Sequence], None]) -> None:
+        self._disk = disk
+        self._send = send
+        self._run = run
+        self._held: dict[str, tuple[int, bytes, int]] = {}  # segment, content, CRC
+        self._loading: set[str] = set()
+
+    def on_want(self, peer_id: str, want: ArchiveWant, view: ArchiveView) -> None:
+        """Answer with a chunk; an empty one when this member does not have the segment."""
+        if min(want.segment, want.offset_bytes, want.size_bytes - 1) < 0:
+            raise ProtocolError("a part of the archive is wanted that cannot exist")
+        held = self._held.get(peer_id)
+        if want.offset_bytes and held is not None and held[0] == want.segment:
+            self._answer(peer_id, want)
+        elif peer_id not in self._loading:
+            self._loading.add(peer_id)
+            self._run(self._load(peer_id, want, view))
+
+    def _load(self, peer_id: str, want: ArchiveWant, view: ArchiveView) -> Sequence:
+        self._held[peer_id] = yield OnThread(lambda: self._content(view, want.segment))
+        self._loading.discard(peer_id)
+        self._answer(peer_id, want)
+
+    def _content(self, view: ArchiveView, segment: int) -> tuple[int, bytes, int]:
+        try:
+            is_pending = segment in view.segments and view.stored < view.span(segment).stop
+            data = (
+                segments.content(self._disk, view, segment)
+                if is_pending
+                else segments.read(self._disk, segment)
+            )
+        except segments.DamagedSegmentError:
+            data = b""
+        return segment, data, zlib.crc32(data)
+
+    def _answer(self, peer_id: str, want: ArchiveWant) -> None:
+        segment, data, crc = self._held[peer_id]
+        end = want.offset_bytes + min(want.size_bytes, MAX_ARCHIVE_CHUNK_BYTES)
+        if end >= len(data):
+            del self._held[peer_id]
+        self._send(
+            peer_id, ArchiveChunk(segment, want.offset_bytes, len(data), crc, data[want.offset_bytes : end])
+        )
+
+
+class SegmentFetcher:
+    """Fetches one segment at a time."""
+
+    def __init__(self, send: Send, monotonic: Callable[[], float]) -> None:
+        self._send = send
+        self._monotonic = monotonic
+        self._peer_id = ""  # whose answer is awaited
+        self._segment = -1
+        self._data = bytearray()
+        self._crc = 0
+        self._chunk_bytes = MIN_ARCHIVE_CHUNK_BYTES
+        self._asked_at = 0.0
+        self._unanswered = 0
+
+    def fetch(self, peer_id: str, segment: int) -> Generator[Work, Any, bytes]:
+        """The peer's file, unchecked; empty when it has none or does not answer. What has arrived is kept for the next call."""
+        if segment != self._segment:
+            self._data.clear()
+        self._peer_id, self._segment, self._unanswered = peer_id, segment, 0
+        self._ask()
+        while self._peer_id:
+            if self._monotonic() > self._asked_at + ASK_AGAIN_SECONDS:
+                if self._unanswered >= ATTEMPTS:
+                    self._peer_id = ""
+                    return b""
+                self._chunk_bytes = MIN_ARCHIVE_CHUNK_BYTES
+                self._ask()
+            yield Pause(POLL_SECONDS)
+        data, self._data = self._data, bytearray()
+        return bytes(data)
+
+    def _ask(self) -> None:
+        self._asked_at = self._monotonic()
+        self._unanswered += 1
+        self._send(self._peer_id, ArchiveWant(self._segment, len(self._data), self._chunk_bytes))
+
+    def on_chunk(self, peer_id: str, chunk: ArchiveChunk) -> None:
+        """Keep a chunk, and ask for the next."""
+        if (peer_id, chunk.segment, chunk.offset_bytes) != (self._peer_id, self._segment, len(self._data)):
+            return
+        if self._data and chunk.crc != self._crc:
+            self._data.clear()  # another file than the one that was begun
+        else:
+            self._data += chunk.data
+        is_fast = self._unanswered == 1 and self._monotonic() - self._asked_at < ROUND_TRIP_SECONDS
+        wanted_bytes = self._chunk_bytes * 2 if is_fast else self._chunk_bytes // 2
+        self._chunk_bytes = min(max(wanted_bytes, MIN_ARCHIVE_CHUNK_BYTES), MAX_ARCHIVE_CHUNK_BYTES)
+        self._crc, self._unanswered = chunk.crc, 0
+        if len(self._data) >= chunk.total_bytes:
+            self._peer_id = ""
+        else:
+            self._ask()

@@ -1,0 +1,203 @@
+"""In some worlds bookings settle within seconds and segments hold a few rows: the archive is written, fetched and redacted all the time.
+
+Time does not reach the end of a booking here, so only cancelled ones settle. Clients and judges read across the seam from a member's own
+files and pending rows; the SQLite index is not simulated. Members die at the archive's failpoints, and lose or spoil its files.
+"""
+
+from __future__ import annotations
+
+import random
+from collections import ChainMap
+from collections.abc import Iterator, Mapping
+from itertools import count
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from deskraft.node.archive import segments
+from deskraft.statemachine.archive.answers import answer_to
+from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of
+from deskraft.statemachine.commands import (
+    BookFor,
+    BookSeat,
+    CancelBooking,
+    Command,
+    DayGrid,
+    OpenSession,
+    RegisterUser,
+)
+from deskraft.statemachine.commands.accounts import EraseAccount
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records import CELLS_PER_DAY, Booking
+from deskraft.statemachine.state import State
+from scripts.tools.simulator.events import stream
+from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.simulator.nemesis.failpoints import archive_points
+from scripts.tools.simulator.workloads.clients import BIRTH_AT, FIRST_DAY, Operation
+
+if TYPE_CHECKING:
+    from scripts.tools.simulator.world import World
+
+ARCHIVES_SOON = {
+    "deskraft.statemachine.limits.ARCHIVE_AFTER_MS": 1_400,
+    "deskraft.statemachine.limits.ARCHIVE_STEP": 1,
+    "deskraft.statemachine.limits.ARCHIVE_SEGMENT_ROWS": 5,
+    "deskraft.node.archive.segments.BLOCK_ROWS": 2,
+    "deskraft.node.archive.transfer.MIN_ARCHIVE_CHUNK_BYTES": 100,
+    "deskraft.node.archive.transfer.MAX_ARCHIVE_CHUNK_BYTES": 400,
+    "deskraft.node.archive.keeper.PATROL_SECONDS": 0.5,
+    "deskraft.node.archive.keeper.MAX_RETRY_SECONDS": 1.0,
+}
+REPAIR_SECONDS = 2.0  # from an alarm, in the calm
+STRIKE_SECONDS = 6.0  # on average, between two faults of the archive
+
+
+class Archives:
+    """The faults of the members' archives, and what is read there."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._dice: random.Random = stream(world.seed, "archive")
+        self._harmed: set[int] = set()  # segments; each on one member only
+        self._told_at: dict[str, float] = {}  # by the damage
+        self._read: dict[tuple[object, ...], dict[str, Booking]] = {}
+
+    def start(self) -> None:
+        """In the worlds that have an archive."""
+        world = self._world
+        if world.settings.archives and world.settings.faults:
+            world.at(self._dice.expovariate(1 / STRIKE_SECONDS), self._strike)
+            world.at(BIRTH_AT + 1, lambda: self._visit(self._leavers()))
+
+    def _leavers(self) -> Iterator[tuple[Command, str, float]]:
+        """People who book a day that nobody reads, cancel, and erase their account: each command, its user, and the pause behind it."""
+        for number in count():
+            user, cell = f"leaver{number}", FIRST_DAY + 30 * CELLS_PER_DAY
+            yield RegisterUser(user, user, user, "hash"), "", 0.0
+            yield OpenSession(f"s-{user}", user, "hash", "", 10**10), "", 0.0
+            grid = DayGrid(self._world.clients.revision() or "", 12, ((cell, 1),))
+            yield BookFor("", "", "a note", BookSeat(user, "hq", "A0", cell, 1, grid)), user, 0.0
+            yield CancelBooking(user), user, self._dice.uniform(1.0, 8.0)
+            yield EraseAccount("hash"), user, 2.0
+
+    def _visit(self, steps: Iterator[tuple[Command, str, float]]) -> None:
+        world = self._world
+        if not world.calm:
+            command, user, pause = next(steps)
+            operation = Operation(
+                f"leave{len(world.operations)}", "leave", command, world.now, again=("not-born",)
+            )
+            world.clients.begin(
+                operation,
+                user or "x",
+                user and f"s-{user}",
+                lambda: world.at(pause, lambda: self._visit(steps)),
+            )
+
+    def _strike(self) -> None:
+        world, dice = self._world, self._dice
+        if world.calm:
+            return
+        world.at(dice.expovariate(1 / STRIKE_SECONDS), self._strike)
+        if dice.random() < 0.6:
+            world.failpoints.arm(dice.choice(archive_points()))
+            return
+        # Only what all have, where no disk will be the last one.
+        full = min(
+            0 if node.pipeline is None else len(node.pipeline.archive._files.segments) - 1
+            for node in world.nodes.values()
+            if not node.no_place
+        )
+        if full <= 0 or world.settings.few_voters or world.settings.loses_disks:
+            return
+        segment, victim = (
+            dice.randrange(full),
+            dice.choice([node for node in world.nodes.values() if node.alive]),
+        )
+        if segment not in self._harmed:
+            self._harmed.add(segment)
+            world.note(f"{victim.node_id}: {victim.disk.harm(segments.name_of(segment), dice)}")
+
+    def has_cause(self, alarm: str) -> bool:
+        """Whether it tells of a fault that there was."""
+        self._told_at[alarm.partition(": it is fetched")[0]] = self._world.now
+        unreadable = alarm.startswith("archive-") and " cannot be read " in alarm
+        return unreadable or alarm.startswith(tuple(map(segments.name_of, self._harmed)))
+
+    def bookings(self, state: State) -> Mapping[str, Booking]:
+        """All that the member with this state has, archived or not. Raises ViolationError."""
+        if not state.archive.mark.rows:
+            return state.bookings.by_id
+        node = next(
+            node for node in self._world.nodes.values() if node.core is not None and node.core.state is state
+        )
+        view = state.archive.view()
+        archived: dict[str, Booking] = {}
+        for segment in view.segments:
+            archived |= self._segment(node, view, segment)
+        if len(archived) != state.archive.mark.bookings or not archived.keys().isdisjoint(
+            state.bookings.by_id
+        ):
+            raise ViolationError(f"{node.node_id} shows a booking twice")
+        return ChainMap(state.bookings.by_id, archived)
+
+    def _segment(self, node: SimNode, view: ArchiveView, segment: int) -> dict[str, Booking]:
+        """Where a fault has harmed the file, the member is told as by its reader, and the client asks another one."""
+        for source in (node, *self._world.nodes.values()):
+            data = (
+                source.disk.peek(segments.name_of(segment)) if view.stored > view.span(segment).start else b""
+            )
+            key = (
+                data,
+                view.hashes[segment + 1],
+                *view.pending_in(view.span(segment)),
+                view.redaction.serial,
+            )
+            try:
+                if key not in self._read:
+                    rows = segments.proved(view, segment, _rows(view, segment, data))
+                    self._read[key] = {each.id: each for each in map(booking_of, rows) if each}
+                return self._read[key]
+            except segments.DamagedSegmentError as error:
+                if segment not in self._harmed:
+                    raise ViolationError(f"{node.node_id} has lost archived rows: {error}") from None
+                if source is node and node.pipeline is not None:
+                    node.pipeline.archive.report(error)
+        raise ViolationError(f"nobody has {segments.name_of(segment)}")
+
+    def resolved(self, state: State, command: Command, outcome: Outcome) -> Outcome:
+        """What the API makes of `not-live` when the owner cancels again."""
+        if outcome.code != "not-live" or not isinstance(command, CancelBooking):
+            return outcome
+        booking = self.bookings(state).get(command.booking_id)
+        if booking is None:
+            return replace(outcome, code="booking-not-found")
+        code = answer_to(command, booking, state.now_ms, is_staff=False)
+        return replace(outcome, code=code, result=booking if code == "ok" else None)
+
+    def judge(self, node: SimNode) -> None:
+        """In the end: every row is there, known damage is repaired, and no file names somebody whom the disk is said to have forgotten."""
+        assert node.pipeline is not None
+        state = node.pipeline.core.state
+        if any(
+            self._told_at.get(why, 0.0) < self._world.now - REPAIR_SECONDS
+            for why in node.pipeline.archive.damaged.values()
+        ):
+            raise ViolationError(
+                f"{node.node_id} has not repaired its archive: {node.pipeline.archive.damaged}"
+            )
+        self.bookings(state)
+        view, through_ms = state.archive.view(), node.pipeline.forgetting.through_ms
+        forgotten = {
+            each for each in state.archive.erased if state.accounts.users[each].created_at_ms <= through_ms
+        }
+        for segment in set(view.segments) - node.pipeline.archive.damaged.keys():
+            if any(
+                row.owner in forgotten
+                for row in _rows(view, segment, node.disk.peek(segments.name_of(segment)))
+            ):
+                raise ViolationError(f"the archive of {node.node_id} remembers who was erased")
+
+
+def _rows(view: ArchiveView, segment: int, data: bytes) -> list[Row]:
+    return segments.unpack(view, segment, data) if data else []

@@ -1,0 +1,1 @@
+"""Bookings that have left the state: see docs/internals/archive.md."""

@@ -1,0 +1,33 @@
+"""What a command gets whose booking is archived: `apply` says `not-live`, and the node that was asked goes on here.
+
+An archived booking never changes, so these answers need no place in the log. They are those of the rules, except that a note is refused.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.commands import AnswerRequest, CancelBooking, Command
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.records import CELL_MS, LIVE, Booking
+
+
+def answer_to(command: Command, booking: Booking, now_ms: int, *, is_staff: bool) -> Code:
+    """For somebody who may see the booking."""
+    if isinstance(command, AnswerRequest):
+        if not is_staff:
+            return "forbidden"
+        return (
+            "ok" if booking.status == ("confirmed" if command.approved else "declined") else "not-requested"
+        )
+    if isinstance(command, CancelBooking):
+        if booking.status == "cancelled":
+            return "ok"
+        if command.revision not in ("", booking.revision):
+            return "booking-changed"
+        if booking.end_cell * CELL_MS <= now_ms:
+            return "booking-completed"
+    return too_late(booking)
+
+
+def too_late(booking: Booking) -> Code:
+    """Why it cannot be changed."""
+    return "booking-completed" if booking.status in LIVE else "booking-cancelled"

@@ -1,0 +1,171 @@
+"""The rows of the archive and their rolling hash.
+
+A row has a public part, which statistics need, and a salted personal part. The hash covers the public part and a *commitment* to the personal one.
+Redacting a row puts the commitment in place of the personal part: the hash stays the same, and without the salt no guess can be checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from hashlib import blake2s
+from typing import Literal, NamedTuple
+
+from msgspec import msgpack
+
+from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
+from deskraft.statemachine.records import (
+    CELL_MS,
+    ERASED,
+    Booking,
+    BookingChange,
+    BookingDetails,
+    BookingStatus,
+    FullBooking,
+    Record,
+    Series,
+)
+
+REDACTED_REVISION = "0.0"  # the real one would lead to the event that names the person
+
+
+class Facts(Record, frozen=True):
+    """The public part. A series has the place and time of the last of its bookings that settled."""
+
+    id: str
+    space_id: str
+    seat_id: str
+    start_cell: int
+    end_cell: int
+    status: Literal[BookingStatus, "series"]
+    created_at_ms: int
+    cancelled_at_ms: int
+
+
+class Personal(Record, frozen=True):
+    """The personal part. `position` counts the owner's bookings, or series, from 0 in the order in which they were made."""
+
+    salt: bytes
+    position: int
+    revision: str
+    details: BookingDetails | None = None
+    steps: tuple[BookingChange, ...] = ()
+    series: Series | None = None
+
+
+class Row(Record, frozen=True):
+    """Encoded `Facts` and `Personal`. A redacted row has no `owner`, and its commitment as `personal`."""
+
+    facts: bytes
+    owner: str
+    personal: bytes
+
+
+decode_facts = msgpack.Decoder(Facts).decode
+decode_personal = msgpack.Decoder(Personal).decode
+
+
+def _commitment(row: Row) -> bytes:
+    return blake2s(row.personal + row.owner.encode()).digest() if row.owner else row.personal
+
+
+def chained(before: bytes, rows: Iterable[Row]) -> bytes:
+    """The rolling hash after these rows."""
+    for row in rows:
+        before = blake2s(before + row.facts + _commitment(row)).digest()
+    return before
+
+
+def booking_of(row: Row) -> FullBooking | None:
+    """None for the row of a series."""
+    facts = decode_facts(row.facts)
+    if facts.status == "series":
+        return None
+    personal = decode_personal(row.personal) if row.owner else Personal(b"", 0, REDACTED_REVISION)
+    return FullBooking(
+        facts.id,
+        facts.space_id,
+        facts.seat_id,
+        row.owner or ERASED,
+        facts.start_cell,
+        facts.end_cell,
+        facts.status,
+        facts.created_at_ms,
+        facts.cancelled_at_ms,
+        personal.revision,
+        personal.details,
+        personal.steps,
+    )
+
+
+def was_used(booking: Booking | Facts) -> bool:
+    """Whether it still had its seat when it began: lists of a day show it."""
+    return not 0 < booking.cancelled_at_ms < booking.start_cell * CELL_MS
+
+
+def series_of(row: Row) -> Series | None:
+    """None for the row of a booking, and for a redacted one."""
+    return decode_personal(row.personal).series if row.owner else None
+
+
+class Redaction(NamedTuple):
+    """Which rows are anonymous: those of erased users, and those that ended before the cutoff cell of their space.
+
+    It only grows, and `serial` with it.
+    """
+
+    serial: int
+    users: frozenset[str]
+    cutoffs: Mapping[str, int]
+
+    def applied(self, rows: list[Row]) -> list[Row]:
+        """The rows as they may be shown and stored."""
+        if not self.serial:
+            return rows
+        users, cutoffs = self.users, self.cutoffs
+        return [
+            Row(row.facts, "", _commitment(row))
+            if row.owner in users or (cutoffs and row.owner and self._expired(row))
+            else row
+            for row in rows
+        ]
+
+    def _expired(self, row: Row) -> bool:
+        facts = decode_facts(row.facts)
+        return facts.end_cell < self.cutoffs.get(facts.space_id, 0)
+
+
+class ArchiveView(NamedTuple):
+    """The archive as of one log index; safe to use on any thread.
+
+    `hashes` has the rolling hash before each segment and after the last row. The first `stored` rows are in files. The others are in `pending`,
+    which may grow beyond `rows`.
+    """
+
+    rows: int
+    hashes: tuple[bytes, ...]
+    stored: int
+    pending: Sequence[Row]
+    redaction: Redaction
+
+    @property
+    def segments(self) -> range:
+        """Their numbers."""
+        return range(len(self.hashes) - 1)
+
+    def span(self, segment: int) -> range:
+        """The numbers of the rows of a segment."""
+        return range(segment * ARCHIVE_SEGMENT_ROWS, min(self.rows, (segment + 1) * ARCHIVE_SEGMENT_ROWS))
+
+    def pending_in(self, span: range) -> Sequence[Row]:
+        """Those of these rows that are in memory."""
+        return self.pending[max(0, span.start - self.stored) : max(0, span.stop - self.stored)]
+
+    def stored_through(self, segment: int) -> ArchiveView:
+        """What the files hold once that segment is written."""
+        rows = self.span(segment).stop
+        return ArchiveView(rows, self.hashes[: segment + 2], rows, (), self.redaction)
+
+
+def segment_of(row_number: int) -> int:
+    """The segment that holds a row."""
+    return row_number // ARCHIVE_SEGMENT_ROWS

@@ -1,0 +1,181 @@
+"""The rule by which bookings leave the state, and by which archived ones become anonymous.
+
+Once a day of log time a *sweep* walks over the bookings in the order in which they were made, a bounded number in each entry, and moves the
+*settled* ones to the archive. It rides on entries that come anyway, so a cluster at rest stays at rest. Only a retention period makes entries of its
+own, because it is a promise about time.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from hashlib import blake2s
+from operator import attrgetter
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.archive.rows import Facts, Personal, Row
+from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS
+from deskraft.statemachine.booking.policies import MINUTE_MS, policy_for
+from deskraft.statemachine.limits import ARCHIVE_AFTER_MS, ARCHIVE_STEP
+from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, GUEST, LIVE, NOBODY, Booking, Series
+from deskraft.statemachine.store.last_changes import SPACES
+from deskraft.statemachine.store.tables import Tables
+from deskraft.statemachine.versions import encode
+
+ARCHIVE_VERSION = 2
+SWEEPS = 7  # within ARCHIVE_AFTER_MS
+EXAMINED_PER_SETTLED = 8  # looking is cheaper than moving
+MONTH_DAYS = 31  # the log knows no calendar, and nothing may be forgotten early
+SALT_BYTES = 16
+
+_made_at = attrgetter("created_at_ms")
+
+
+def sweep(tables: Tables, payload: bytes, commands: int) -> None:
+    """Take the next step of a sweep that is due. It grows with the entry, so that it keeps up with any rate of bookings."""
+    archive, bookings = tables.archive, tables.bookings
+    before_ms = tables.now_ms - ARCHIVE_AFTER_MS
+    if tables.version < ARCHIVE_VERSION or tables.accounts.erasing:
+        return
+    if not (archive.mark.sweep_at_ms or archive.mark.timed):
+        oldest = next(iter(bookings.by_id.values()), None)
+        if oldest is None or oldest.created_at_ms > before_ms:
+            return
+    # Entries hold random request ids, are never published, and leave the disks with the journal.
+    secret = blake2s(archive.mark.seed + payload).digest()
+    most, swept = ARCHIVE_STEP + 2 * commands, archive.mark.swept
+    kept: list[str] = []
+    settled = 0
+    reached: dict[str, int] = {}
+    for booking_id in bookings.ids.slice(swept, most * EXAMINED_PER_SETTLED):
+        booking = bookings.by_id[booking_id]
+        if (booking.cancelled_at_ms or booking.end_cell * CELL_MS) > before_ms or _is_needed(tables, booking):
+            kept.append(booking_id)
+            continue
+        _settle(tables, booking, secret, reached)
+        settled += 1
+        if settled == most:
+            break
+    if settled:
+        bookings.ids.splice(swept, settled + len(kept), kept)
+    archive.mark = replace(
+        archive.mark, seed=blake2s(secret).digest(), swept=swept + len(kept), sweep_at_ms=tables.now_ms
+    )
+    if archive.mark.swept == len(bookings.ids):
+        _finish(tables)
+
+
+def _is_needed(tables: Tables, booking: Booking) -> bool:
+    """Whether a timer still refers to it, or a pause between bookings or the rest of a series may still be counted from it."""
+    policy = policy_for(tables, booking.user_id, booking.space_id) if booking.status in LIVE else None
+    if policy is not None and booking.end_cell * CELL_MS + policy.gap_minutes * MINUTE_MS > tables.now_ms:
+        return True
+    return (
+        booking.user_id == GUEST
+        or booking.id in tables.requests.open
+        or booking.id in tables.check_ins.expected
+        or booking.id in tables.notifications.reminders
+        or (booking.start_cell * CELL_MS > tables.now_ms and _series_of(tables, booking) is not None)
+    )
+
+
+def _series_of(tables: Tables, booking: Booking) -> Series | None:
+    every = tables.bookings.series_by_user.get(booking.user_id)
+    if every is None:
+        return None
+    first, end = (bisect_left(every, booking.created_at_ms + more, key=_made_at) for more in (0, 1))
+    return next((series for series in every[first:end] if booking.id in series.booking_ids), None)
+
+
+def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, int]) -> None:
+    """`reached`: how far this step has come in each user's list."""
+    bookings, user_id = tables.bookings, booking.user_id
+    position = at = 0
+    if user_id not in NOBODY:
+        ids = bookings.by_user[user_id]
+        at = reached[user_id] = ids.index(booking.id, reached.get(user_id, 0))
+        position = tables.booking_positions.leave(user_id, ids, at, booking.end_cell)
+    if booking.status in LIVE:
+        tables.occupancy.drop_archived(booking)
+        if user_id not in NOBODY and booking.start_cell >= tables.now_ms // CELL_MS - USAGE_KEPT_CELLS:
+            tables.archive.add_usage(booking)
+    facts = Facts(
+        booking.id,
+        booking.space_id,
+        booking.seat_id,
+        booking.start_cell,
+        booking.end_cell,
+        booking.status,
+        booking.created_at_ms,
+        booking.cancelled_at_ms,
+    )
+    personal = Personal(
+        _salt(tables, secret),
+        position,
+        booking.revision,
+        bookings.details_of(booking),
+        bookings.steps_of(booking),
+    )
+    _append(tables, facts, user_id, personal)
+    bookings.remove(booking, at)
+    series = _series_of(tables, booking)
+    if series is not None and bookings.by_id.keys().isdisjoint(series.booking_ids):
+        ids = [each.id for each in bookings.series_by_user[user_id]]
+        position = tables.series_positions.leave(user_id, ids, ids.index(series.id), booking.end_cell)
+        personal = Personal(_salt(tables, secret), position, series.revision, series=series)
+        _append(tables, replace(facts, id=series.id, status="series"), user_id, personal)
+        bookings.remove_series(series)
+
+
+def _salt(tables: Tables, secret: bytes) -> bytes:
+    return blake2s(secret + tables.archive.mark.rows.to_bytes(8, "big")).digest()[:SALT_BYTES]
+
+
+def _append(tables: Tables, facts: Facts, owner: str, personal: Personal) -> None:
+    row = Row(encode(facts, tables.version), owner, encode(personal, tables.version))
+    tables.archive.append(row, facts)
+
+
+def _finish(tables: Tables) -> None:
+    """End a sweep, and let retention periods take effect."""
+    archive, now_ms = tables.archive, tables.now_ms
+    tables.bookings.steps.compact()
+    tables.bookings.series_list.compact()
+    archive.expire_usage(now_ms // CELL_MS)
+    today = now_ms // CELL_MS // CELLS_PER_DAY
+    cutoffs = {
+        rules.space_id: (today - rules.keep_history_months * MONTH_DAYS) * CELLS_PER_DAY
+        for rules in tables.spaces.rules.values()
+        if rules.keep_history_months
+    }
+    archive.mark = replace(
+        archive.mark, swept=0, sweep_at_ms=now_ms + max(1, ARCHIVE_AFTER_MS // SWEEPS), timed=bool(cutoffs)
+    )
+    risen = {space_id: cell for space_id, cell in cutoffs.items() if cell > archive.cutoffs.get(space_id, 0)}
+    if risen and archive.mark.rows:
+        archive.cutoffs.update(risen)
+        archive.note_redaction(now_ms)
+        tables.feed.forget_before(risen)
+        tables.accounts.note_forgotten_guests(now_ms)  # disks forget these people as they forget guests
+        tables.changes.note(SPACES)
+
+
+def start_retention(tables: Tables) -> None:
+    """A space has been given a retention period: sweeps go by time from the next one on."""
+    mark = tables.archive.mark
+    tables.archive.mark = replace(
+        mark, timed=True, sweep_at_ms=mark.sweep_at_ms or tables.now_ms + ARCHIVE_AFTER_MS // SWEEPS
+    )
+
+
+def erase_archived(tables: Tables, user_id: str) -> None:
+    """Make a user's rows anonymous. To be called while the state still has their other bookings and series."""
+    if not tables.booking_positions.archived(user_id):
+        return
+    tables.booking_positions.forget(user_id, tables.bookings.by_user.get(user_id, ()))
+    tables.series_positions.forget(
+        user_id, (each.id for each in tables.bookings.series_by_user.get(user_id, ()))
+    )
+    tables.archive.forget_usage(user_id, tables.spaces.by_id)
+    tables.archive.erased.append(user_id)
+    tables.archive.note_redaction(tables.now_ms)

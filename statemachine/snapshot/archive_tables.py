@@ -1,0 +1,52 @@
+"""The entries of `tables.py` for what the state keeps about its archive, beside the mark."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from deskraft.statemachine.archive.store import ArchivedCount, ArchivedUsage, Positions
+from deskraft.statemachine.snapshot.frames import require
+from deskraft.statemachine.store.frozen_view import FrozenTable, listed, nested, pairs
+from deskraft.statemachine.store.pre_images import PreImages
+from deskraft.statemachine.store.tables import Tables
+
+Entry = tuple[Any, Callable[[Tables, PreImages], FrozenTable[Any]], Callable[[Tables, Any], None]]
+
+
+def _load_start(tables: Tables, start: bytes) -> None:
+    tables.archive.starts += (start,)
+
+
+def _load_erased(tables: Tables, user_id: str) -> None:
+    require(user_id in tables.accounts.users, "archived rows of nobody")
+    tables.archive.erased.append(user_id)
+
+
+def _load_usage(tables: Tables, usage: ArchivedUsage) -> None:
+    require(0 < len(usage.starts) == len(usage.cells), "usage of no time")
+    tables.archive.put_usage(usage)
+
+
+def _counts(of: Callable[[Tables], Positions]) -> Entry:
+    def load(tables: Tables, count: ArchivedCount) -> None:
+        require(count.user_id in tables.accounts.users, "archived rows of nobody")
+        of(tables).counts[count.user_id] = count
+
+    return ArchivedCount, lambda tables, _: listed(of(tables).counts.values()), load
+
+
+def _numbers(of: Callable[[Tables], dict[str, int]]) -> Entry:
+    return tuple[str, int], lambda tables, _: pairs(of(tables)), lambda tables, row: of(tables).update([row])
+
+
+AFTER_SERIES: dict[str, Entry] = {
+    "archive_segments": (bytes, lambda tables, _: listed(tables.archive.starts), _load_start),
+    "archive_erased": (str, lambda tables, _: listed(tables.archive.erased), _load_erased),
+    "archive_cutoffs": _numbers(lambda tables: tables.archive.cutoffs),
+    "archive_usage": (ArchivedUsage, lambda tables, _: nested(tables.archive.usage), _load_usage),
+    "archived_bookings": _counts(lambda tables: tables.booking_positions),
+    "archived_series": _counts(lambda tables: tables.series_positions),
+    "booking_positions": _numbers(lambda tables: tables.booking_positions.pinned),
+    "series_positions": _numbers(lambda tables: tables.series_positions.pinned),
+}

@@ -1,0 +1,283 @@
+"""Every read answers the same before and after bookings are archived: half way, from pending rows, and from files."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import pytest
+
+from deskraft.api.booking import bookings
+from deskraft.api.core.content import KeptAnswers
+from deskraft.api.core.json_encoding import encode
+from deskraft.api.serializers import BookingTexts, booking_view
+from deskraft.node.archive import reader, segments
+from deskraft.node.delivery.monthly_report import report_of
+from deskraft.statemachine.commands import encode_batch
+from scripts.tools.small_limits import limited
+from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.test_front_desk import BOOKINGS, PLACE, booked
+
+NEVER = {"deskraft.statemachine.archive.settling.ARCHIVE_VERSION": 99}
+DECEMBER = "from=2026-11-28&to=2026-12-31"
+
+
+@pytest.fixture
+def request_seconds() -> float:
+    return 30.0
+
+
+@pytest.fixture(autouse=True)
+def small_and_uncached(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    monkeypatch.setattr(KeptAnswers, "get", lambda *_: None)
+    monkeypatch.setattr(BookingTexts, "text", lambda _, *terms: encode(booking_view(*terms)))
+    monkeypatch.setattr(reader, "MAX_CACHED_ROWS", 0)
+    monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
+    monkeypatch.setattr(segments, "BLOCK_ROWS", 2)
+    with limited(
+        {
+            "deskraft.statemachine.limits.ARCHIVE_SEGMENT_ROWS": 5,
+            "deskraft.statemachine.limits.ARCHIVE_STEP": 6,
+        }
+    ):
+        yield
+
+
+@dataclass
+class Past:
+    """Three weeks after most of what Alice has booked. Nothing is archived yet."""
+
+    node: Node
+    alice: str
+    bob: str
+    admin: str
+    ids: list[str]
+    series: list[str]
+
+    def settle(self, entries: int = 5) -> None:
+        state = self.node.replica.state
+        for _ in range(entries):
+            state.apply(state.index + 1, encode_batch(self.node.replica.now_ms(), []))
+            self.node.replica.receipts.note(state.index, state.digest)
+
+    async def read(self, path: str, token: str) -> Any:
+        answer = await self.node.get(path, token)
+        assert answer.status == 200, (path, await answer.text())
+        return await (answer.json() if answer.content_type == "application/json" else answer.text())
+
+    async def pages(self, path: str) -> list[Any]:
+        page = await self.read(path, self.alice)
+        items: list[Any] = page["items"]
+        while page["next"]:
+            page = await self.read(f"{path}&cursor={page['next']}", self.alice)
+            items += page["items"]
+        return items
+
+
+@pytest.fixture
+async def past(node: Node) -> Past:
+    async def log_in(login: str) -> str:
+        return str((await node.tokens(login))["access_token"])
+
+    with limited(NEVER):
+        alice, bob = await node.user(), await node.user("bob")
+        ids, series = [], []
+        for number, day in enumerate((1, 28, 2, 3, 29, 4, 30, 1, 5, 20)):
+            more = {"seat_id": "A3" if number == 7 else "A1", "note": f"note {number}", "subject": "mine"}
+            ids.append(
+                (await booked(node, alice, starts_at=f"2026-12-{day:02}T10:00:00+03:00", **more))["id"]
+            )
+        ids.append(
+            (
+                await booked(
+                    node, alice, space_id="york", seat_id="Y1", starts_at="2026-12-01T17:00:00-05:00", slots=6
+                )
+            )["id"]
+        )
+        await booked(node, bob, seat_id="B1")
+        for hour, count in ((12, 5), (14, 2)):
+            body = PLACE | {
+                "starts_at": f"2026-12-01T{hour}:00:00+03:00",
+                "rrule": f"FREQ=WEEKLY;COUNT={count}",
+            }
+            series.append((await (await node.post("/api/v1/series", body, alice)).json())["id"])
+        node.replica.set_clock("2026-12-01T10:05:00+03:00")
+        alice = await log_in("alice")
+        for number, act, terms in (
+            (0, "checkin", {}),
+            (2, "cancel", {"reason": "ill"}),
+            (4, "cancel", {}),
+            (7, "cancel", {}),
+            (3, "move", {"seat_id": "A2"}),
+        ):
+            assert (await node.post(f"{BOOKINGS}/{ids[number]}/{act}", terms, alice)).status == 200
+        node.replica.set_clock("2026-12-21T12:00:00+03:00")
+        return Past(node, await log_in("alice"), await log_in("bob"), await node.admin(), ids, series)
+
+
+async def everything(past: Past, feed: str, index: int) -> dict[str, Any]:
+    filters = (
+        "",
+        "&when=past",
+        "&when=upcoming",
+        "&status=cancelled",
+        "&status=completed",
+        "&status=confirmed",
+        "&space_id=york",
+        "&from=2026-12-02&to=2026-12-03",
+    )
+    lists = [f"{BOOKINGS}?limit={limit}{each}" for each in filters for limit in (2, 50)]
+    lists += [f"/api/v1/series?limit=1{each}" for each in filters[:3]]
+    own = [f"{BOOKINGS}/{each}{more}" for each in past.ids[:5] for more in ("", "/history", "/calendar")]
+    own += [f"/api/v1/series/{each}" for each in past.series]
+    own += [feed, "/history?limit=3", "/api/v1/me/export", "/api/v1/suggestions?date=2026-12-23&time=10:00"]
+    own += [f"/api/v1/spaces/hq/seats/A1/day?date=2026-12-01&as_of={each}" for each in (3, 6, index)]
+    own += ["/api/v1/spaces/hq/availability?date=2026-12-01"]
+    staff = [f"/api/v1/spaces/{space}/day?date=2026-12-0{day}" for space in ("hq", "york") for day in (1, 2)]
+    staff += [
+        f"/api/v1/admin/reports/bookings?space_id=hq&{DECEMBER}&by={by}" for by in ("day", "seat", "lead")
+    ]
+    staff += [
+        f"/api/v1/admin/reports/occupancy?space_id={space}&{DECEMBER}&by={by}"
+        for space in ("hq", "york")
+        for by in ("day", "seat", "hour", "group")
+    ]
+    replica = past.node.replica
+    return {
+        **{path: await past.pages(path) for path in lists},
+        **{path: await past.read(path, past.alice) for path in own},
+        **{path: await past.read(path, past.admin) for path in staff},
+        "table": sorted((await past.read("/api/v1/admin/export?what=bookings", past.admin)).splitlines()),
+        "mail": await report_of(
+            replica.state,
+            replica.archive,
+            replica.state.accounts.users_by_login["admin"],
+            "en",
+            2026 * 12 + 11,
+        ),
+    }
+
+
+async def test_reads_show_no_seam(past: Past) -> None:
+    replica = past.node.replica
+    with limited(NEVER):
+        feed = (await (await past.node.post("/api/v1/me/calendars", {}, past.alice)).json())["path"]
+    index = replica.applied_index
+    before = await everything(past, feed, index)
+    for entries, rows, pending in ((1, 6, 6), (0, 6, 0), (5, 14, 8), (0, 14, 0)):
+        past.settle(entries)
+        if not pending:
+            replica.store_archive()
+        assert (replica.state.archive.mark.rows, replica.state.archive.pending_rows) == (rows, pending)
+        for path, answer in (await everything(past, feed, index)).items():
+            assert answer == before[path], path
+
+
+async def test_a_cursor_outlives_archiving_and_short_pages_lose_nothing(
+    past: Past, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    whole, cancelled = await past.pages("/history?limit=50"), await past.pages("/history?status=cancelled")
+    cursors = {
+        limit: (await past.read(f"/history?limit={limit}", past.alice))["next"]
+        for limit in range(1, len(whole))
+    }
+    past.settle()
+    for limit, cursor in cursors.items():
+        assert await past.read(f"/history?cursor={cursor}", past.alice) == {
+            "items": whole[limit:],
+            "next": None,
+        }
+    monkeypatch.setattr(bookings, "MAX_SCANNED_BOOKINGS", 1)
+    assert await past.pages("/history?status=cancelled") == cancelled
+    await expect_problem(await past.node.get("/history?cursor=999.x", past.alice), 422, "invalid-parameter")
+
+
+async def test_commands_are_answered_as_before(past: Past) -> None:
+    acts = {"cancel": {}, "checkin": {}, "approve": {}, "decline": {}, "move": {"seat_id": "A3"}}
+    calls = [
+        (f"{BOOKINGS}/{each}/{act}", body)
+        for each in (past.ids[0], past.ids[2], past.ids[4], "none")
+        for act, body in acts.items()
+    ]
+    calls += [(f"/api/v1/series/{each}/cancel", {}) for each in (past.series[1], "none")]
+    asked = [(*call, token) for call in calls for token in (past.alice, past.bob, past.admin)]
+    asked += [(f"/api/v1/series/{past.series[1]}/move", acts["move"], past.alice)]
+    note = (f"{BOOKINGS}/{past.ids[0]}/note", {"note": "later"}, past.alice)
+
+    async def answers() -> list[Any]:
+        said = [await past.node.post(*note, Idempotency_Key="k")] + [
+            await past.node.post(*each) for each in asked
+        ]
+        return [
+            (each.url.path, each.status, await each.json() if each.ok else (await each.json())["type"])
+            for each in said
+        ]
+
+    with limited(NEVER):
+        before = await answers()
+    past.settle()
+    assert past.ids[0] not in past.node.replica.state.bookings.by_id
+    assert await answers() == before
+    assert (await (await past.node.post(*note)).json())["type"].endswith("booking-completed")
+    await expect_problem(await past.node.get(f"{BOOKINGS}/{past.ids[0]}", past.bob), 404, "booking-not-found")
+
+
+async def test_a_scan_meets_each_booking_once_while_they_settle(
+    past: Past, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reader, "SCANNED_A_TURN", 3)
+    replica, met = past.node.replica, []
+    every = sorted(replica.state.bookings.by_id)
+    async for some in reader.scan(
+        replica.state, replica.archive, dict.fromkeys(("hq", "york"), reader.ANY_TIME)
+    ):
+        met += [each.id for each in some]
+        past.settle(1)
+    assert sorted(met) == every
+
+
+@pytest.mark.parametrize("how", ["erasure", "retention"])
+async def test_people_are_forgotten_at_once_and_statistics_stay(past: Past, how: str) -> None:
+    node, report = past.node, "/api/v1/admin/reports/occupancy?space_id=hq&from=2026-12-01&to=2026-12-10"
+    past.settle()
+    node.replica.store_archive()
+    before = await past.read(report, past.admin)
+    if how == "erasure":
+        headers = {"Authorization": f"Bearer {past.alice}"}
+        assert (
+            await node.client.delete("/api/v1/me", json={"password": PASSWORD}, headers=headers)
+        ).status == 204
+    else:
+        assert (
+            await node.patch("/api/v1/admin/spaces/hq", {"keep_history_months": 1}, past.admin)
+        ).status == 200
+        assert (await past.read("/api/v1/spaces/hq", past.admin))["keep_history_months"] == 1
+        node.replica.set_clock("2027-01-29T12:00:00+03:00")
+        past.settle()
+        past.alice, past.admin = (await node.tokens("alice"))["access_token"], await node.admin()
+        left = await past.pages("/history?limit=2")
+        assert [(each["space_id"], each["starts_at"][8:10]) for each in left] == [
+            ("hq", "29"),
+            ("york", "01"),
+            ("hq", "30"),
+            ("hq", "29"),
+        ]
+    booking = await past.read(f"{BOOKINGS}/{past.ids[0]}", past.admin)
+    assert (booking["user_id"], booking.get("note")) == ("erased", None)
+    assert "alice" not in str(await past.read("/api/v1/spaces/hq/day?date=2026-12-01", past.admin))
+    assert await past.read(report, past.admin) == before
+
+
+async def test_damage_is_a_503_and_booking_goes_on(past: Past) -> None:
+    node = past.node
+    past.settle()
+    node.replica.store_archive()
+    await asyncio.to_thread(node.replica.disk.remove, segments.name_of(0))
+    problem = await expect_problem(await node.get("/history", past.alice), 503, "unavailable")
+    assert "archive-00000000.arc is missing" in problem["detail"]
+    assert node.replica.damage[0].segment == 0
+    await past.read("/api/v1/suggestions?date=2026-12-23&time=10:00", past.alice)
+    await past.read("/api/v1/spaces/hq/day?date=2026-12-21", past.admin)
+    await booked(node, past.alice, starts_at="2026-12-23T10:00:00+03:00")

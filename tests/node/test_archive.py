@@ -1,0 +1,136 @@
+"""The files of the archive and their index, sound and otherwise."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.node.archive import segments
+from deskraft.node.archive.index import owner_key
+from deskraft.node.archive.indexer import INDEX_NAME, Indexer
+from deskraft.node.errors import StorageError
+from deskraft.node.storage.disk import RealDisk
+from deskraft.statemachine.archive.rows import ArchiveView, Redaction
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS, SEATS, World
+from scripts.tools.small_limits import limited
+
+
+@pytest.fixture
+def disk(tmp_path: Path) -> Iterator[RealDisk]:
+    sizes = {
+        "deskraft.statemachine.limits.ARCHIVE_SEGMENT_ROWS": 4,
+        "deskraft.node.archive.segments.BLOCK_ROWS": 3,
+    }
+    with limited(sizes), closing(RealDisk(tmp_path)) as made:
+        yield made
+
+
+def archive(disk: RealDisk, ids: str = "abcdef") -> ArchiveView:
+    """Written to the disk. Ann and Bob take turns."""
+    world = World()
+    world.do(RaiseVersion(2))
+    for number, name in enumerate(ids):
+        world.booked(name, SEATS[number], user=("ann", "bob")[number % 2])
+    world.now_ms += 9 * DAY_MS
+    world.batch()
+    for number, data in enumerate(segments.contents(disk, world.state.archive.view())):
+        segments.write(disk, number, data)
+    world.state.archive.release(len(ids))
+    return world.state.archive.view()
+
+
+def found(disk: RealDisk, view: ArchiveView, ids: str) -> list[int]:
+    with closing(Indexer(disk, disk.path)) as indexer:
+        indexer.step(view, True)
+        assert indexer.covers(view)
+        return indexer.search(view, lambda index: index.with_ids(ids, view.rows))
+
+
+def test_no_flipped_bit_and_no_cut_gives_other_rows(disk: RealDisk) -> None:
+    view = archive(disk)
+    data, rows = segments.read(disk, 0), segments.load(disk, view, 0)
+    for at in range(len(data)):
+        for harmed in (data[:at], data[:at] + bytes([data[at] ^ 1 << at % 8]) + data[at + 1 :]):
+            try:
+                read = segments.proved(view, 0, segments.unpack(view, 0, harmed))
+            except segments.DamagedSegmentError:
+                continue
+            assert read == rows
+
+
+@pytest.mark.parametrize(
+    ("ids", "why"), [("uvwxyz", "of another cluster"), ("abcde", "an older copy: it has 1 of 2 rows")]
+)
+def test_another_file_is_named_for_what_it_is(disk: RealDisk, ids: str, why: str) -> None:
+    view = archive(disk)
+    archive(disk, ids)
+    with pytest.raises(segments.DamagedSegmentError, match=why):
+        segments.load_block(disk, view, 4)
+
+
+def test_blocks_are_read_without_their_segment(disk: RealDisk, monkeypatch: pytest.MonkeyPatch) -> None:
+    view = archive(disk)
+    rows = segments.load(disk, view, 0) + segments.load(disk, view, 1)
+    monkeypatch.delattr(segments, "load")
+    assert list(segments.load_blocks(disk, view, [0, 3, 4])) == rows
+    assert list(segments.load_blocks(disk, view, [3])) == rows[3:4]
+
+
+def test_a_row_of_another_owner_fails_the_hash(disk: RealDisk) -> None:
+    view = archive(disk)
+    first, *rest = segments.load(disk, view, 0)
+    with pytest.raises(segments.DamagedSegmentError, match="other rows"):
+        segments.checked(view, 0, segments.pack(view, 0, [replace(first, owner="bob"), *rest]))
+
+
+def test_rows_beyond_the_mark_are_ignored_and_cut(disk: RealDisk) -> None:
+    older = archive(disk, "abc")
+    assert found(disk, archive(disk), "cd") == [2, 3]
+    assert found(disk, older, "cd") == [2]
+    assert len(segments.load(disk, older, 0)) == 3
+    segments.remove_beyond(disk, older)
+    segments.redact(disk, older, 0)
+    assert segments.name_of(1) not in disk.names()
+    assert len(segments.unpack(older, 0, segments.read(disk, 0))) == 3
+
+
+@pytest.mark.parametrize("before", ["uvwxyz", "abcdx", "abcde", ""])
+def test_an_index_that_is_foreign_forked_old_or_garbage_is_made_right(disk: RealDisk, before: str) -> None:
+    if before:
+        found(disk, archive(disk, before), "a")
+    else:
+        (disk.path / INDEX_NAME).write_bytes(b"garbage" * 1000)
+    assert found(disk, archive(disk), "aefx") == [0, 4, 5]
+
+
+def test_the_index_leaves_the_last_room_to_the_journal(
+    disk: RealDisk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    view = archive(disk)
+    with monkeypatch.context() as patch:
+        patch.setattr(disk, "free_bytes", lambda: 1 << 20)
+        with pytest.raises(StorageError, match="no room"):
+            found(disk, view, "a")
+    assert found(disk, view, "a") == [0]
+
+
+@pytest.mark.parametrize(
+    "redaction", [Redaction(1, frozenset({"ann"}), {}), Redaction(1, frozenset(), {"hq": 1 << 30})]
+)
+def test_redacting_reaches_the_bytes_of_an_open_index(disk: RealDisk, redaction: Redaction) -> None:
+    def remembers(user_id: str) -> bool:
+        key = owner_key(user_id, False).to_bytes(8, "big", signed=True)
+        return any(key in disk.read(name) for name in disk.names())
+
+    view = archive(disk)
+    with closing(Indexer(disk, disk.path)) as indexer:
+        indexer.step(view, True)
+        assert remembers("ann")
+        indexer.step(view._replace(redaction=redaction), True)
+        assert not remembers("ann")
+        assert remembers("bob") == bool(redaction.users)

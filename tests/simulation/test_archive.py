@@ -1,0 +1,62 @@
+"""The archive in simulated clusters, where a member dies at a chosen place or loses files."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.node.archive import segments
+from deskraft.node.storage import snapshot_files
+from scripts.tools.simulator.nemesis.failpoints import archive_points
+from scripts.tools.simulator.world import Settings, World
+
+
+def _world() -> World:
+    return World(
+        5,
+        Settings(
+            faults=(),
+            archives=True,
+            users=2,
+            operation_every_seconds=0.03,
+            fault_seconds=9.0,
+            calm_seconds=3.0,
+            snapshot_every=30,
+        ),
+    )
+
+
+@pytest.mark.parametrize(
+    "point", [point for point in archive_points() if point.startswith("segments.write:")]
+)
+def test_a_member_may_die_while_a_segment_is_written(point: str) -> None:
+    world = _world()
+    world.at(4.0, lambda: world.failpoints.arm(point, 2, owner=world.nodes["n2"].disk))
+    world.run()
+    assert world.failpoints.crashed[point] == 1
+
+
+@pytest.mark.parametrize("lost", ["time", "the newest snapshot", "the archive"])
+def test_a_member_fetches_only_what_it_lacks(lost: str) -> None:
+    world = _world()
+    victim, had = world.nodes["n2"], list[int]()
+
+    def strike() -> None:
+        assert victim.pipeline is not None
+        had.extend(victim.pipeline.archive._files.segments)
+        victim.crash()
+        if lost == "the newest snapshot":
+            victim.disk.remove(snapshot_files.published(victim.disk)[-1])
+        for segment in had if lost == "the archive" else ():
+            world.archives._harmed.add(segment)
+            victim.disk.remove(segments.name_of(segment))
+        world.faults.restart_later(victim, 3.0 if lost == "time" else 0.01)
+
+    world.at(7.0, strike)
+    world.run()
+    assert victim.pipeline is not None and len(had) >= 2
+    fetched, now = victim.pipeline.archive.fetched, len(victim.pipeline.archive._files.segments)
+    assert (
+        fetched >= len(had) - 1
+        if lost == "the archive"
+        else (lost == "time") <= fetched <= now - len(had) + 1
+    )

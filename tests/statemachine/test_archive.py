@@ -1,0 +1,176 @@
+"""Settling: what leaves the state and when, and what the rules still know of it."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.statemachine.archive.rows import booking_of, chained, decode_personal
+from deskraft.statemachine.commands import BookFor, BookSeries, CancelSeries
+from deskraft.statemachine.commands.accounts import EraseAccount
+from deskraft.statemachine.limits import ARCHIVE_AFTER_MS
+from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, ERASED
+from deskraft.statemachine.records.spaces import Policy, SpaceRules
+from deskraft.statemachine.state import restore
+from deskraft.statemachine.store.paged_list import SplicedPages
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, OPEN_CELL, SEATS, World
+from scripts.tools.model.checker import complaints
+from scripts.tools.model.derived import differences
+from scripts.tools.small_limits import limited
+
+LATER = FREE_CELL + 20 * CELLS_PER_DAY
+
+
+@pytest.fixture
+def world() -> World:
+    made = World()
+    assert made.do(RaiseVersion(2)).ok
+    return made
+
+
+def after(world: World, days: int) -> None:
+    world.now_ms += days * DAY_MS
+    world.batch()
+    assert differences(world.state) == complaints(world.state) == []
+
+
+def owners(world: World) -> dict[str, str]:
+    view = world.state.archive.view()
+    rows = view.redaction.applied(list(view.pending))
+    assert not rows or chained(view.hashes[0], rows) == view.hashes[-1]
+    return {each.id: each.user_id for each in map(booking_of, rows) if each}
+
+
+def test_what_is_over_or_cancelled_leaves_with_an_entry_that_comes_anyway(world: World) -> None:
+    world.booked("ahead", start=LATER, grid=world.grid((LATER, 1)))
+    over = world.booked("over")
+    world.booked("cancelled", "A2", start=LATER, grid=world.grid((LATER, 1)))
+    world.cancel("cancelled")
+    world.now_ms = over.end_cell * CELL_MS + ARCHIVE_AFTER_MS - 1
+    after(world, 0)
+    assert list(owners(world)) == ["cancelled"]
+    after(world, 1)
+    state = world.state
+    assert list(state.bookings.by_id) == ["ahead"] and state.booking_count == 3
+    assert [decode_personal(row.personal).position for row in state.archive.view().pending] == [2, 1]
+    assert not state.seat_cells("hq", "A1", FREE_CELL // CELLS_PER_DAY)
+    assert state.due_ms is None
+    assert (world.cancel("over").code, world.cancel("ahead", user="bob").code) == (
+        "not-live",
+        "booking-not-found",
+    )
+
+
+def test_nothing_leaves_by_version_1() -> None:
+    world = World()
+    world.booked()
+    after(world, 20)
+    assert "b1" in world.state.bookings.by_id
+
+
+def test_a_sweep_is_bounded_and_goes_on_from_a_snapshot(world: World) -> None:
+    for seat in SEATS:
+        world.booked(f"ahead-{seat}", seat, start=LATER, grid=world.grid((LATER, 1)))
+        world.booked(seat, seat)
+    frozen, checksum = world.state.freeze(), world.state.checksum()
+    with limited({"deskraft.statemachine.limits.ARCHIVE_STEP": 2}):
+        after(world, 9)
+        other = World(restore(world.state.freeze().chunks()), populated=False)
+        other.now_ms = world.now_ms
+        for rows in (4, 6, 6):
+            world.batch()
+            other.batch()
+            assert world.state.archive.mark.rows == rows
+            assert other.state.checksum() == world.state.checksum()
+    assert frozen.checksum() == checksum
+
+
+def test_another_archived_row_gives_another_digest(world: World) -> None:
+    booking = world.booked()
+    other = World(restore(world.state.freeze().chunks()), populated=False)
+    other.state.bookings.by_id["b1"] = replace(booking, revision="1.1")
+    for each in (world, other):
+        after(each, 9)
+    assert other.state.digest != world.state.digest
+
+
+@pytest.mark.parametrize(
+    ("policy", "code"),
+    [(Policy(monthly_minutes=120), "too-much-that-month"), (Policy(gap_minutes=25 * 1440), "too-close")],
+)
+def test_limits_still_count_the_past(world: World, policy: Policy, code: str) -> None:
+    world.booked("b1", "A1")
+    world.booked("b2", "A2")
+    assert world.set_rules(SpaceRules("hq", policy=policy)).ok
+    after(world, 9)
+    assert bool(owners(world)) == bool(policy.monthly_minutes)
+    grid = replace(world.grid((LATER, 1)), month=(OPEN_CELL, LATER + HOUR))
+    assert world.book("b3", start=LATER, grid=grid).code == code
+    after(world, 50)
+    assert not world.state.archive.usage and not world.state.bookings.by_id
+
+
+def test_a_series_leaves_with_its_last_booking(world: World) -> None:
+    items = (world.booking("b1"), world.booking("b2", start=LATER, grid=world.grid((LATER, 1))))
+    assert world.do(BookSeries("s1", "rule", True, items), session="s-ann").ok
+    after(world, 9)
+    assert world.do(CancelSeries("s1", "b1", "moved away"), session="s-ann").ok
+    after(world, 9)
+    assert world.state.bookings.by_id["b2"].status == "cancelled"
+    after(world, 3)
+    assert not world.state.bookings.series and not world.state.bookings.steps._gone
+    assert world.do(CancelSeries("s1", "", ""), session="s-ann").code == "not-live"
+
+
+def test_the_name_of_a_guest_is_never_archived(world: World) -> None:
+    assert world.do(BookFor("", "Vera", "", world.booking()), session="s-root").ok
+    after(world, 9)
+    assert not owners(world)
+    after(world, 25)
+    assert owners(world) == {"b1": ERASED}
+    assert b"Vera" not in world.state.archive.view().pending[0].personal
+
+
+def test_erasing_leaves_the_hash_as_it_is(world: World) -> None:
+    world.booked("ahead", start=LATER, grid=world.grid((LATER, 1)))
+    world.booked("b1")
+    world.booked("b2", "A2", user="bob")
+    after(world, 9)
+    assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
+    after(world, 0)
+    assert owners(world) == {"b1": ERASED, "b2": "bob"}
+    assert not world.state.booking_positions.pinned and not world.state.archive.used_cells(
+        "ann", "hq", 0, LATER
+    )
+
+
+def test_a_retention_period_goes_by_time_alone(world: World) -> None:
+    world.booked()
+    assert world.set_rules(SpaceRules("hq", keep_history_months=-1)).code == "malformed"
+    assert world.set_rules(SpaceRules("hq", keep_history_months=1)).ok
+    for day in range(1, 34):
+        assert world.state.due_ms == world.now_ms + DAY_MS
+        after(world, 1)
+        assert (owners(world).get("b1") == ERASED) == (day > 31)
+    events = [event for _, _, event in world.state.feed.after((0, 0), 100)]
+    assert [event.booking.user_id for event in events if hasattr(event, "booking")] == [ERASED]
+
+
+def test_spliced_pages_are_a_list() -> None:
+    dice, pages, model = random.Random(1), SplicedPages[int](), list[int]()
+    with limited({"deskraft.statemachine.store.paged_list.PAGE_ITEMS": 4}):
+        for number in range(600):
+            view, before = pages.view(), model.copy()
+            pages.append(number)
+            model.append(number)
+            if dice.random() < 0.2:
+                first = dice.randrange(len(model))
+                some = pages.slice(first, dice.randrange(12))
+                assert some == model[first : first + len(some)]
+                pages.splice(first, len(some), some[1::2])
+                model[first : first + len(some)] = some[1::2]
+            assert list(pages) == model and len(pages) == len(model)
+            assert [each for run in view.runs() for each in run] == before
