@@ -10,8 +10,9 @@ from collections.abc import Sequence
 
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
+from deskraft.api.history.lookup import find_bookings, find_series
 from deskraft.api.schemas.common import Body
-from deskraft.statemachine.state import State
+from deskraft.node.replica import Replica
 
 _ABOUT_NO_SPACE = frozenset(
     {"/api/v1/me", "/api/v1/spaces", "/api/v1/people/{login}", "/api/v1/admin/holidays"}
@@ -31,39 +32,35 @@ async def refuse_other_spaces(context: RequestContext, body: Body | None) -> Non
     """Raises `Refusal` unless the request stays within `context.token_spaces`. What does not exist is refused like what is elsewhere."""
     if context.call.method == "GET" and context.call.path in _ABOUT_NO_SPACE:
         return
-    named = _spaces_of(context, body)
+    named = await _spaces_of(context, body)
     if None in named:  # it may have been made a moment ago on another node
         await context.services.replica.read_index(context.remaining_seconds())
-        named = _spaces_of(context, body)
+        named = await _spaces_of(context, body)
     if not named or any(each not in context.token_spaces for each in named):
         detail = f"The access token is only for requests that name one of its spaces: {', '.join(context.token_spaces)}."
         raise Refusal("not-in-scope", detail, members={"space_ids": list(context.token_spaces)})
 
 
-def _spaces_of(context: RequestContext, body: Body | None) -> Sequence[str | None]:
-    state, ids = context.services.replica.state, context.request.match_info
+async def _spaces_of(context: RequestContext, body: Body | None) -> Sequence[str | None]:
+    replica, ids = context.services.replica, context.request.match_info
     if "space_id" in ids:
         return [ids["space_id"]]
     if "booking_id" in ids:
-        return [_space_of_booking(state, ids["booking_id"])]
+        return [await _space_of_booking(replica, ids["booking_id"])]
     if "series_id" in ids:
-        series = state.bookings.series.get(ids["series_id"])
-        return [
-            None
-            if series is None
-            else next(filter(None, (_space_of_booking(state, each) for each in series.booking_ids)), None)
-        ]
+        series = await find_series(replica, ids["series_id"])
+        return [None if series is None else await _space_of_booking(replica, series.booking_ids[-1])]
     if "waiting_id" in ids:
-        waiter = state.waitlist.by_id.get(ids["waiting_id"])
+        waiter = replica.state.waitlist.by_id.get(ids["waiting_id"])
         return [None if waiter is None else waiter.want.space_id]
     if body is not None:
-        return _spaces_in_body(state, context.call.path, body)
+        return await _spaces_in_body(replica, context.call.path, body)
     if context.call.path == "/api/v1/events":
         return tuple(context.query.get("space", ()))
     return [context.query.get("space_id", "")] if context.call.path in _FILTERED_BY_QUERY else []
 
 
-def _spaces_in_body(state: State, path: str, body: Body) -> Sequence[str | None]:
+async def _spaces_in_body(replica: Replica, path: str, body: Body) -> Sequence[str | None]:
     match path:
         case "/api/v1/bookings" | "/api/v1/series" | "/api/v1/waitlist":
             return [body.sent.get("space_id")]
@@ -72,10 +69,9 @@ def _spaces_in_body(state: State, path: str, body: Body) -> Sequence[str | None]
         case "/book":
             return [body.sent.get("space")]
         case "/cancel":
-            return [_space_of_booking(state, body.sent["booking_id"])]
+            return [await _space_of_booking(replica, body.sent["booking_id"])]
     return []
 
 
-def _space_of_booking(state: State, booking_id: str) -> str | None:
-    booking = state.bookings.by_id.get(booking_id)
-    return None if booking is None else booking.space_id
+async def _space_of_booking(replica: Replica, booking_id: str) -> str | None:
+    return next((each.space_id for each in await find_bookings(replica, [booking_id])), None)

@@ -47,13 +47,19 @@ async def visible_booking(replica: Replica, user: User, booking_id: str) -> Book
     return booking
 
 
-async def visible_series(replica: Replica, user: User, series_id: str) -> Series:
-    """One of the caller's; an administrator sees anybody's. Raises `Refusal`."""
+async def find_series(replica: Replica, series_id: str) -> Series | None:
+    """None when there is no such one."""
     state = replica.state
     series = state.bookings.series.get(series_id)
     if series is None and state.archive.mark.rows:
         rows = await replica.archive.with_ids(state.archive.view(), [series_id])
         series = series_of(rows[series_id]) if rows else None
+    return series
+
+
+async def visible_series(replica: Replica, user: User, series_id: str) -> Series:
+    """One of the caller's; an administrator sees anybody's. Raises `Refusal`."""
+    series = await find_series(replica, series_id)
     if series is None or (series.user_id != user.id and user.role != "admin"):
         raise Refusal("series-not-found")
     return series

@@ -281,3 +281,12 @@ async def test_damage_is_a_503_and_booking_goes_on(past: Past) -> None:
     await past.read("/api/v1/suggestions?date=2026-12-23&time=10:00", past.alice)
     await past.read("/api/v1/spaces/hq/day?date=2026-12-21", past.admin)
     await booked(node, past.alice, starts_at="2026-12-23T10:00:00+03:00")
+
+
+async def test_a_token_for_one_space_reads_what_is_archived_of_it(past: Past) -> None:
+    terms = {"name": "panel", "scopes": ["bookings:read"], "expires_in_days": 1, "space_ids": ["hq"]}
+    token = (await (await past.node.post("/api/v1/me/tokens", terms, past.alice)).json())["token"]
+    past.settle()
+    await past.read(f"{BOOKINGS}/{past.ids[0]}", token)
+    await past.read(f"/api/v1/series/{past.series[1]}", token)
+    await expect_problem(await past.node.get(f"{BOOKINGS}/{past.ids[10]}", token), 403, "not-in-scope")
