@@ -197,7 +197,6 @@ from deskraft.statemachine.store.tables import (
     DIGEST_BYTES,
     ApplyContext,
     Tables,
-    day_name,
     keep_class,
     key_name,
 )
@@ -581,7 +580,7 @@ class State(Tables):
 
     def user_bookings_on_day(self, user_id: str, day: int) -> Sequence[str]:
         """The ids of a user's live bookings that touch a UTC day, oldest first."""
-        return tuple(self.bookings.live_by_day.get(day_name(user_id, day), ()))
+        return tuple(self.bookings.live_on(user_id, day))
 
     def history_of(self, booking: Booking) -> Sequence[BookingChange]:
         """What has become of a booking, oldest first."""

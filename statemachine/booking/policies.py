@@ -31,7 +31,7 @@ from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.records import CELL_MINUTES, CELL_MS, CELLS_PER_DAY, Booking
 from deskraft.statemachine.records.spaces import NO_POLICY, Limit, Policy, ZoneRules
-from deskraft.statemachine.store.tables import ApplyContext, Tables, day_name
+from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 STAFF_PLANS_FREELY = 2  # the version since when staff is not bound by how far ahead one may book
 LATER_START_COUNTS = 2  # the version since when a booking that loses its beginning is judged by quotas
@@ -381,7 +381,7 @@ def _bookings_of(
     """The user's confirmed bookings that touch `[start_cell, end_cell)`, in whatever space."""
     first_day = start_cell // CELLS_PER_DAY
     for day in range(first_day, (end_cell - 1) // CELLS_PER_DAY + 1):
-        for booking_id in tables.bookings.live_by_day.get(day_name(user_id, day), ()):
+        for booking_id in tables.bookings.live_on(user_id, day):
             booking = tables.bookings.by_id[booking_id]
             if (
                 booking.start_cell < end_cell

@@ -35,7 +35,7 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.records import CELLS_PER_DAY, Booking, BookingChange
 from deskraft.statemachine.records.seat_fields import are_conditions_sound
 from deskraft.statemachine.records.waitlist import Postponed, WaitlistEntry, rivals
-from deskraft.statemachine.store.tables import ApplyContext, Tables, day_name
+from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 _NEVER: tuple[Code, ...] = (
     "beyond-horizon",
@@ -92,9 +92,7 @@ def join_waitlist(
 def _holds(tables: Tables, user_id: str, waiter: WaitlistEntry) -> bool:
     """Whether the user has a booking that is what they would wait for."""
     want = waiter.want
-    for booking_id in tables.bookings.live_by_day.get(
-        day_name(user_id, want.start_cell // CELLS_PER_DAY), ()
-    ):
+    for booking_id in tables.bookings.live_on(user_id, want.start_cell // CELLS_PER_DAY):
         booking = tables.bookings.by_id[booking_id]
         if (
             booking.space_id == want.space_id

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import asdict, force_setattr, replace
 
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.limits import GUEST_KEPT_MS
@@ -19,6 +19,7 @@ from deskraft.statemachine.records import (
     Series,
 )
 from deskraft.statemachine.records.spaces import seat_name
+from deskraft.statemachine.store.interning import intern_number, intern_text
 from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages
 from deskraft.statemachine.store.pre_images import LivingViews
@@ -49,9 +50,7 @@ class BookingStore:
         self.by_user: dict[str, list[str]] = {}  # oldest first
         # Oldest first; of those that were ever changed.
         self.steps_by_booking: dict[str, tuple[BookingChange, ...]] = {}
-        self.live_by_day: dict[
-            str, LiveOfDay
-        ] = {}  # by `day_name`; tuples of text cost the collector nothing
+        self.live_by_day: dict[int, dict[str, LiveOfDay]] = {}  # by UTC day and user
         self.live_by_user: dict[str, LiveOfDay] = {}  # oldest first; those that are over may be left out
         # By `seat_name` and UTC day of the start; by start.
         self.live_by_seat: dict[str, dict[int, tuple[str, ...]]] = {}
@@ -60,6 +59,7 @@ class BookingStore:
 
     def add(self, booking: Booking) -> None:
         """Add a booking. The caller has claimed the cells of a live one."""
+        _intern(booking)
         booking_id = booking.id
         user_id = booking.user_id
         self.by_id[booking_id] = booking
@@ -77,19 +77,22 @@ class BookingStore:
         else:
             of_user.append(booking_id)
         if booking.status in LIVE:
-            live_by_day = self.live_by_day
-            first = booking.start_cell // CELLS_PER_DAY
-            # Nearly always one day; `_day_names` would say the same at the price of a call and a list.
-            one_day = booking.end_cell <= (first + 1) * CELLS_PER_DAY
-            for name in (f"{first}:{user_id}",) if one_day else _day_names(booking):
-                others = live_by_day.get(name)
+            days = _days(booking)
+            for day in days:
+                of_day = self.live_by_day.setdefault(day, {})
+                others = of_day.get(user_id)
                 if others is None:
-                    live_by_day[name] = (booking_id,)
+                    of_day[user_id] = (booking_id,)
                 elif isinstance(others, dict):
                     others[booking_id] = None
                 else:
-                    live_by_day[name] = _of_day((*others, booking_id))
-            self._note_live(booking, first)
+                    of_day[user_id] = _of_day((*others, booking_id))
+            self._note_live(booking, days[0])
+
+    def live_on(self, user_id: str, day: int) -> LiveOfDay:
+        """The ids of a user's live bookings that touch a UTC day, oldest first."""
+        of_day = self.live_by_day.get(day)
+        return () if of_day is None else of_day.get(user_id, ())
 
     def _note_change(self, booking: Booking) -> None:
         """What shows the booking changes."""
@@ -125,7 +128,9 @@ class BookingStore:
         bookings = self.by_id
         # By their starts, which differ on one seat: an order that does not depend on when who was moved here.
         in_order = not others or bookings[others[-1]].start_cell < booking.start_cell
-        days[day] = ids if in_order else tuple(sorted(ids, key=lambda each: bookings[each].start_cell))
+        days[intern_number(day)] = (
+            ids if in_order else tuple(sorted(ids, key=lambda each: bookings[each].start_cell))
+        )
 
     def upcoming_of(self, user_id: str, now_ms: int) -> LiveOfDay:
         """The ids of a user's live bookings that have not ended, oldest first. Forgets the others among the live."""
@@ -164,11 +169,11 @@ class BookingStore:
         self._note_seat(booking, booking.start_cell // CELLS_PER_DAY)
         if booking.user_id in NOBODY:
             return
-        for name in _day_names(booking):
-            others = {*self.live_by_day.get(name, ()), booking.id}
+        for day in _days(booking):
+            others = {*self.live_on(booking.user_id, day), booking.id}
             # The order of the log, as a restored state would have it.
             ordered = tuple(each for each in self.by_user[booking.user_id] if each in others)
-            self.live_by_day[name] = _of_day(ordered)
+            self.live_by_day.setdefault(day, {})[booking.user_id] = _of_day(ordered)
 
     def take(self, user_id: str, count: int) -> list[str]:
         """The ids of the newest bookings of a user, newest first. They are no longer the user's: to be erased."""
@@ -266,16 +271,19 @@ class BookingStore:
     def _leave_days(self, booking: Booking) -> None:
         if booking.user_id in NOBODY:
             return
-        for name in _day_names(booking):
-            others = self.live_by_day[name]
+        for day in _days(booking):
+            of_day = self.live_by_day[day]
+            others = of_day[booking.user_id]
             if isinstance(others, dict):
                 del others[booking.id]
                 if len(others) <= MAX_DAY_TUPLE:
-                    self.live_by_day[name] = tuple(others)
+                    of_day[booking.user_id] = tuple(others)
             elif len(others) > 1:
-                self.live_by_day[name] = tuple(other for other in others if other != booking.id)
+                of_day[booking.user_id] = tuple(other for other in others if other != booking.id)
+            elif len(of_day) > 1:
+                del of_day[booking.user_id]
             else:
-                del self.live_by_day[name]
+                del self.live_by_day[day]
 
     def put_details(self, details: BookingDetails) -> None:
         """Set what was written on a booking."""
@@ -330,7 +338,14 @@ def _of_day(ids: tuple[str, ...]) -> LiveOfDay:
     return ids if len(ids) <= MAX_DAY_TUPLE else dict.fromkeys(ids)
 
 
-def _day_names(booking: Booking) -> list[str]:
-    first = booking.start_cell // CELLS_PER_DAY
-    last = (booking.end_cell - 1) // CELLS_PER_DAY
-    return [day_name(booking.user_id, day) for day in range(first, last + 1)]
+def _days(booking: Booking) -> range:
+    return range(booking.start_cell // CELLS_PER_DAY, (booking.end_cell - 1) // CELLS_PER_DAY + 1)
+
+
+def _intern(booking: Booking) -> None:
+    """Replace fields by equal values that other bookings share. In place, because the event and the outcome hold the same record."""
+    force_setattr(booking, "space_id", intern_text(booking.space_id))
+    force_setattr(booking, "seat_id", intern_text(booking.seat_id))
+    force_setattr(booking, "user_id", intern_text(booking.user_id))
+    force_setattr(booking, "start_cell", intern_number(booking.start_cell))
+    force_setattr(booking, "end_cell", intern_number(booking.end_cell))

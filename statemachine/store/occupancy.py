@@ -16,6 +16,7 @@ from itertools import chain, islice
 from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
 from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Space
 from deskraft.statemachine.records.spaces import Outage
+from deskraft.statemachine.store.interning import intern_number
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
 
 SeatDays = dict[int, int]  # UTC day -> bitmap of its taken cells
@@ -89,7 +90,7 @@ class Occupancy:
             mask = ((1 << length) - 1) << low
             if taken & mask:
                 return False
-            days[day] = taken | mask
+            days[intern_number(day)] = intern_number(taken | mask)
         else:
             masks = day_masks(start_cell, end_cell)
             if any(days.get(day, 0) & mask for day, mask in masks):

@@ -204,8 +204,8 @@ def test_many_live_bookings_of_one_day() -> None:
         assert list(state.user_bookings_on_day("ann", TODAY)) == ids
         again = restore(state.freeze().chunks())
         assert again.bookings.live_by_day == state.bookings.live_by_day
-        assert {type(value) for value in again.bookings.live_by_day.values()} == {
-            type(value) for value in state.bookings.live_by_day.values()
+        assert {type(value) for value in again.bookings.live_by_day[TODAY].values()} == {
+            type(value) for value in state.bookings.live_by_day[TODAY].values()
         }
         world.cancel(ids.pop(len(ids) // 2))
     assert state.user_bookings_on_day("ann", TODAY) == ()

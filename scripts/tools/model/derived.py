@@ -32,6 +32,11 @@ def _live_by_seat(state: State) -> object:
     return state.bookings.live_by_seat
 
 
+def _live_by_day(state: State) -> object:
+    """Nobody walks over the users of a day."""
+    return {day: _spelled(users) for day, users in state.bookings.live_by_day.items()}
+
+
 def _ended_early(state: State) -> object:
     """The front desk sorts what it finds there."""
     return state.bookings.ended_early
@@ -74,6 +79,7 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "occupancy": _occupancy,
     "feed": _feed,
     "bookings.ended_early": _ended_early,
+    "bookings.live_by_day": _live_by_day,
     "bookings.live_by_seat": _live_by_seat,
     "bookings.live_by_user": _live_by_user,
     "accounts.session_ends": _session_ends,
