@@ -1,4 +1,4 @@
-"""Writes the sample requests and answers of docs/integrating/api.md from a real cluster, so that they stay true.
+"""Writes the sample requests and answers of the API guide and reference from a real cluster, so that they stay true.
 
 Why: a sample that was typed by hand is wrong as soon as the code moves. Here three nodes are started in a temporary folder
 on free ports, every request of `SCENARIO` is sent to one of them, and what came back is written between the markers
@@ -7,7 +7,7 @@ on free ports, every request of `SCENARIO` is sent to one of them, and what came
     ...
     <!-- /sample -->
 
-of docs/integrating/api.md. What changes from run to run is made readable: addresses become those of the demo, tokens and long texts are cut
+of `PAGES`. What changes from run to run is made readable: addresses become those of the demo, tokens and long texts are cut
 with an ellipsis. `--check` writes nothing and compares what is written with a new run, except for values that differ in every
 run (identifiers, instants, indexes, tokens).
 
@@ -36,7 +36,7 @@ sys.path.insert(0, str(ROOT))  # the rooms beside this folder, whether or not th
 from deskraft.statemachine.versions import VERSION  # noqa: E402 - needs the path above
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster  # noqa: E402 - needs the path above
 
-PAGE = ROOT / "docs" / "integrating" / "api.md"
+PAGES = [ROOT / "docs" / "integrating" / name for name in ("api.md", "api-reference.md")]
 DATE = "2030-12-02"
 WIDTH = 118
 MAX_ATTEMPTS = 8
@@ -389,36 +389,32 @@ def steady(text: str) -> str:
 def main() -> int:
     """Write the samples, or compare them."""
     parser = argparse.ArgumentParser(
-        description="Write the samples of docs/integrating/api.md from a real cluster."
+        description="Write the samples of the API guide and reference from a real cluster."
     )
     parser.add_argument(
         "--check", action="store_true", help="write nothing; exit 1 when a sample is out of date"
     )
     chosen = parser.parse_args()
-    page = PAGE.read_text(encoding="utf-8")
+    pages = {path: path.read_text(encoding="utf-8") for path in PAGES}
+    written = [(match[2], match[0]) for page in pages.values() for match in _MARKED.finditer(page)]
     samples = asyncio.run(record())
-    wanted = {match[2] for match in _MARKED.finditer(page)}
+    wanted = {name for name, _ in written}
     if wanted != set(samples):
         print(
-            f"docs/integrating/api.md and the scenario differ: {sorted(wanted ^ set(samples))}",
+            f"the pages and the scenario differ: {sorted(wanted ^ set(samples))}",
             file=sys.stderr,
         )
         return 1
     if chosen.check:
-        written = {match[2]: match[0] for match in _MARKED.finditer(page)}
-        stale = [name for name, text in samples.items() if steady(text) not in steady(written[name])]
-        for name in stale:
-            print(
-                "\n".join(
-                    difflib.unified_diff(written[name].splitlines(), samples[name].splitlines(), lineterm="")
-                )
-            )
+        stale = {name: text for name, text in written if steady(samples[name]) not in steady(text)}
+        for name, text in stale.items():
+            print("\n".join(difflib.unified_diff(text.splitlines(), samples[name].splitlines(), lineterm="")))
         print("stale samples: " + ", ".join(stale) if stale else f"{len(samples)} samples are true")
         return 1 if stale else 0
-    PAGE.write_text(
-        _MARKED.sub(lambda match: match[1] + samples[match[2]] + match[3], page), encoding="utf-8"
-    )
-    print(f"wrote {len(samples)} samples to {PAGE.relative_to(ROOT)}")
+    for path, page in pages.items():
+        filled = _MARKED.sub(lambda match: match[1] + samples[match[2]] + match[3], page)
+        path.write_text(filled, encoding="utf-8")
+    print(f"wrote {len(samples)} samples to {' and '.join(path.name for path in pages)}")
     return 0
 
 

@@ -1,7 +1,7 @@
 """Every code block of the pages does what a reader expects who follows them to the letter: from a fresh clone, in the page's order.
 
 A block that cannot be run here says why, in a comment of the page right above it: `<!-- not run: the reason -->`. What other tests judge as
-a whole (the samples of api.md, the events of events.md, the receivers of webhooks.md) is left to them.
+a whole (the samples of api-reference.md, the events of events.md, the receivers of webhooks.md) is left to them.
 """
 
 from __future__ import annotations
@@ -41,9 +41,9 @@ ALL = tuple(dict.fromkeys((*FIRST[:-1], "docs/operating/tls.md", FIRST[-1], *OTH
 
 
 def _bodies() -> Iterator[tuple[Block, str, str]]:
-    """Blocks of JSON in api.md that are no part of a sample, with method and path of the heading above."""
-    lines = (DOCS / "integrating/api.md").read_text(encoding="utf-8").splitlines()
-    for block in BLOCKS["docs/integrating/api.md"]:
+    """Blocks of JSON in api-reference.md that are no part of a sample, with method and path of the heading above."""
+    lines = (DOCS / "integrating/api-reference.md").read_text(encoding="utf-8").splitlines()
+    for block in BLOCKS["docs/integrating/api-reference.md"]:
         if block.language == "json":
             headings = re.findall(r"^### .*`([A-Z]+) (/.*)`$", "\n".join(lines[: block.line]), re.MULTILINE)
             yield block, *headings[-1]

@@ -1,6 +1,6 @@
 """The documents say what the code says: links, routes, problems, metrics, limits, and the names they lean on.
 
-A document that has drifted is worse than none, so whatever can be compared is compared here. The samples of docs/integrating/api.md are
+A document that has drifted is worse than none, so whatever can be compared is compared here. The samples of docs/integrating/api-reference.md are
 compared with a running cluster by `scripts/make_api_samples.py --check`, which the last test runs.
 """
 
@@ -76,7 +76,7 @@ def test_relative_links_lead_somewhere(path: Path) -> None:
 
 
 def test_every_route_is_told() -> None:
-    text = page("api.md")
+    text = page("api-reference.md")
     for route, operations in document(API_CALLS, "test")["paths"].items():
         for method in operations:
             assert re.search(rf"^### .*`{method.upper()} {re.escape(route)}`$", text, re.MULTILINE), (
@@ -92,12 +92,12 @@ def test_what_each_call_heeds_is_told() -> None:
         f"| `{call.method} {call.path}` | {word(call.takes_key)} | {word(call.matched)} | {word(call.tagged)} | {word(call.paged)} |"
         for call in API_CALLS
     ]
-    told = re.findall(r"^\| `[A-Z]+ /.*` \| .* \| .* \| .* \| .* \|$", page("api.md"), re.MULTILINE)
+    told = re.findall(r"^\| `[A-Z]+ /.*` \| .* \| .* \| .* \| .* \|$", page("api-reference.md"), re.MULTILINE)
     assert sorted(told) == sorted(wanted)
 
 
 def test_every_problem_is_told_with_its_status() -> None:
-    rows = dict(re.findall(r"^\| `([a-z-]+)` \| (\d{3}) \|", page("api.md"), re.MULTILINE))
+    rows = dict(re.findall(r"^\| `([a-z-]+)` \| (\d{3}) \|", page("api-reference.md"), re.MULTILINE))
     assert rows == {code: str(kind.status) for code, kind in KINDS.items()}
 
 
@@ -106,7 +106,9 @@ def test_what_a_key_keeps_is_told() -> None:
     from deskraft.statemachine.outcomes import Code
     from deskraft.statemachine.state import _NOT_REMEMBERED
 
-    kept = dict(re.findall(r"^\| `([a-z-]+)` \| \d{3} \| (yes|no|–) \|", page("api.md"), re.MULTILINE))
+    kept = dict(
+        re.findall(r"^\| `([a-z-]+)` \| \d{3} \| (yes|no|–) \|", page("api-reference.md"), re.MULTILINE)
+    )
     decided = set(Code.__args__) - {"ok", "key-reused"}  # type: ignore[attr-defined]  # a Literal has its values there
     assert {code for code, word in kept.items() if word == "yes"} == decided - _NOT_REMEMBERED
 
@@ -302,7 +304,7 @@ def test_every_event_is_told() -> None:
 
 @pytest.mark.timeout(120)
 def test_the_samples_are_true() -> None:
-    """The requests of docs/integrating/api.md, sent to a real cluster, are answered as it is written there."""
+    """The requests of docs/integrating/api-reference.md, sent to a real cluster, are answered as it is written there."""
     command = [sys.executable, str(ROOT / "scripts" / "make_api_samples.py"), "--check"]
     checked = subprocess.run(command, capture_output=True, text=True, check=False)
     assert checked.returncode == 0, checked.stdout + checked.stderr

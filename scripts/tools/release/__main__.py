@@ -25,7 +25,7 @@ VERSION_TEXT = re.compile(r"\d+\.\d+\.\d+")
 SAID = {
     "pyproject.toml": ('\nversion = "', '"\n'),
     "README.md": ("| **Status** | version ", ", "),
-    "docs/integrating/api.md": ('"program": "', '"'),
+    "docs/integrating/api-reference.md": ('"program": "', '"'),
     "CHANGELOG.md": ("\n## [", "] - "),
 }
 SCRIPT = ROOT / "scripts" / "release"

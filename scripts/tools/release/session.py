@@ -1,4 +1,4 @@
-"""People and programs that speak HTTP to a node: the requests of docs/integrating/api.md, recorded, and asked again of a later program.
+"""People and programs that speak HTTP to a node: the requests of docs/integrating/api-reference.md, recorded, and asked again of a later program.
 
 The node is a whole member, with a cluster of its own, in this process. What one run makes up (ids, tokens, cursors) is found in its answers, and
 later requests of another run are given what stands at the same place there. So a recording needs nothing but itself to be played.
