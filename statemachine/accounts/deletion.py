@@ -89,4 +89,11 @@ def _is_kept(tables: Tables, user: User) -> bool:
         or user.id in accounts.tokens_by_user
         or user.id in accounts.services
         or tables.bookings.upcoming_of(user.id, tables.now_ms)
+        or _was_booked_for(tables, user.id)
     )
+
+
+def _was_booked_for(tables: Tables, user_id: str) -> bool:
+    """Since the account counts as unused. What the front desk books for a walk-in can begin and end between two sweeps."""
+    unused, ids = tables.registration.unused.get(user_id), tables.bookings.by_user.get(user_id)
+    return bool(unused and ids and tables.bookings.by_id[ids[-1]].created_at_ms >= unused.since_ms)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.commands import Command, OpenSession, RegisterUser
+from deskraft.node.storage.new_cluster import _renew
+from deskraft.statemachine.commands import BookFor, Command, OpenSession, RegisterUser
 from deskraft.statemachine.commands.accounts import EndSessions, SetBlocked, SetStaff
 from deskraft.statemachine.records.access_tokens import MakeToken
 from deskraft.statemachine.records.registration import (
@@ -113,3 +114,20 @@ def test_registrations_that_arrive_together_keep_the_limit(world: World) -> None
         "too-many-registrations",
         "ok",
     ]
+
+
+def test_a_booking_between_two_sweeps_is_use(world: World) -> None:
+    assert after(world, 16) == ["ann"]
+    world.do(OpenSession("desk", "root", "hash-root", "", DAY_MS))
+    cell = FREE_CELL + 16 * 288
+    want = world.booking(start=cell, grid=world.grid((cell, 1)))
+    assert world.do(BookFor("ann", "", "", want), scope="root", session="desk").ok
+    after(world, 15)
+    assert "ann" in logins(world)
+
+
+def test_a_restore_voids_a_warning(world: World) -> None:
+    assert after(world, 16) == ["ann"]
+    _renew(world.state, "founding")
+    after(world, 15)
+    assert "ann" in logins(world)
