@@ -193,7 +193,7 @@ def _chain_of(tables: Tables, fact: Fact) -> Chain:
     made, day = tables.security.of_day, tables.now_ms // DAY_MS
     if fact.actor in tables.accounts.administrators and made[day, "admin", None] < ADMIN_RECORDS_PER_DAY:
         return "admin"
-    has_share = made[day, "account", fact.actor] < RECORDS_PER_USER_AND_DAY
+    has_share = made[day, "account", fact.actor or fact.subject] < RECORDS_PER_USER_AND_DAY
     return "account" if has_share and made[day, "account", None] < ACCOUNT_RECORDS_PER_DAY else "overflow"
 
 

@@ -28,7 +28,7 @@ class SecurityLog:
         self.by_place: dict[tuple[int, int], int] = {}
         self.of_day: Counter[tuple[int, Chain, str | None]] = (
             Counter()
-        )  # by UTC day, chain and actor; None: all
+        )  # by UTC day, chain and `origin_owner`; None: all
 
     @property
     def count(self) -> int:
@@ -91,4 +91,4 @@ def _parties(record: SecurityRecord) -> dict[str, None]:
 
 
 def _day_keys(record: SecurityRecord) -> list[tuple[int, Chain, str | None]]:
-    return [(record.at_ms // DAY_MS, record.chain, actor) for actor in (record.actor, None)]
+    return [(record.at_ms // DAY_MS, record.chain, owner) for owner in (record.origin_owner, None)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts import security_log
-from deskraft.statemachine.commands import OpenSession
+from deskraft.statemachine.commands import OpenSession, RotateSession
 from deskraft.statemachine.commands.accounts import EraseAccount, SetBlocked
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
 from deskraft.statemachine.records.security_log import DisownRecord, Failure, NoteFailures, Origin
@@ -95,3 +95,15 @@ def test_people_disown_only_their_own_records(world: World) -> None:
     assert world.do(DisownRecord(1), session="s-bob").code == "forbidden"
     assert world.do(DisownRecord(1), session="s-ann", origin=HOME).ok
     assert world.state.accounts.sessions_by_user["ann"] == ["s-ann"]
+
+
+def test_records_without_an_actor_count_against_their_subject(
+    world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(security_log, "RECORDS_PER_USER_AND_DAY", 1)
+    for session in ("s-bob", "s-ann"):
+        for generation in (0, 1, 0):
+            world.do(RotateSession(session, generation, DAY_MS), origin=HOME)
+    assert [(it.what, it.chain) for it in world.state.security.records.values()] == [
+        ("refresh-token-reused", "account")
+    ] * 2
