@@ -31,6 +31,7 @@ from deskraft.node.config.cluster_file import ConfigError, load_config
 from deskraft.node.config.delivery import with_passwords
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.config.reload import Reread, reread
+from deskraft.node.config.sealing import unseal
 from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.delivery.transports.factory import transports_of
 from deskraft.node.runtime import logs
@@ -54,6 +55,11 @@ async def take_up(services: Services) -> ReloadView:
         except Mistake as mistake:
             raise _refused(f"cluster.yml: {mistake.key}: {mistake.text}") from None
         # Nothing is awaited until all of it is in force.
+        if lost := _lost_by(services, secret):
+            raise _refused(
+                f"the secret file does not open the data keys {', '.join(lost)}: keep the old line beside the new one until "
+                "deskraft key list says current. To give them up, restart the node"
+            )
         if certificates.peers is not None and (
             in_clear := services.replica.use_certificate(certificates.peers)
         ):
@@ -87,6 +93,15 @@ def _read(services: Services) -> tuple[Reread, Keyring, Certificates]:
     read = Reread(config, [], []) if config.source is None else reread(config, load_config(config.source))
     check_s3(read.config.s3)
     return read, secret, Certificates.load(read.config, services.node_id)
+
+
+def _lost_by(services: Services, secret: Keyring) -> list[str]:
+    """The data keys that the present secret opens and this one does not."""
+    return [
+        key.id
+        for key in services.replica.state.data_keys.values()
+        if unseal(services.secret, key.wrapped, key.id) and not unseal(secret, key.wrapped, key.id)
+    ]
 
 
 def _refused(why: str) -> Refusal:

@@ -13,8 +13,10 @@ from joserfc import jwk
 from joserfc import jwt as jose
 from jwt.utils import base64url_decode
 
+from deskraft.api.admin.reload import take_up
 from deskraft.api.app import SERVICES
 from deskraft.api.auth.tokens import AccessTokens
+from deskraft.api.core.problems import Refusal
 from deskraft.api.keys.upkeep import encrypted, maintain_keys
 from deskraft.node.config.data_keys import decrypt
 from deskraft.node.config.keyring import Keyring
@@ -218,3 +220,18 @@ async def test_a_webhook_of_version_1_gets_its_data_key_after_the_upgrade(node: 
         node.replica.state.version, index = version, node.replica.applied_index
         await maintain_keys(node.client.app[SERVICES])
         assert len(node.replica.state.data_keys) == node.replica.applied_index - index == version - 1
+
+
+async def test_a_reload_that_would_lose_data_keys_is_refused(node: Node, tmp_path: Path) -> None:
+    services, file = node.client.app[SERVICES], tmp_path / "secret"
+    services.config = replace(CONFIG, secret_file=file)
+    box = await encrypted(services, SEED, "alice", 1)
+    file.touch(0o600)
+    file.write_text(NEW_LINE)
+    with pytest.raises(Refusal) as refused:
+        await take_up(services)
+    assert "keep the old line" in refused.value.detail
+    for text in (f"{SECRET_LINE}\n{NEW_LINE}", NEW_LINE):
+        file.write_text(text)
+        assert (await take_up(services)).changed == ["secret"]
+    assert decrypt(services.secret, node.replica.state, box, "alice") == SEED
