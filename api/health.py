@@ -16,6 +16,10 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, json_answer
+from deskraft.api.services import Services
+from deskraft.api.sso.upkeep import is_seeding
+from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
+from deskraft.statemachine.records.cluster_flags import BACKUPS_CHOSEN
 from deskraft.wire.cluster import (
     ClusterStatus,
     LiveView,
@@ -26,6 +30,8 @@ from deskraft.wire.cluster import (
     SightingsView,
     SightingView,
 )
+
+SETUP_MS = 3_000  # after the birth
 
 
 async def cluster(context: RequestContext, _: None) -> web.Response:
@@ -103,9 +109,26 @@ async def readyz(context: RequestContext, _: None) -> web.Response:
     """The node can serve."""
     replica = context.services.replica
     reason = "The node is stopping." if replica.stopping else replica.not_ready_because()
+    if reason is None and _is_setting_up(context.services):
+        reason = "the new cluster is being set up"
     if reason is not None:
         raise Refusal("unavailable", reason)
     return json_answer(ReadyView("ready"), replica.applied_index)
+
+
+def _is_setting_up(services: Services) -> bool:
+    """Whether entries that follow the birth by themselves are still to come. Some may never come, as beside an older program."""
+    state, bootstrap = services.replica.state, services.config.bootstrap
+    founder = next(iter(state.accounts.users.values()), None)
+    if founder is None or services.replica.now_ms() - founder.created_at_ms >= SETUP_MS:
+        return False
+    wanted = services.outbox.outbox.wants if services.outbox else {}
+    return bool(
+        state.version < state.versions[-1]
+        or is_seeding(services)
+        or (bootstrap and bootstrap.backup and BACKUPS_CHOSEN not in state.cluster_flags)
+        or any(kind in wanted and kind not in state.outbox.sinks for kind in OPENED_BY_THE_LEADER)
+    )
 
 
 async def prometheus(context: RequestContext, _: None) -> web.Response:

@@ -19,8 +19,10 @@ from deskraft.statemachine.versions import RaiseVersion
 log = logging.getLogger("deskraft.member")
 
 
-async def run(member: Ground, driver: Driver, bootstrap: Bootstrap | None, every_seconds: float) -> None:
-    """Until the member ends. What cannot be done now, or needs a later version, is looked at again."""
+async def run(
+    member: Ground, driver: Driver, bootstrap: Bootstrap | None, every_seconds: float, wake: asyncio.Event
+) -> None:
+    """Until the member ends. What cannot be done now, or needs a later version, is looked at again; at once when `wake` is set."""
 
     async def propose(command: Command, line: str) -> None:
         with suppress(UnavailableError, OutcomeUnknownError, OverloadedError):
@@ -35,7 +37,10 @@ async def run(member: Ground, driver: Driver, bootstrap: Bootstrap | None, every
             log.info("%s outcome=%s", line, outcome.code)
 
     while not driver.failed.done():
-        await asyncio.sleep(every_seconds)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(every_seconds):
+                await wake.wait()
+        wake.clear()
         if not member.tells:
             continue
         if (version := upgrades.due(driver.core)) is not None:

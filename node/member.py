@@ -79,6 +79,7 @@ class Member:
         self._open_read = 0  # the token that who comes now may share; 0: none
         self._next_token = 0
         self._applied_waiters: list[tuple[int, asyncio.Future[None]]] = []
+        self.chores_due = asyncio.Event()
         self._read_works_at = float("-inf")
 
     @classmethod
@@ -104,8 +105,10 @@ class Member:
         member._driver.start()
         member._driver.spawn(member._probe())
         member._driver.spawn(member._end_the_late())
-        member._driver.spawn(leader_chores.run(member, member._driver, config.bootstrap, PROBE_SECONDS))
         member._driver.spawn(member.archive.keep_up(lambda: member.state, member.now_ms))
+        member._driver.spawn(
+            leader_chores.run(member, member._driver, config.bootstrap, PROBE_SECONDS, member.chores_due)
+        )
         return member
 
     @property

@@ -64,6 +64,7 @@ async def give_birth(
                 command = birth_command(
                     uuid7(replica.now_ms()), login, login_key, password_hash, bootstrap.spaces
                 )
+                continue  # another node may have been faster meanwhile
             outcome = await replica.execute(
                 command,
                 scope=_SCOPE,

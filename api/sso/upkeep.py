@@ -24,16 +24,16 @@ log = logging.getLogger("deskraft.node")
 async def keep_up(services: Services) -> None:
     """Runs as long as the node does. The cluster's keys are maintained in the same turns."""
     while True:
-        if _is_seeding(services) and services.replica.state.version >= SINCE["SeedProviders"]:
+        if is_seeding(services) and services.replica.state.version >= SINCE["SeedProviders"]:
             await _propose(services, SeedProviders(services.provider_seeds))
         await reseal(services)
         await maintain_keys(services)
-        await asyncio.sleep(SEED_POLL_SECONDS if _is_seeding(services) else UPKEEP_SECONDS)
+        await asyncio.sleep(SEED_POLL_SECONDS if is_seeding(services) else UPKEEP_SECONDS)
 
 
 async def seeded_state(context: RequestContext) -> State:
-    """The state for a read. A new cluster is ready a moment before its version has risen and its providers are entered: that is waited for."""
-    while _is_seeding(context.services) and context.remaining_seconds() > UPKEEP_SECONDS:  # noqa: ASYNC110 - the state has no event
+    """The state for a read. A new cluster serves a moment before its version has risen and its providers are entered: that is waited for."""
+    while is_seeding(context.services) and context.remaining_seconds() > UPKEEP_SECONDS:  # noqa: ASYNC110 - the state has no event
         await asyncio.sleep(SEED_POLL_SECONDS)
     return await context.read_state()
 
@@ -55,7 +55,8 @@ async def reseal(services: Services) -> None:
                 log.info("event=secret-resealed provider=%s", provider.id)
 
 
-def _is_seeding(services: Services) -> bool:
+def is_seeding(services: Services) -> bool:
+    """Whether the providers of cluster.yml are still to be entered."""
     state = services.replica.state
     return (
         bool(services.provider_seeds)

@@ -6,9 +6,10 @@ import asyncio
 from dataclasses import replace
 
 from deskraft.api.auth.password_hashing import PasswordHasher, Source
+from deskraft.api.health import SETUP_MS
 from deskraft.api.server.bootstrap import give_birth, password_mistake
 from deskraft.node.replica import UnavailableError
-from tests.api.conftest import BOOTSTRAP, CHEAP
+from tests.api.conftest import BOOTSTRAP, CHEAP, Node
 from tests.api.fake_replica import FakeReplica
 
 
@@ -48,3 +49,11 @@ def test_a_password_that_cannot_be_is_one_line_that_names_the_variable() -> None
         assert "\n" not in mistake
     short = replace(BOOTSTRAP, admin_login="ab")
     assert "3 to 64" in password_mistake(short, "correct horse battery")
+
+
+async def test_a_new_cluster_is_not_ready_before_its_version_has_risen(node: Node) -> None:
+    assert (await node.get("/readyz")).status == 200
+    node.replica.state.version = 1
+    assert (await node.get("/readyz")).status == 503
+    node.replica.advance(SETUP_MS / 1000)  # beside an older program it never does
+    assert (await node.get("/readyz")).status == 200
