@@ -67,12 +67,13 @@ class TokenUses:
         self._replica = replica
         self._telling: dict[str, asyncio.Task[None]] = {}  # by token
 
-    def note(self, token: AccessToken) -> None:
-        """A token has opened something."""
+    def note(self, token: AccessToken) -> asyncio.Task[None] | None:
+        """A token has opened something. The write, if this begins one."""
         if self._replica.now_ms() - token.used_at_ms < TOKEN_USE_NOTED_MS or token.id in self._telling:
-            return
+            return None
         task = self._telling[token.id] = asyncio.create_task(self._tell(token.id))
         task.add_done_callback(lambda _: self._telling.pop(token.id, None))
+        return task
 
     async def _tell(self, token_id: str) -> None:
         # What fails is tried again when the token is used again.

@@ -10,6 +10,7 @@ import base64
 from urllib.parse import parse_qsl, unquote_plus
 
 from aiohttp import web
+from msgspec.structs import replace
 
 from deskraft.api.auth.access_tokens import hash_of_token
 from deskraft.api.auth.scopes import covers
@@ -18,6 +19,7 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.statemachine.accounts.factor_checks import must_enrol
 from deskraft.wire.accounts import ClientTokenView
 
 MAX_FORM_BYTES = 4096
@@ -40,14 +42,23 @@ async def grant(context: RequestContext, _: None) -> web.Response:
     )
     now_ms = services.replica.now_ms()
     if token is None or token.id != client_id or token.expires_at_ms <= now_ms:
+        if (named := services.replica.state.accounts.tokens.get(client_id)) is not None:
+            context.note_failure("log-in-failed", named.user_id, "wrong-credentials")
         raise _refusal(
             "invalid_client",
             "Give the id of a valid access token as client id, and the token as client secret.",
         )
+    if must_enrol(services.replica.state, token.user_id):  # others would accept the JWT by its signature
+        raise _refusal("unauthorized_client", "The owner of the token has to add a second factor first.")
     scopes = sorted(set(form.get("scope", "").split() or token.scopes))
     if not all(covers(token.scopes, each) for each in scopes):
         raise _refusal("invalid_scope", f"Ask for some of these scopes: {' '.join(token.scopes)}.")
-    services.token_uses.note(token)
+    if token.has_role and not replace(token, scopes=tuple(scopes)).has_role:
+        # The log judges by the stored token, so the JWT would be an administrator's without saying so.
+        raise _refusal(
+            "invalid_scope", "Keep one of the token's admin: scopes, or use a token that has none."
+        )
+    context.side_write = services.token_uses.note(token)
     scope, seconds = " ".join(scopes), min(ACCESS_SECONDS, token.expires_at_ms // 1000 - now_ms // 1000)
     access = services.access_tokens.issue(token.session, now_ms, scope=scope, seconds=seconds)
     return json_answer(ClientTokenView(access, "Bearer", seconds, scope), context.index)

@@ -45,6 +45,7 @@ from deskraft.node.replica import (
 
 BUDGET_SECONDS = 2.1  # for the cluster's part; leaves time to answer
 REQUEST_SECONDS = 2.35  # for the whole; the promise to clients is 2.5
+SIDE_WRITE_SECONDS = 0.25
 
 _EXPOSED_HEADERS = "Deprecation, Deskraft-Digest, Deskraft-Index, Deskraft-Request, ETag, Link, Location, Retry-After, Sunset"
 ALLOWED_HEADERS = (
@@ -150,6 +151,11 @@ class Dispatcher:
             return problem_answer(
                 self._refusal(error, context), context.index or services.replica.applied_index
             )
+        finally:
+            if context.side_write is not None:  # so that the cluster is at rest once it has answered
+                await asyncio.wait(
+                    [context.side_write], timeout=min(SIDE_WRITE_SECONDS, context.remaining_seconds())
+                )
 
     def _has_to_be_https(self, request: web.Request) -> bool:
         certificate = self._services.certificates.api

@@ -63,6 +63,7 @@ class RequestContext:
         "query",
         "request",
         "services",
+        "side_write",
         "stage",
         "token_spaces",
     )
@@ -75,6 +76,7 @@ class RequestContext:
         self.index = 0  # the log index that the answer reflects; 0 stands for the one applied at its end
         self.stage = "waiting"  # or "receiving", "writing", "written": what a failure now would mean
         self.token_spaces: tuple[str, ...] = ()  # to which the caller's token is limited; set by `identity`
+        self.side_write: asyncio.Future[None] | None = None  # a failure or a token's use being recorded
         self._loop = asyncio.get_running_loop()
         self._deadline = deadline
         self._identity: Identity | None = None
@@ -103,6 +105,7 @@ class RequestContext:
         """Have a refused attempt recorded in the security log, soon and within bounds. Pass nothing that the client has typed."""
         if (origin := self._origin()) is not None:
             self.services.failures.note(Failure(what, user_id, code, provider, 1, origin))
+            self.side_write = self.services.failures.next_write
 
     def read_query(self) -> None:
         """Parse the query as the call declares it. Raises `Refusal` for anything else."""
@@ -221,7 +224,7 @@ class RequestContext:
             raise Refusal(
                 "not-in-scope", f"The access token needs the scope {scope}.", members={"scope": scope}
             )
-        self.services.token_uses.note(token)
+        self.side_write = self.services.token_uses.note(token)
         self.token_spaces = token.space_ids
 
     async def catch_up_with_token(self) -> None:

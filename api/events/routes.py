@@ -24,6 +24,7 @@ from deskraft.api.serializers import staff_of
 from deskraft.node.delivery.cloudevents import place_from, place_text
 from deskraft.statemachine.accounts.factor_checks import must_enrol
 from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.records import User
 from deskraft.statemachine.state import State
 from deskraft.wire.events import EventsView
 
@@ -66,12 +67,19 @@ def _view(context: RequestContext, state: State, identity: Identity | None) -> V
     desks: tuple[str, ...] = ()
     if identity is not None:
         user = context.user_of(state, identity)
-        user_id, administrator, desks = user.id, user.role == "admin", staff_of(state, user.id)
+        user_id, (administrator, desks) = user.id, _rights(state, user, identity)
     spaces = query.get("space", ())
     for space_id in spaces:
         if space_id not in state.spaces.by_id:
             raise Refusal("unknown-space")
     return View(user_id, administrator, desks, spaces, query.get("type", ()))
+
+
+def _rights(state: State, user: User, identity: Identity) -> tuple[bool, tuple[str, ...]]:
+    """Whether the reader sees everything, and whose front desks. Other people's log-ins and accounts need the scope `admin:events`."""
+    if user.role == "admin" and identity.scopes and "admin:events" not in identity.scopes:
+        return False, tuple(state.spaces.by_id)
+    return user.role == "admin", staff_of(state, user.id)
 
 
 def _stream(
@@ -101,8 +109,7 @@ def _stream(
         state = replica.state
         if state.accounts.factor_policy and must_enrol(state, session.user_id):
             return False
-        is_administrator = acting_user(state, session).role == "admin"
-        return (is_administrator, staff_of(state, session.user_id)) == (view.administrator, view.staff_of)
+        return _rights(state, acting_user(state, session), identity) == (view.administrator, view.staff_of)
 
     chunked = request.version >= HttpVersion11
     stream = Stream(transport, view, begins, alive, chunked=chunked)

@@ -1,7 +1,7 @@
 """Where requests come from, and the failed ones on their way into the security log.
 
-A node gathers failures and writes one entry every FLUSH_SECONDS at most, with MAX_FAILURES_NOTED records at most: equal failures are counted in one
-record, and those that find no room in a last one. So a flood costs the log a fixed amount, and no refusal waits for it.
+A failure is written before its refusal is sent. After BURST_ENTRIES in quick succession a node writes one entry every FLUSH_SECONDS, and no refusal
+waits. An entry has MAX_FAILURES_NOTED records at most: equal failures are counted in one, and those that find no room in a last one.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from deskraft.statemachine.limits import MAX_FAILURES_NOTED, MAX_ID_CHARS
 from deskraft.statemachine.records.security_log import Failure, NoteFailures, Origin
 
 FLUSH_SECONDS = 1.0
+BURST_ENTRIES = 20
 WRITE_SECONDS = 2.0
 MAX_AGENT_CHARS = 300
 SALT_BYTES = 16
@@ -54,6 +55,7 @@ class FailureRecorder:
         self._replica = replica
         self._waiting: dict[tuple[str, ...], Failure] = {}
         self._some = asyncio.Event()
+        self.next_write: asyncio.Future[None] | None = None  # only while a failure would be written at once
 
     def note(self, failure: Failure) -> None:
         """Have it recorded soon."""
@@ -67,10 +69,15 @@ class FailureRecorder:
 
     async def run(self) -> None:
         """Runs as long as the node does."""
+        loop, allowed_at = asyncio.get_running_loop(), float("-inf")
         while True:
+            written = self.next_write = loop.create_future()
             await self._some.wait()
+            self.next_write = None
             await self.flush()
-            await asyncio.sleep(FLUSH_SECONDS)
+            written.set_result(None)
+            allowed_at = max(allowed_at, loop.time() - (BURST_ENTRIES - 1) * FLUSH_SECONDS) + FLUSH_SECONDS
+            await asyncio.sleep(max(0.0, allowed_at - loop.time()))
 
     async def flush(self) -> None:
         """Write what waits. What certainly was not written waits on."""

@@ -155,3 +155,25 @@ async def test_refusals_of_the_grant(node: Node) -> None:
     assert (await (await node.client.post(GRANT, data=form)).json())["expires_in"] == 60
     node.replica.advance(60)
     assert (await node.client.post(GRANT, data=form)).status == 401
+
+
+async def test_a_narrowed_grant_does_not_keep_the_role_unsaid(node: Node) -> None:
+    form = form_of(await make(node, await node.admin(), *BOTH, "admin:backup"))
+    answer = await node.client.post(GRANT, data=form | {"scope": "bookings:write"})
+    assert (await answer.json())["error"] == "invalid_scope"
+    assert (await node.client.post(GRANT, data=form | {"scope": "admin:backup"})).ok
+
+
+async def test_no_grant_while_the_owner_lacks_a_required_factor(node: Node) -> None:
+    form = form_of(await make(node, await node.user(), *BOTH))
+    node.replica.state.accounts.factor_policy = ["everybody"]
+    assert (await (await node.client.post(GRANT, data=form)).json())["error"] == "unauthorized_client"
+
+
+@pytest.mark.parametrize("scope", ["admin:spaces", "admin:events"])
+async def test_events_about_accounts_need_their_scope(node: Node, scope: str) -> None:
+    token = (await make(node, await node.admin(), "bookings:read", scope))["token"]
+    booking = await (await node.post(BOOKINGS, AT_TEN, await node.user())).json()
+    events = (await (await node.get("/api/v1/events?limit=200", token)).json())["items"]
+    topics = {each["type"].split(".")[1] for each in events if booking["user_id"] in str(each)}
+    assert topics == ({"booking", "user", "session"} if scope == "admin:events" else {"booking"})

@@ -2,25 +2,29 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import msgspec
+import pytest
 from click.testing import CliRunner
 from msgspec.structs import replace
 
 from deskraft.api.app import SERVICES
-from deskraft.api.security.origins import origin_of
+from deskraft.api.security.origins import BURST_ENTRIES, origin_of
 from deskraft.client.admin.security_log import RETENTION, verify
 from deskraft.console import main
 from deskraft.node.delivery.outbox import Deliver, Outbox
+from deskraft.node.delivery.transports.syslog import message_of
 from deskraft.node.replica import UnavailableError
 from deskraft.statemachine.limits import MAX_FAILURES_NOTED, SECURITY_LOG_DAYS
 from deskraft.statemachine.records.security_log import Failure
 from deskraft.wire.security_log import SecurityReceiptView, SecurityRecordView
 from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.test_programs import GRANT, form_of
 from tests.api.test_tokens import make
 
 OWN, ALL, LOGIN = "/api/v1/me/security-log", "/api/v1/admin/security-log", "/api/v1/auth/login"
@@ -152,3 +156,28 @@ async def test_only_a_webhook_that_asks_for_it_gets_the_log(node: Node) -> None:
         "127.0.0.1",
         {"source": "s"},
     )
+
+
+async def test_nothing_is_written_after_the_answer_unless_in_a_flood(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("deskraft.api.security.origins.FLUSH_SECONDS", 3600)
+    monkeypatch.setattr("deskraft.api.core.dispatcher.SIDE_WRITE_SECONDS", 3600)
+    form = form_of(await make(node, await node.user(), "bookings:read"))
+    state, node.replica.hang_seconds = node.replica.state, 0.01
+    assert (await node.client.post(GRANT, data=form)).ok
+    assert state.accounts.tokens[form["client_id"]].used_at_ms
+    recorder = asyncio.create_task(node.client.app[SERVICES].failures.run())
+    try:
+        for number in range(1, BURST_ENTRIES + 3):
+            assert (await node.client.post(GRANT, data=form | {"client_secret": "wrong"})).status == 401
+            assert len(state.security.chains["anonymous"]) == min(number, BURST_ENTRIES)
+    finally:
+        recorder.cancel()
+
+
+@pytest.mark.parametrize("what", ["log-in-failed", "factor-refused", "codes-throttled"])
+def test_a_failure_is_one_warning_in_syslog(what: str) -> None:
+    cloud = {"type": f"deskraft.security.{what}", "time": "-", "data": {"detail": "\n9 <0>1 \u2028"}}
+    message = message_of("desks", cloud).decode("ascii")
+    assert message.isprintable() and message.split()[1] == "<84>1"

@@ -25,12 +25,13 @@ from deskraft.statemachine.state import State
 STEP_SECONDS = 2.0  # to connect, for the handshake, to send, for the end
 AUTHPRIV, WARNING, NOTICE = 10, 4, 5
 MAX_MSGID_CHARS = 32
+WARNINGS = ("-failed", "-reused", "-omitted", "-throttled", "factor-refused", "not-me")
 
 
 def message_of(cluster: str, cloud: Mapping[str, Any]) -> bytes:
     """One framed message. Its text is the record as JSON in ASCII, so nothing that people typed can begin another."""
     what = cloud["type"].removeprefix(f"{SECURITY_TYPE}.")
-    severity = WARNING if what.endswith(("-failed", "-reused", "-omitted", "not-me")) else NOTICE
+    severity = WARNING if what.endswith(WARNINGS) else NOTICE
     head = f"<{AUTHPRIV * 8 + severity}>1 {cloud['time']} {cluster} deskraft - {what[:MAX_MSGID_CHARS]} -"
     message = f"{head} {json.dumps(cloud['data'], separators=(',', ':'))}".encode("ascii", "replace")
     return b"%d %s" % (len(message), message)
