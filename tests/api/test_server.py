@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import threading
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -92,7 +93,9 @@ async def _get(config: Config, path: str, method: str = "GET") -> bytes:
         except ConnectionRefusedError:
             await asyncio.sleep(0.02)
             continue
-        writer.write(f"{method} {path} HTTP/1.1\r\nHost: x\r\nOrigin: http://n2\r\n\r\n".encode())
+        writer.write(
+            f"{method} {path} HTTP/1.1\r\nHost: x\r\nOrigin: http://n2\r\nConnection: close\r\n\r\n".encode()
+        )
         answer = await reader.read()
         writer.close()
         return answer
@@ -140,17 +143,14 @@ async def test_a_lone_node_is_not_ready_and_ends_gracefully_at_a_signal(
     config: Config, tmp_path: Path
 ) -> None:
     running = asyncio.create_task(serve(config, "n1", tmp_path / "n1"))
-    address = config.nodes["n1"]
-    for _ in range(100):
-        await asyncio.sleep(0.05)
-        try:
-            reader, writer = await asyncio.open_connection(address.api_host, address.api_port)
-            break
-        except ConnectionRefusedError:
+    answer = b""
+    async with asyncio.timeout(30):
+        while not answer:
             assert not running.done()
-    writer.write(b"GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")
-    assert (await reader.readline()).startswith(b"HTTP/1.1 503")
-    writer.close()
+            await asyncio.sleep(0.05)
+            with suppress(ConnectionError):  # the listener of the loading node may just be closing
+                answer = await _get(config, "/readyz")
+    assert answer.startswith(b"HTTP/1.1 503")
     os.kill(os.getpid(), signal.SIGTERM)
     os.kill(os.getpid(), signal.SIGTERM)
     assert await asyncio.wait_for(running, 10) == EXIT_STOPPED
