@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import random
 from typing import get_args
 
 import pytest
 
-from deskraft.statemachine.commands import Command
+from deskraft.statemachine.archive.rows import booking_of, decode_personal
+from deskraft.statemachine.commands import Command, encode_batch
+from deskraft.statemachine.state import Applied, State, restore
+from scripts.tools.model.builders import DAY_MS
+from scripts.tools.model.derived import differences
+from scripts.tools.small_limits import limited
 from deskraft.statemachine.store.bookings import BookingStore
 from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.fuzzer import Fuzzer
@@ -42,3 +48,73 @@ def test_an_index_that_is_not_kept_up_is_found(fuzzer: Fuzzer, monkeypatch: pyte
     monkeypatch.setattr(BookingStore, "_leave_seat", lambda *_: None)
     with pytest.raises(AssertionError, match="other tables"):
         fuzz(fuzzer, 0, 500)
+
+
+class Shadowed(State):
+    """Compares itself with a member that restarts now and then from a snapshot which was written while entries went on."""
+
+    __slots__ = ("_dice", "_frozen", "_since", "seen")  # no tables
+
+    def __init__(self, seed: int) -> None:
+        super().__init__()
+        self._dice = random.Random(seed)
+        self._since: list[tuple[int, bytes]] = []
+        self.seen: set[str] = set()
+
+    def apply(self, index: int, payload: bytes) -> Applied:
+        if not self._since:
+            self._frozen = self.freeze()
+        self._since.append((index, payload))
+        applied = super().apply(index, payload)
+        self.seen.update(self.bookings.by_id)
+        if self.archive.mark.rows and self._dice.random() < 0.1:
+            self.compare()
+        return applied
+
+    def compare(self) -> None:
+        if self._since:
+            other = restore(self._frozen.chunks())
+            for entry in self._since:
+                other.apply(*entry)
+            self._since = []
+            assert (other.digest, other.checksum()) == (self.digest, self.checksum())
+
+
+def settle_and_count(state: Shadowed) -> None:
+    """A year later nothing is lost, and each user's positions have no gap."""
+    for _ in range(12):
+        state.apply(state.index + 1, encode_batch(state.now_ms + 31 * DAY_MS, []))
+    state.compare()
+    assert differences(state) == []
+    rows = [(row, booking) for row in state.archive.view().pending if (booking := booking_of(row))]
+    assert state.seen == {booking.id for _, booking in rows} | state.bookings.by_id.keys()
+    for user_id, known in state.booking_positions.counts.items():
+        positions = [decode_personal(row.personal).position for row, _ in rows if row.owner == user_id]
+        for at, each in enumerate(state.user_bookings(user_id), known.count):
+            positions.append(state.booking_positions.pinned.get(each, at))
+        assert sorted(positions) == list(range(len(positions)))
+
+
+@pytest.mark.parametrize("count", [100, pytest.param(2_000, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize(("after_ms", "step"), [(0, 1), (60_000, 128)])
+def test_bookings_may_settle_between_any_two_entries(fuzzer: Fuzzer, count: int, after_ms: int, step: int) -> None:
+    archived = 0
+    with limited(
+        {
+            "deskraft.statemachine.limits.ARCHIVE_AFTER_MS": after_ms,
+            "deskraft.statemachine.limits.ARCHIVE_STEP": step,
+            "deskraft.statemachine.limits.MAX_DUE_PER_ENTRY": step,
+            "deskraft.statemachine.accounts.administration.ERASE_STEP": step,
+            "deskraft.statemachine.store.paged_list.PAGE_ITEMS": 2,
+        }
+    ):
+        first = seed_of_run() * count + after_ms
+        for seed in range(first, first + count):
+            try:
+                fuzzer.run(seed, state := Shadowed(seed))
+                settle_and_count(state)
+            except Exception as error:
+                error.add_note(f"seed {seed}")
+                raise
+            archived += state.archive.mark.rows
+    assert archived > count / 2

@@ -49,13 +49,13 @@ class Fuzzer:
             for each in value:
                 self._collect(name, each)
 
-    def run(self, seed: int) -> None:
-        """Apply one mutated log. Raises what the rules raise, SnapshotError, or AssertionError."""
+    def run(self, seed: int, state: State | None = None) -> None:
+        """Apply one mutated log to an empty state. Raises what the rules raise, SnapshotError, or AssertionError."""
         rng = random.Random(seed)
         log = rng.choice(self._logs)
         own = [each for _, envelopes in log for each in envelopes]
         kinds = list(self.by_kind.values())
-        state = State()
+        state = state or State()
         state.version = VERSION
         share = rng.choice((0.0, 0.1, 0.3))
         for index, (stamp_ms, envelopes) in enumerate([*log, *[(0, [])] * ADDED_AT_END], 1):
