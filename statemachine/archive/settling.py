@@ -87,6 +87,12 @@ def _series_of(tables: Tables, booking: Booking) -> Series | None:
     return next((series for series in every[first:end] if booking.id in series.booking_ids), None)
 
 
+def _has_bookings(tables: Tables, series: Series) -> bool:
+    """Whether one of its own is in the state. The id of an archived one may have been given again."""
+    held = filter(None, map(tables.bookings.by_id.get, series.booking_ids))
+    return any((each.user_id, each.created_at_ms) == (series.user_id, series.created_at_ms) for each in held)
+
+
 def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, int]) -> None:
     """`reached`: how far this step has come in each user's list."""
     bookings, user_id = tables.bookings, booking.user_id
@@ -119,7 +125,7 @@ def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, 
     _append(tables, facts, user_id, personal)
     bookings.remove(booking, at)
     series = _series_of(tables, booking)
-    if series is not None and bookings.by_id.keys().isdisjoint(series.booking_ids):
+    if series is not None and not _has_bookings(tables, series):
         ids = [each.id for each in bookings.series_by_user[user_id]]
         position = tables.series_positions.leave(user_id, ids, ids.index(series.id), booking.end_cell)
         personal = Personal(_salt(tables, secret), position, series.revision, series=series)

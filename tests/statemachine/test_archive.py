@@ -125,6 +125,16 @@ def test_a_series_leaves_with_its_last_booking(world: World) -> None:
     assert world.do(CancelSeries("s1", "", ""), session="s-ann").code == "not-live"
 
 
+def test_an_id_that_is_given_again_leaves_no_series_behind(world: World) -> None:
+    grid = world.grid((LATER, 1))
+    items = (world.booking("b1"), world.booking("b2", start=LATER, grid=grid))
+    assert world.do(BookSeries("s1", "rule", True, items), session="s-ann").ok
+    after(world, 9)
+    world.booked("b1", "A2", user="bob", start=LATER, grid=grid)
+    after(world, 20)
+    assert not world.state.bookings.series
+
+
 def test_the_name_of_a_guest_is_never_archived(world: World) -> None:
     assert world.do(BookFor("", "Vera", "", world.booking()), session="s-root").ok
     after(world, 9)

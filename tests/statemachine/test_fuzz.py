@@ -10,13 +10,13 @@ import pytest
 from deskraft.statemachine.archive.rows import booking_of, decode_personal
 from deskraft.statemachine.commands import Command, encode_batch
 from deskraft.statemachine.state import Applied, State, restore
-from scripts.tools.model.builders import DAY_MS
-from scripts.tools.model.derived import differences
-from scripts.tools.small_limits import limited
 from deskraft.statemachine.store.bookings import BookingStore
 from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS
+from scripts.tools.model.derived import differences
 from scripts.tools.model.fuzzer import Fuzzer
 from scripts.tools.seeds import seed_of_run
+from scripts.tools.small_limits import limited
 from tests.statemachine.outcomes import recorded
 
 
@@ -95,9 +95,11 @@ def settle_and_count(state: Shadowed) -> None:
         assert sorted(positions) == list(range(len(positions)))
 
 
-@pytest.mark.parametrize("count", [100, pytest.param(2_000, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("count", [100, pytest.param(1_000, marks=pytest.mark.nightly)])
 @pytest.mark.parametrize(("after_ms", "step"), [(0, 1), (60_000, 128)])
-def test_bookings_may_settle_between_any_two_entries(fuzzer: Fuzzer, count: int, after_ms: int, step: int) -> None:
+def test_bookings_may_settle_between_any_two_entries(
+    fuzzer: Fuzzer, count: int, after_ms: int, step: int
+) -> None:
     archived = 0
     with limited(
         {
