@@ -2,7 +2,7 @@
 
 **Which survivor.** The one whose log ends with the highest term, and of these the longest: the order by which Raft's voters judge candidates
 (Ongaro & Ousterhout 2014, 5.4.1). It has everything that any survivor knows to be confirmed. Its files are replayed and proved first
-(`node.storage.verify`); those with a fault are left out.
+(`node.storage.verify`); those with a fault are left out. A damaged segment of the archive is taken from another survivor.
 
 **What is lost.** Entries that only lost disks had, all of them later than the last one here. Nobody can tell how many there were, or whether
 there were any. None were when fewer voters than a majority are lost: then there is nothing to recover, and the members are to be started.
@@ -17,7 +17,7 @@ take these. Each step leaves every file that there was.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -49,7 +49,7 @@ class Survivor:
     members: Configuration
     lost: list[str]  # voters whose disks are not among the survivors
     state: State
-    folder: Path  # has the archive
+    archive: list[Path]  # the folder that has each segment
 
 
 class Recovered(NamedTuple):
@@ -71,7 +71,7 @@ def best_survivor(
     disks: dict[str, str] = {}  # incarnations by the id of the member
     best: Replayed | None = None
     for folder in folders:
-        verdict, replayed = replay_directory(folder, segment_bytes)
+        verdict, replayed = replay_directory(folder, segment_bytes, folders)
         examined.append(verdict)
         if replayed is None or verdict.faults:
             continue
@@ -103,7 +103,7 @@ def _end(replayed: Replayed) -> tuple[int, int]:
 
 
 def _survivor(best: Replayed, disks: dict[str, str], examined: list[Examined]) -> Survivor:
-    identity, journal, state, folder = best
+    identity, journal, state, archive = best
     members = journal.placed.configuration
     here = [id_ for id_ in members.voters if id_ in disks and members.counts(id_, disks[id_])]
     if len(here) >= members.majority:
@@ -122,7 +122,7 @@ def _survivor(best: Replayed, disks: dict[str, str], examined: list[Examined]) -
         members,
         [id_ for id_ in members.voters if id_ not in here],
         state,
-        folder,
+        archive,
     )
 
 
@@ -142,10 +142,7 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
     detail = f"from {survivor.node_id}, entry {survivor.index} of {survivor.at:%Y-%m-%d %H:%M:%S} UTC; lost: {', '.join(survivor.lost)}"
     try:
         origin = Origin(survivor.index, survivor.term, "cluster-recovered", detail)
-        with ReadOnlyDisk(survivor.folder) as disk:
-            made = make_members(
-                config, drafts, survivor.state, origin, segments.contents(disk, survivor.state.archive.view())
-            )
+        made = make_members(config, drafts, survivor.state, origin, _segments(survivor))
         _refuse_running(places.values())
     except (StorageError, OSError):
         for draft in drafts.values():
@@ -164,6 +161,14 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
             "Move the content of each into its place, after what is there has been moved away"
         ) from None
     return Recovered(made, list(places.values()), kept)
+
+
+def _segments(survivor: Survivor) -> Iterator[bytes]:
+    view = survivor.state.archive.view()
+    for number, folder in zip(view.segments, survivor.archive, strict=True):
+        with ReadOnlyDisk(folder) as disk:
+            data = segments.content(disk, view, number)
+        yield data
 
 
 def _refuse_running(folders: Iterable[Path]) -> None:

@@ -18,7 +18,8 @@ such. Damage that a member would take for an unfinished write is only noted (`no
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
@@ -36,7 +37,7 @@ from deskraft.node.storage.data_directory import Identity
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.wal import SEGMENT_BYTES, scan_journal
-from deskraft.statemachine.archive.rows import decode_facts
+from deskraft.statemachine.archive.rows import ArchiveView, Row, decode_facts
 from deskraft.statemachine.events.accounts import AccountErased, UserBlocked
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import LIVE, Booking
@@ -87,12 +88,14 @@ class Examined(Struct):
 
 
 class Replayed(NamedTuple):
-    """Where a member's files lead: whose they are, the log as its next start would have it, and the state at the log's end."""
+    """Where a member's files lead: whose they are, the log as its next start would have it, the state at the log's end, and
+    the folder that has each segment of its archive.
+    """
 
     identity: Identity
     journal: RaftLog
     state: State
-    folder: Path
+    archive: list[Path]
 
 
 def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
@@ -126,12 +129,17 @@ def examine_directory(path: Path, segment_bytes: int = SEGMENT_BYTES) -> Examine
     return replay_directory(path, segment_bytes)[0]
 
 
-def replay_directory(path: Path, segment_bytes: int = SEGMENT_BYTES) -> tuple[Examined, Replayed | None]:
-    """The same, and where they lead; None when they cannot be read to the end. Who goes on from there looks at the faults first."""
+def replay_directory(
+    path: Path, segment_bytes: int = SEGMENT_BYTES, others: Sequence[Path] = ()
+) -> tuple[Examined, Replayed | None]:
+    """The same, and where they lead; None when they cannot be read to the end. Who goes on from there looks at the faults first.
+
+    A damaged segment of the archive is no fault when one of the `others` has a sound copy.
+    """
     examined = Examined(str(path))
     try:
         with ReadOnlyDisk(path) as disk:
-            return examined, _examine(disk, examined, segment_bytes)
+            return examined, _examine(disk, examined, segment_bytes, others)
     except (StorageError, UnknownVersionError, OSError) as error:
         examined.faults.append(str(error))
     return examined, None
@@ -172,7 +180,9 @@ def compare(examined: list[Examined]) -> None:
             )
 
 
-def _examine(disk: ReadOnlyDisk, examined: Examined, segment_bytes: int) -> Replayed | None:
+def _examine(
+    disk: ReadOnlyDisk, examined: Examined, segment_bytes: int, others: Sequence[Path]
+) -> Replayed | None:
     identity = data_directory.owner_of(disk)
     examined.cluster, examined.node_id = identity.cluster, identity.node_id
     data_directory.demand_journal(disk)
@@ -200,24 +210,39 @@ def _examine(disk: ReadOnlyDisk, examined: Examined, segment_bytes: int) -> Repl
     replay.finish()
     journal.base = placed
     _sum_up(examined, replay.state)
-    _examine_archive(disk, examined, replay.state, replay.gone)
-    return Replayed(identity, journal, replay.state, Path(examined.subject))
+    archive = _examine_archive(disk, examined, replay.state, replay.gone, others)
+    return Replayed(identity, journal, replay.state, archive)
 
 
-def _examine_archive(disk: ReadOnlyDisk, examined: Examined, state: State, gone: set[str]) -> None:
-    """`gone`: the bookings that have left the state during the replay."""
-    view, damage = state.archive.view(), []
+def _examine_archive(
+    disk: ReadOnlyDisk, examined: Examined, state: State, gone: set[str], others: Sequence[Path]
+) -> list[Path]:
+    """The folder of each segment. `gone`: the bookings that have left the state during the replay."""
+    view, damage, folders = state.archive.view(), [], []
     for number in view.segments:
         try:
-            rows = segments.load(disk, view, number)
+            folder, rows = Path(examined.subject), segments.load(disk, view, number)
         except segments.DamagedSegmentError as error:
-            damage.append(
-                f"{error}: a running member fetches it from the others; or copy the file from one of them"
-            )
-            continue
+            if (copy := _sound_copy(others, view, number)) is None:
+                damage.append(
+                    f"{error}: a running member fetches it from the others; or copy the file from one of them"
+                )
+                continue
+            folder, rows = copy
+            examined.notes.append(f"{error}: the copy in {folder} is sound")
+        folders.append(folder)
         if gone:
             gone = gone.difference(decode_facts(row.facts).id for row in rows)
     examined.faults += _shortened(damage or [f"booking {each} is lost" for each in sorted(gone)])
+    return folders
+
+
+def _sound_copy(folders: Sequence[Path], view: ArchiveView, segment: int) -> tuple[Path, list[Row]] | None:
+    for folder in folders:
+        # What is wrong with that folder is told when it is examined itself.
+        with suppress(StorageError, OSError), ReadOnlyDisk(folder) as disk:
+            return folder, segments.load(disk, view, segment)
+    return None
 
 
 class _Replay:

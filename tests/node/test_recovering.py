@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from deskraft.node.archive import segments
 from deskraft.node.config.cluster_file import Config, NodeAddress
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, judge
@@ -14,7 +15,8 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.node.storage.recovery import UnfitError, best_survivor
 from deskraft.node.storage.verify import examine_directories
-from scripts.tools.model.builders import FREE_CELL, HOUR
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
 from tests.node.test_verification import SEATS, SEGMENT_BYTES, Member, contents, flip, opened
 
 FIVE = Configuration(
@@ -63,6 +65,27 @@ def test_nothing_is_recovered_while_a_majority_is_left(tmp_path: Path) -> None:
     with pytest.raises(UnfitError, match="nothing is lost: n1 and n2 are enough"):
         best_survivor(folders, SEGMENT_BYTES)
     assert best_survivor(folders[:1], SEGMENT_BYTES)[1].lost == ["n2", "n3"]
+
+
+def test_a_damaged_archive_does_not_cost_the_newest_entries(tmp_path: Path) -> None:
+    folders = [tmp_path / "data" / name for name in ("n1", "n2")]
+    for number, folder in enumerate(folders, 1):
+        member = Member(folder, number=number, founded=FIVE)
+        member.world.do(RaiseVersion(2))
+        member.book(0)
+        member.world.now_ms += 9 * DAY_MS
+        for _ in range(number):
+            member.world.batch()
+        segments.write(member.disk, 0, segments.content(member.disk, member.world.state.archive.view(), 0))
+        member.snapshot()
+        member.close()
+    (folders[1] / segments.name_of(0)).write_bytes(b"bit rot")
+    with pytest.raises(UnfitError, match="none of these"):
+        best_survivor(folders[1:], SEGMENT_BYTES)
+    _, survivor = best_survivor(folders, SEGMENT_BYTES)
+    assert survivor.node_id == "n2"
+    made = recovery.recover(survivor, config(tmp_path / "data")).directories
+    assert [(each.faults, each.bookings) for each in examine_directories(made)] == [([], 1)] * 3
 
 
 def test_damaged_survivors_are_left_out(tmp_path: Path) -> None:
