@@ -200,7 +200,7 @@ class Pipeline:
         self._look_after_journal(core)
         self._look_after_snapshots(core)
         self._look_at_room(core)
-        self.archive.tick()
+        self.archive.tick(self.forgetting.through_ms)
         if (view := core.consistency.take_view()) is not None:
             self._port.run(self._hash_state(core, view))
         if core.alarm != self._alarm:

@@ -30,6 +30,7 @@ from deskraft.api.core.responses import content_answer, empty_answer, json_answe
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.history.lookup import visible_booking
 from deskraft.api.schemas.common import Body, EmptyBody, Name
+from deskraft.node.archive.turns import CALLER
 from deskraft.statemachine.accounts.administration import is_blocked
 from deskraft.statemachine.limits import MAX_ID_CHARS
 from deskraft.statemachine.records.calendar_feed import CalendarFeed, CloseCalendar, OpenCalendar
@@ -97,6 +98,7 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
     if feed is None or is_blocked(state, feed.user_id):
         raise Refusal("not-found")
     services = context.services
+    CALLER.set(feed.user_id)
     content = await calendar_of(services.replica, feed, services.config.cluster, services.replica.now_ms())
     tag = f'"{hashlib.blake2b(content, digest_size=16).hexdigest()}"'
     # A capability in the address: it must not leave in a Referer, nor stay in a shared cache.

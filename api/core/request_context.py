@@ -31,6 +31,7 @@ from deskraft.api.history.lookup import completed
 from deskraft.api.schemas.common import Body
 from deskraft.api.security.origins import origin_of
 from deskraft.api.services import Services
+from deskraft.node.archive.turns import CALLER
 from deskraft.statemachine.accounts.factor_checks import must_enrol, must_step_up
 from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
 from deskraft.statemachine.commands import Command
@@ -198,6 +199,7 @@ class RequestContext:
                 self._admit_program(identity, now_ms)
             self._identity = identity
             self.request[PERSON] = identity.user_id
+            CALLER.set(identity.user_id)
         return self._identity
 
     def _identity_by_token(self, text: str) -> Identity:

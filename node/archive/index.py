@@ -103,8 +103,8 @@ class Index:
 
     # Writing.
 
-    def add(self, view: ArchiveView, first: int, rows: list[Row]) -> None:
-        """Enter redacted rows, from number `first` on. Readers see them after `commit`."""
+    def add(self, view: ArchiveView, first: int, rows: list[Row], *, check: bool = False) -> None:
+        """Enter redacted rows, from number `first` on. Readers see them after `commit`. `check`: only see that they are there."""
         ids, owned, days = [], [], set()
         taken: dict[tuple[str, int], dict[str, int]] = defaultdict(lambda: defaultdict(int))
         key_of = cache(owner_key)
@@ -125,11 +125,12 @@ class Index:
                 length = min(facts.end_cell - start, PERIOD_CELLS - low)
                 taken[space_id, period][facts.seat_id] |= ((1 << length) - 1) << low
                 start += length
-        self._insert("by_id", ids)
-        self._insert("by_owner", owned)
-        self._insert("by_day", list(days))
+        enter = self._require if check else self._insert
+        enter("by_id", ids)
+        enter("by_owner", owned)
+        enter("by_day", list(days))
         for place, seats in taken.items():
-            self._add_taken(place, seats)
+            self._add_taken(place, seats, check)
 
     def _insert(self, table: str, rows: list[Any]) -> None:
         if rows:
@@ -137,11 +138,27 @@ class Index:
             statement = f"INSERT OR IGNORE INTO {table} SELECT {columns} FROM json_each(?)"  # noqa: S608 - our own names
             self._writing.execute(statement, (json.encode(rows).decode(),))
 
-    def _add_taken(self, place: tuple[str, int], more: dict[str, int]) -> None:
+    def _require(self, table: str, rows: list[Any]) -> None:
+        execute = self._writing.execute
+        equal = " AND ".join(
+            f"t.{name} = json_extract(j.value, '$[{at}]')"
+            for at, name, *_ in execute(f"PRAGMA table_info({table})")
+        )
+        query = f"SELECT count(*) FROM json_each(?) j CROSS JOIN {table} t ON {equal}"  # noqa: S608 - our own names
+        if execute(query, (json.encode(rows).decode(),)).fetchall() != [(len(rows),)]:
+            raise sqlite3.DatabaseError(f"rows are missing in {table}")
+
+    def _add_taken(self, place: tuple[str, int], more: dict[str, int], check: bool) -> None:
         found = self._writing.execute(
             "SELECT seats FROM taken WHERE space = ? AND period = ?", place
         ).fetchone()
         seats = _seats(found[0]) if found else {}
+        if check:
+            if any(
+                bits & ~int.from_bytes(seats.get(seat_id, b""), "little") for seat_id, bits in more.items()
+            ):
+                raise sqlite3.DatabaseError("taken cells are missing")
+            return
         for seat_id, bits in more.items():
             seats[seat_id] = (bits | int.from_bytes(seats.get(seat_id, b""), "little")).to_bytes(
                 _PERIOD_BYTES, "little"
@@ -255,5 +272,5 @@ class Index:
 def _seats(data: bytes) -> dict[str, bytes]:
     try:
         return _decode_seats(zlib.decompress(data))
-    except (zlib.error, ValueError) as error:
+    except (zlib.error, TypeError, ValueError) as error:
         raise sqlite3.DatabaseError(f"a bitmap is damaged: {error}") from error

@@ -62,7 +62,7 @@ class Indexer:
             self._index, self._proved = Index(self._path, view), False
         index = self._index
         if index is self._doubted:
-            raise sqlite3.DatabaseError("a search has failed")
+            raise sqlite3.DatabaseError("a search or a check has failed")
         if redact and index.redactions < view.redaction.serial:
             if self._disk.free_bytes() < 2 * self._path.stat().st_size + MIN_FREE_BYTES:
                 raise sqlite3.OperationalError("there is no room to redact it")
@@ -107,6 +107,18 @@ class Indexer:
         if self._disk.free_bytes() < MIN_FREE_BYTES:
             raise StorageError(f"the disk has no room for {INDEX_NAME}: make room")
         return segments.load(self._disk, view, segment_of(first))[first - span.start :]
+
+    def check(self, view: ArchiveView, segment: int) -> None:
+        """Compare the index with a segment, for SQLite has no checksums; if they differ, the next step builds it anew. Raises as `step`."""
+        index = self._index
+        if index is None or index.rows < view.rows or index.redactions > view.redaction.serial:
+            return
+        try:
+            index.add(view, view.span(segment).start, segments.load(self._disk, view, segment), check=True)
+        except sqlite3.Error as error:
+            if not self._stopping:
+                log.warning("%s is damaged: %s", INDEX_NAME, error)
+                self._doubted = index
 
     def search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
         """On any thread. Raises StorageError."""

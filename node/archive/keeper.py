@@ -73,7 +73,7 @@ class ArchiveKeeper:
         self._running: set[str] = set()
         self._patrol_at = self._retry_at = 0.0
         self._retry_seconds = RETRY_SECONDS
-        self._patrolled = 0
+        self._patrolled = self._forgotten_ms = 0
         self._source = ""  # the member that gave the last segment
 
     @property
@@ -81,8 +81,8 @@ class ArchiveKeeper:
         """How many rows are durable."""
         return self._files.rows
 
-    def tick(self) -> None:
-        """Start what is due. Called in each turn."""
+    def tick(self, forgotten_ms: int) -> None:
+        """Start what is due. Called in each turn, with the time through which the disk has forgotten."""
         archive = self._core().state.archive
         if not (archive.mark.rows or self._goal.rows):
             return
@@ -95,6 +95,7 @@ class ArchiveKeeper:
             self._start(self._fetch_missing)
         if self.stored and now >= self._patrol_at:
             self._patrol_at = now + PATROL_SECONDS
+            self._forgotten_ms = forgotten_ms
             self._start(self._patrol)
 
     def _start(self, task: Callable[[], Sequence]) -> None:
@@ -199,15 +200,22 @@ class ArchiveKeeper:
     # Checking and fetching.
 
     def _patrol(self) -> Sequence:
-        """See that all files are there, and check one by its hash: the newest first."""
-        view = self._files
+        """See that all files are there, and check one by its hash: the newest first. Redact it if an old copy was put in its place."""
+        archive = self._core().state.archive
+        view = self._files._replace(redaction=archive.view().redaction)
+        is_forgotten = archive.mark.redacted_at_ms <= self._forgotten_ms
         names = set((yield OnThread(self._disk.names)))
         for segment in view.segments:
             if segments.name_of(segment) not in names:
                 self.report(DamagedSegmentError(segment, "is missing"))
         self._patrolled = (self._patrolled - 1) % len(view.segments)
         try:
-            yield OnThread(partial(segments.load, self._disk, view, self._patrolled))
+            is_redacted = yield OnThread(partial(segments.is_redacted, self._disk, view, self._patrolled))
+            if is_forgotten and not is_redacted and not self._room.low:
+                yield from self._turn()
+                yield from self._alone(
+                    partial(segments.redact, self._disk, self._redacting(self._files), self._patrolled)
+                )
         except DamagedSegmentError as error:
             self.report(error)
 

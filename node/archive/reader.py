@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from deskraft.node.archive import segments
 from deskraft.node.archive.segments import DamagedSegmentError
+from deskraft.node.archive.turns import Turns
 from deskraft.node.errors import StorageError
 from deskraft.node.replica import UnavailableError
 from deskraft.node.storage.disk import Disk
@@ -28,7 +29,6 @@ if TYPE_CHECKING:
     from deskraft.node.archive.indexer import Indexer
 
 READ_THREADS = 2
-MAX_READS = 256  # under way; more are refused
 MAX_CACHED_ROWS = 16_384
 BLOCKS_A_TURN = 32
 SCANNED_A_TURN = 512
@@ -36,6 +36,7 @@ WAIT_SECONDS = 2.0  # for the index to catch up
 WAIT_ROWS = 100_000  # further behind, waiting is of no use
 LOOK_SECONDS = 1.0
 REDACT_EVERY_MS = 10 * 60_000  # at most: it rewrites the index
+CHECK_EVERY_MS = 10 * 60_000  # the index is compared with one segment
 ANY_TIME = (0, 1 << 40)
 
 T = TypeVar("T")
@@ -62,7 +63,7 @@ class ArchiveReader:
         self._writer = ThreadPoolExecutor(1, "archive-index")
         self._readers = ThreadPoolExecutor(READ_THREADS, "archive-read")
         self._step: asyncio.Task[None] | None = None
-        self._reads = 0
+        self._turns = Turns()
         self._cached: dict[int, Row] = {}  # by number; redacted after they are taken from here
         self._closed = False
         self.trouble = ""  # why the last step of indexing failed
@@ -84,8 +85,8 @@ class ArchiveReader:
         return not serial or self._indexer.redactions >= serial
 
     async def keep_up(self, state: Callable[[], State], now_ms: Callable[[], int]) -> None:
-        """Index and redact in the background, until cancelled."""
-        redact_at_ms = 0
+        """Index, redact and check in the background, until cancelled."""
+        redact_at_ms, checked = 0, now_ms() // CHECK_EVERY_MS
         while True:
             if state().archive.mark.rows:
                 view = state().archive.view()
@@ -97,7 +98,16 @@ class ArchiveReader:
                         redact_at_ms = min(now_ms(), state().archive.mark.redacted_at_ms) + REDACT_EVERY_MS
                     if not (self.trouble or self._indexer.covers(view)):
                         continue
+                elif checked != (period := now_ms() // CHECK_EVERY_MS):
+                    checked = period
+                    await self._check(view, period % len(view.segments))
             await asyncio.sleep(LOOK_SECONDS)
+
+    async def _check(self, view: ArchiveView, segment: int) -> None:
+        try:
+            await self._on(self._writer, partial(self._indexer.check, view, segment))
+        except UnavailableError as error:
+            log.warning("%s", error)
 
     def _advance(self, view: ArchiveView, redact: bool) -> asyncio.Task[None]:
         """The step of indexing that is under way, or a new one."""
@@ -116,9 +126,8 @@ class ArchiveReader:
         return self._step
 
     async def _on(self, threads: ThreadPoolExecutor, task: Callable[[], T]) -> T:
-        if self._closed or self._reads >= MAX_READS:
+        if self._closed:
             raise UnavailableError("this node takes no more reads of its archive now")
-        self._reads += 1
         try:
             return await asyncio.get_running_loop().run_in_executor(threads, task)
         except (StorageError, OSError) as error:
@@ -126,8 +135,10 @@ class ArchiveReader:
                 self._report(error)
             why = error.strerror if isinstance(error, OSError) else error
             raise UnavailableError(f"this node cannot read its archive now: {why}") from None
-        finally:
-            self._reads -= 1
+
+    async def _read(self, task: Callable[[], T]) -> T:
+        """For a request. Indexing and backups have one task at a time anyway, and must not be refused because of requests."""
+        return await self._turns.take(lambda: self._on(self._readers, task))
 
     async def _search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
         indexer, give_up_at = self._indexer, time.monotonic() + WAIT_SECONDS
@@ -140,7 +151,7 @@ class ArchiveReader:
             await asyncio.wait([step], timeout=give_up_at - time.monotonic())
             if step.done() and self.trouble:
                 raise UnavailableError(self.trouble)
-        return await self._on(self._readers, lambda: indexer.search(view, query))
+        return await self._read(lambda: indexer.search(view, query))
 
     def _rows(self, view: ArchiveView, numbers: list[int]) -> list[Row]:
         if len(self._cached) >= MAX_CACHED_ROWS:
@@ -204,7 +215,7 @@ class ArchiveReader:
 
         blocks = await self._search(view, blocks_of) if view.rows else []
         for at in range(0, len(blocks), BLOCKS_A_TURN):
-            yield await self._on(self._readers, partial(read, blocks[at : at + BLOCKS_A_TURN]))
+            yield await self._read(partial(read, blocks[at : at + BLOCKS_A_TURN]))
 
     async def taken(
         self, view: ArchiveView, space_id: str, seat_ids: list[str], first_cell: int, end_cell: int

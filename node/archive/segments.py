@@ -26,6 +26,8 @@ BLOCK_ROWS = 16  # what is read and inflated for one row
 MAX_BLOCK_BYTES = 4 << 20  # a damaged offset must not allocate gigabytes
 _HEAD_BYTES = len(MAGIC) + 4
 _PREFIX, _SUFFIX, _PART = "archive-", ".arc", "archive.part"
+# The last two are how file systems report a bad checksum and a damaged inode.
+_FILE_AT_FAULT = (errno.EIO, errno.EACCES, errno.EBADMSG, getattr(errno, "EUCLEAN", errno.EIO))
 
 _decode = msgpack.Decoder(list[Row]).decode
 
@@ -104,7 +106,7 @@ def read(disk: Disk, segment: int, offset_bytes: int = 0, size_bytes: int = -1) 
     except FileNotFoundError:
         raise DamagedSegmentError(segment, "is missing") from None
     except OSError as error:
-        if error.errno != errno.EIO:
+        if error.errno not in _FILE_AT_FAULT:
             raise
         raise DamagedSegmentError(segment, f"cannot be read ({error.strerror})") from error
 
@@ -186,6 +188,13 @@ def redact(disk: Disk, view: ArchiveView, segment: int) -> None:
     found = unpack(view, segment, read(disk, segment))
     if view.redaction.applied(found[: len(view.span(segment))]) != found:
         write(disk, segment, pack(view, segment, proved(view, segment, found)))
+
+
+def is_redacted(disk: Disk, view: ArchiveView, segment: int) -> bool:
+    """Check a file by the hash; whether it holds nothing that the view redacts. Raises DamagedSegmentError."""
+    found = unpack(view, segment, read(disk, segment))
+    rows = proved(view, segment, found)
+    return rows == found[: len(rows)]
 
 
 def remove_beyond(disk: Disk, view: ArchiveView) -> None:

@@ -1,0 +1,137 @@
+"""What a member finds out about its archive by itself, and how callers share it."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from itertools import count
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from deskraft.node.archive import reader, segments, turns
+from deskraft.node.archive.indexer import INDEX_NAME, Indexer
+from deskraft.node.archive.keeper import ArchiveKeeper
+from deskraft.node.replica import UnavailableError
+from deskraft.node.sequences import OnThread, Sequence
+from deskraft.node.storage.disk import RealDisk
+from deskraft.statemachine.commands.accounts import EraseAccount
+from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS, World
+
+
+@pytest.fixture
+def disk(tmp_path: Path) -> Iterator[RealDisk]:
+    with closing(RealDisk(tmp_path)) as made:
+        yield made
+
+
+@pytest.fixture
+def state(disk: RealDisk) -> State:
+    """Ann and Bob have a row each. Ann was erased after the file was written."""
+    world = World()
+    world.do(RaiseVersion(2))
+    world.booked("a", "A1")
+    world.booked("b", "A2", user="bob")
+    world.now_ms += 9 * DAY_MS
+    world.batch()
+    segments.write(disk, 0, segments.content(disk, world.state.archive.view(), 0))
+    world.state.archive.release(2)
+    assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
+    return world.state
+
+
+def run(sequence: Sequence) -> None:
+    result = None
+    with suppress(StopIteration):
+        while isinstance(work := sequence.send(result), OnThread):
+            result = work.task()
+
+
+def test_an_old_copy_does_not_bring_back_who_was_forgotten(disk: RealDisk, state: State) -> None:
+    keeper = ArchiveKeeper(
+        Mock(run=run), disk, Mock(low=False), lambda: Mock(state=state), Mock(), lambda: 0.0
+    )
+    keeper.tick(state.now_ms)
+    assert [row.owner for row in segments.unpack(state.archive.view(), 0, segments.read(disk, 0))] == [
+        "",
+        "bob",
+    ]
+
+
+@pytest.mark.parametrize("number", [errno.EIO, errno.EACCES, errno.EBADMSG])
+def test_an_unreadable_file_is_damage_and_stops_no_member(number: int) -> None:
+    with pytest.raises(segments.DamagedSegmentError, match="cannot be read"):
+        segments.read(Mock(read=Mock(side_effect=OSError(number, "no"))), 0)
+
+
+def harm_index(disk: RealDisk, statement: str) -> None:
+    with closing(sqlite3.connect(disk.path / INDEX_NAME)) as other, other:
+        assert other.execute(statement).rowcount
+
+
+@pytest.mark.parametrize(
+    "harm",
+    [
+        "UPDATE by_id SET key = key + 1 WHERE number = 1",
+        "UPDATE by_owner SET status = 1",
+        "UPDATE by_owner SET number = 0",
+        "DELETE FROM by_day",
+        "UPDATE taken SET period = 0",
+    ],
+)
+def test_damage_that_sqlite_does_not_notice_is_found(disk: RealDisk, state: State, harm: str) -> None:
+    view = state.archive.view()
+    with closing(Indexer(disk, disk.path)) as indexer:
+        for _ in range(2):
+            indexer.step(view, True)
+            indexer.check(view, 0)
+            assert indexer.covers(view)
+            harm_index(disk, harm)
+            indexer.check(view, 0)
+            assert not indexer.covers(view)
+
+
+async def test_hidden_rows_come_back_by_themselves(
+    disk: RealDisk, state: State, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
+    monkeypatch.setattr(reader, "LOOK_SECONDS", 0.01)
+    view = state.archive.view()
+    with closing(reader.ArchiveReader(disk, disk.path, Mock())) as archive:
+        assert await archive.with_ids(view, ["b"])
+        harm_index(disk, "DELETE FROM by_id")
+        found = await archive.with_ids(view, ["b"])
+        assert not found
+        upkeep = asyncio.create_task(archive.keep_up(lambda: state, count(0, reader.CHECK_EVERY_MS).__next__))
+        async with asyncio.timeout(30):
+            while not found:
+                with suppress(UnavailableError):
+                    found = await archive.with_ids(view, ["b"])
+        upkeep.cancel()
+
+
+async def test_a_flood_of_one_caller_keeps_nobody_out(
+    disk: RealDisk, state: State, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
+    monkeypatch.setattr(reader, "READ_THREADS", 1)
+    monkeypatch.setattr(turns, "MAX_READS", 4)
+    view, served = state.archive.view(), list[str]()
+
+    async def read(caller: str) -> None:
+        turns.CALLER.set(caller)
+        with suppress(UnavailableError):
+            await archive.with_ids(view, ["b"])
+            served.append(caller)
+
+    with closing(reader.ArchiveReader(disk, disk.path, Mock())) as archive:
+        await archive.with_ids(view, ["b"])
+        await asyncio.gather(*map(read, "aaaaaaaab"), archive.segment(view, 0))
+        assert served.count("a") < 8 and "b" in served
+        assert not archive._turns._lines
