@@ -1,6 +1,10 @@
-"""Errors that end a member: no caller can mend them."""
+"""Errors of a member. All but `UnavailableError` end it."""
 
 from __future__ import annotations
+
+
+class UnavailableError(Exception):
+    """Nothing was executed: no leader, no quorum, not caught up, or the node is stopping. Retry elsewhere or later."""
 
 
 class FailStopError(Exception):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from msgspec import Struct
 
+from deskraft.node.errors import UnavailableError as UnavailableError
 from deskraft.node.measured_core import Measurements
 from deskraft.node.observed_events import ObservedEvent
 from deskraft.node.raft.membership import Change
@@ -23,10 +24,6 @@ from deskraft.wire.cluster import ClusterStatus
 
 if TYPE_CHECKING:
     from deskraft.node.archive.reader import ArchiveReader
-
-
-class UnavailableError(Exception):
-    """Nothing was executed: no leader, no quorum, not caught up, or the node is stopping. Retry elsewhere or later."""
 
 
 class NoRoomError(UnavailableError):

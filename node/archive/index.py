@@ -26,7 +26,7 @@ from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, deco
 from deskraft.statemachine.records import CELLS_PER_DAY, ERASED
 
 if TYPE_CHECKING:
-    from deskraft.node.archive.reader import Wanted
+    from deskraft.node.archive.wanted import Wanted
 
 FORMAT = 1
 PERIOD_CELLS = 8 * CELLS_PER_DAY  # of one row of `taken`

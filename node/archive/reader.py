@@ -12,13 +12,14 @@ from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import cache, cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from deskraft.node.archive import segments
 from deskraft.node.archive.segments import DamagedSegmentError
 from deskraft.node.archive.turns import Turns
-from deskraft.node.errors import StorageError
-from deskraft.node.replica import UnavailableError
+from deskraft.node.archive.wanted import ANY_TIME as ANY_TIME
+from deskraft.node.archive.wanted import Wanted as Wanted
+from deskraft.node.errors import StorageError, UnavailableError
 from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts
 from deskraft.statemachine.records import Booking
@@ -37,20 +38,10 @@ WAIT_ROWS = 100_000  # further behind, waiting is of no use
 LOOK_SECONDS = 1.0
 REDACT_EVERY_MS = 10 * 60_000  # at most: it rewrites the index
 CHECK_EVERY_MS = 10 * 60_000  # the index is compared with one segment
-ANY_TIME = (0, 1 << 40)
 
 T = TypeVar("T")
 Ranges = Mapping[str, tuple[int, int]]  # by space: half-open, of cells
 log = logging.getLogger("deskraft.archive")
-
-
-class Wanted(NamedTuple):
-    """Which of a user's rows. `status` is that of `Facts`; None is any booking. Ranges are half-open, of cells."""
-
-    status: str | None = None
-    space_id: str | None = None
-    starts: tuple[int, int] = ANY_TIME
-    ends: tuple[int, int] = ANY_TIME
 
 
 class ArchiveReader:

@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TypeVar
 
-from deskraft.node.replica import UnavailableError
+from deskraft.node.errors import UnavailableError
 
 MAX_READS = 256  # under way; beyond it only callers without any are let in, up to twice as many
 
