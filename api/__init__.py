@@ -1,1 +1,1 @@
-"""What people and programs meet on a node: HTTP calls, authentication and the web page."""
+"""A node's public interface: HTTP endpoints, authentication and the web page."""

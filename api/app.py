@@ -1,4 +1,4 @@
-"""Wiring: the services of a node and the aiohttp application that serves all calls. The one place where it happens."""
+"""The composition root: builds a node's services and the aiohttp application that serves all endpoints."""
 
 from __future__ import annotations
 

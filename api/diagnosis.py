@@ -1,6 +1,6 @@
-"""What a node finds out about its own machine, for `deskraft cluster doctor`: facts alone.
+"""Collects facts about the node's host for `deskraft cluster doctor`, without evaluating them.
 
-What they mean is judged by who has those of all members.
+The client evaluates them, as it has those of all members.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Evidence: what a client can check for itself, later and on any member.
+"""Receipts: evidence that a client can verify later on any member.
 
 Every answer carries `Deskraft-Index` and, while the node remembers it, `Deskraft-Digest`: the hash of the state's chain at that
 index (`node.raft.digest_history`). A client that keeps the two has a receipt; `GET /api/v1/cluster/receipts/{index}` of any member says what

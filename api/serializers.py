@@ -1,4 +1,4 @@
-"""Records of the state as people see them: local times with offsets, derived statuses, labels."""
+"""Converts state records to API views: local times with offsets, derived statuses, labels."""
 
 from __future__ import annotations
 
@@ -135,7 +135,7 @@ def space_view(space: Space, state: State, reader_id: str) -> SpaceView:
 
 
 def seat_view(seat_id: str, label: str, space: Space, state: State) -> SeatView:
-    """A seat with what administrators have told of it; outages that are over are left out."""
+    """A seat with its configured details; past outages are omitted."""
     details = state.spaces.details_of(space.id, seat_id)
     if details is None:
         return SeatView(seat_id, label)
@@ -223,7 +223,7 @@ class BookingTexts:
 
 
 def booking_view(booking: Booking, state: State, status: Status, reader_id: str) -> BookingView:
-    """A booking with the status that people see (`status_at`), as somebody may see it who is allowed to; "" is not its user."""
+    """A booking with its displayed status (`status_at`), for an authorised viewer; "" is a viewer other than its owner."""
     space = state.spaces.by_id.get(booking.space_id)
     zone = zone_of(space.timezone if space else "UTC")
     details = state.bookings.details_of(booking)

@@ -1,4 +1,4 @@
-"""What the calls of one node share; wired once, in `app.build_app`."""
+"""Services shared by a node's endpoints; wired once, in `app.build_app`."""
 
 from __future__ import annotations
 

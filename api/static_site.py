@@ -1,4 +1,4 @@
-"""The web page and the reader of the API document: made from `api/web` when the node starts, and served from memory.
+"""The web page and the OpenAPI viewer: built from `api/web` at start-up and served from memory.
 
 Nothing is asked of any other server than the members of the cluster, and nothing is inline: the content
 security policy allows scripts and styles from the node's own files alone, and by its hash the one that may come from another member.
@@ -11,8 +11,9 @@ It also carries the name of the first space, which is painted before any script 
 **Loading again is cheap.** A file stands at `/web/<hash of its content>/<name>`, and browsers keep it for good. The pages themselves (`/`, `/docs`)
 are asked for each time, by their ETag. `/` names the members and the program, which saves the page from asking.
 
-**While members are upgraded** a page may be of one program and its next request come to a node with the other. A node that lacks a file fetches it
-from a member that runs another program than itself; the hash tells whether it is the right one. Where no member has it, the page is loaded anew.
+**While members are upgraded** a page may be of one program and its next request come to a node with the other. A node that lacks a file
+fetches it from a member that runs another program than itself; the hash shows whether it is the right one. Where no member has it, the page
+is reloaded.
 """
 
 from __future__ import annotations
@@ -328,7 +329,7 @@ async def _of_another_program(context: RequestContext, name: str) -> File | None
     async with aiohttp.ClientSession(timeout=timeout, headers={"Via": f"1.1 {_RELAY}"}) as session:
         for api in others:
             try:
-                # Whoever answers: the hash proves the file.
+                # Any responder will do: the hash verifies the file.
                 async with session.get(
                     f"{scheme}://{api}/web/{name}", allow_redirects=False, ssl=False
                 ) as answer:

@@ -1,4 +1,4 @@
-"""Joins the scripts of the page into few files when a node starts: a browser asks once and not seventy times.
+"""Bundles the page's scripts into a few files at start-up, so that a browser makes one request instead of seventy.
 
 The sources stay modules that a browser could load one by one, as it does with `deskraft node --unbundled`. A module becomes a function that is called
 once, after those that it imports, and returns what it exports:

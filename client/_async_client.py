@@ -59,9 +59,9 @@ class Client(
     """A person's (or nobody's) view of the cluster. See the module for an example.
 
     `token` is an access token (`people.make_token`), for a program that acts for somebody.
-    `session` continues an earlier log-in; `on_session` is told of every new one, and of None when it ends,
-    so that it can be kept. `devices` are the device tokens of earlier log-ins, by login (`Session.device_token`): with them a log-in
-    is not kept waiting by other people's wrong guesses. `deadline_seconds` bounds every call, all its attempts together.
+    `session` continues an earlier log-in; `on_session` is called with every new one, and with None when it ends,
+    so that it can be stored. `devices` are the device tokens of earlier log-ins, by login (`Session.device_token`): with them a log-in
+    is not delayed by other people's wrong guesses. `deadline_seconds` bounds every call, all its attempts together.
     `ask_code` returns the code of a second factor when a log-in or a step-up needs one; it is called on the event loop. Without it those calls
     raise Refused: see `finish_login` and `step_up`.
     """
@@ -91,7 +91,7 @@ class Client(
         )
 
     async def forgot_password(self, login: str, *, key: str | None = None) -> None:
-        """Have a link mailed to the confirmed address of a login. Whether there is one is told nobody."""
+        """Request a reset link by mail to the login's confirmed address. The response does not reveal whether one exists."""
         await self._done("/api/v1/auth/reset", {"login": login}, key or self.make_key(), signed=False)
 
     async def reset_password(self, code: str, new: str, *, key: str | None = None) -> None:

@@ -1,4 +1,4 @@
-"""Blocking calls made of asynchronous ones, with their types, names and words.
+"""Wraps asynchronous methods as blocking ones, keeping their types, names and docstrings.
 
 A class of blocking calls names the asynchronous methods that it offers, and nothing is written twice:
 
@@ -6,7 +6,7 @@ A class of blocking calls names the asynchronous methods that it offers, and not
         sessions = call(People.sessions)    # def sessions(self) -> list[LogIn]
         users = items(People.users)         # def users(self, *, search: str = "", …) -> Iterator[Profile]
 
-`Blocking` keeps what is asked (`asked`) and how a coroutine is run to its end (`run`).
+`Blocking` holds the wrapped object (`asked`) and the function that runs a coroutine to completion (`run`).
 """
 
 from __future__ import annotations

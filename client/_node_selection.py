@@ -91,7 +91,7 @@ class _Server:
         self.url = url
         self.given = given
         self.met = given
-        self.member = ""  # who it should be, as a member told
+        self.member = ""  # the expected id, as a member reported
         self.failures = 0
         self.aside_until = 0.0
         self.samples_ms: deque[float] = deque(maxlen=SAMPLES_KEPT)

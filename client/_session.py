@@ -134,7 +134,7 @@ class BaseClient:
         return self._learned(await self._caller.ask_one(server, self._who(), timeout_seconds))
 
     def _who(self) -> Call:
-        """The question who belongs to the cluster, with the token that there is, if it is good still: administrators are told more."""
+        """The membership request, with the current token if it is still valid: administrators get more detail."""
         session = self._session
         if session is None or session.expires_at <= time.time():
             return WHO
@@ -159,7 +159,7 @@ class BaseClient:
         self._learning = asyncio.create_task(self._look_around(server))
 
     async def _look_around(self, server: str) -> None:
-        """Who is there, by one question; and how far everybody is, when that is not known or may have changed."""
+        """Discover the members with one request, and measure their latency if it is unknown or may have changed."""
         known = self._servers.urls
         try:
             self._learned(await self._caller.visit(server, LEARN_TIMEOUT_SECONDS))
@@ -202,7 +202,7 @@ class BaseClient:
         if_match: str = "",
         key: str | None = None,
     ) -> T:
-        """One signed call by any method: the ground of groups of calls such as `premises`. A body of None is none."""
+        """Send one authenticated request with any method; the basis of call groups such as `premises`. None sends no body."""
         encoded = None if body is None else msgspec.json.encode(body)
         call = Call(
             method, path, query or {}, encoded, None if method == "GET" else key or self.make_key(), if_match=if_match
@@ -313,7 +313,7 @@ class BaseClient:
         return await self._renew(session, gives_up_at)
 
     async def _renew(self, stale: Session, gives_up_at: float) -> Session:
-        """Exchange the refresh token, once for all that wait: who comes second finds the work done."""
+        """Exchange the refresh token once for all concurrent callers."""
         try:
             await asyncio.wait_for(self._renewing.acquire(), gives_up_at - time.monotonic())
         except TimeoutError:

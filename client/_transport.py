@@ -1,4 +1,4 @@
-"""One call, carried across failures: the heart of the client, without any knowledge of bookings.
+"""Retries one request across failures. The core of the client; it knows nothing about bookings.
 
 A call is tried on one node after the other until one answers or its deadline passes. That is safe because
 every write carries an `Idempotency-Key` that stays the same through all its attempts: the cluster does it

@@ -1,4 +1,4 @@
-"""One's own account beyond logging in, and administering other people's: `Client.people` of both clients.
+"""Account self-service beyond log-in, and user administration: `Client.people` of both clients.
 
     await client.people.change_password("old pass phrase", "new pass phrase")
     async for user in client.people.users(search="ada"):
@@ -77,7 +77,7 @@ class People:
         await self._client.tell("DELETE", f"{_ME}/sessions/{quote(session_id, safe='')}", None)
 
     async def notifications(self) -> Notifications:
-        """What one is told by mail, and where."""
+        """The caller's email notification settings."""
         return await self._client.send("GET", f"{_ME}/notifications", None, Notifications)
 
     async def set_notifications(
@@ -90,8 +90,8 @@ class People:
         monthly_report: bool = False,
         key: str | None = None,
     ) -> Notifications:
-        """Say what one wants to be told. Another address is mailed a code, and nothing else before that has been shown.
-        `kinds` may have "colleagues", whom one follows, and for staff "requests", what waits for approval. `monthly_report` is for staff as well.
+        """Change the notification settings. A new address gets a code, and no other mail until it is confirmed. `kinds` may include
+        "colleagues" (followed users) and, for staff, "requests" (pending approvals). `monthly_report` is also for staff.
 
         Raises Refused: "invalid-body", "too-many-addresses", "too-many-codes", "too-many-from-network", "address-declined".
         """
@@ -154,11 +154,11 @@ class People:
         await self._client.tell("PUT", f"{_ME}/deputies", {"logins": list(logins)}, key=key)
 
     async def colleagues(self) -> Colleagues:
-        """Of whose bookings one is told, and who is told of one's own."""
+        """The colleagues whom the caller follows, and the caller's followers."""
         return await self._client.send("GET", f"{_ME}/colleagues", None, Colleagues)
 
     async def set_colleagues(self, logins: Sequence[str], *, key: str | None = None) -> None:
-        """Say of whose bookings one wants to be told, and of nobody else's. They have to show one where they sit.
+        """Replace the list of colleagues whose bookings the caller is notified of. Their seats must be visible to the caller.
 
         Raises Refused: "user-not-found", "too-many-notifications", and "not-yet" while the cluster is being upgraded.
         """

@@ -1,4 +1,4 @@
-"""Fetching a backup of the whole cluster into a file: whole, private to its owner, or not there at all.
+"""Downloads a backup of the cluster atomically, into a file that only its owner can read.
 
 The file is written under another name, synced and renamed. Its last bytes are a checksum of all before; a transfer that was cut
 lacks it. What is in the file is encrypted for the recovery key (`docs/internals/data.md`); `deskraft cluster verify FILE --identity KEYFILE`

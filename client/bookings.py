@@ -1,4 +1,4 @@
-"""One's own bookings: taking, moving and giving back, series, waiting lists, check-in, the calendar. Calls of `AsyncClient`."""
+"""The caller's bookings: book, move, cancel, series, waitlists, check-in, calendar. Calls of `AsyncClient`."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ class Bookings(BaseClient):
         return await self._write("/book", body, Booking, key=key, signed=True)
 
     async def basket(self, wishes: Sequence[Wish], *, key: str | None = None) -> list[Booking]:
-        """Take several places, all or none. Raises Refused, whose `problem.items` tell of each wish."""
+        """Book several places atomically. Raises Refused, whose `problem.items` has the result for each."""
         body = {"items": wishes}
         return (await self._write("/api/v1/bookings/basket", body, Basket, key=key, signed=True)).items
 
@@ -228,7 +228,7 @@ class Bookings(BaseClient):
         return await self._write(f"{_booking_path(booking_id)}/checkin", {}, Booking, key=key, signed=True)
 
     async def set_grace(self, space_id: str, minutes: int, *, key: str | None = None) -> CheckInRule:
-        """How long the seat of somebody who has not checked in is kept; 0: nobody has to. For administrators."""
+        """Set the check-in grace period; 0: no check-in is required. For administrators."""
         path = f"/api/v1/admin/spaces/{quote(space_id, safe='')}/checkin"
         return await self._write(path, {"grace_minutes": minutes}, CheckInRule, key=key, signed=True)
 
@@ -315,7 +315,7 @@ class Bookings(BaseClient):
         return (await self._read(_CALENDARS, Calendars, signed=True)).items
 
     async def close_calendar(self, calendar_id: str) -> None:
-        """Take an address away. Harmless when there is none."""
+        """Revoke a feed URL, if it exists."""
         path = f"{_CALENDARS}/{quote(calendar_id, safe='')}"
         await self._decided(Call("DELETE", path, key=self.make_key()), signed=True)
 

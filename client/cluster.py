@@ -34,9 +34,9 @@ class Membership(BaseClient):
     """What operators ask of the cluster."""
 
     async def cluster(self) -> Cluster:
-        """The cluster as the first node that answers sees it; administrators are told more (see `Member` and `Cluster`)."""
+        """The cluster as the first node that answers sees it; administrators get more detail (see `Member` and `Cluster`)."""
         if self._session is not None:
-            with contextlib.suppress(DeskraftError):  # who cannot be known is told what everybody is
+            with contextlib.suppress(DeskraftError):  # without authentication, use the public view
                 await self._live_session(time.monotonic() + LEARN_TIMEOUT_SECONDS)
         answer = await self._caller.call(self._who(), self._deadline_seconds)
         return self._learned(answer)

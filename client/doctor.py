@@ -1,4 +1,4 @@
-"""What is wrong with a cluster, or soon will be, judged from what its nodes say of themselves; and what to do about each.
+"""Diagnoses current and imminent cluster problems from the nodes' own reports, and suggests a fix for each.
 
 `examine` asks; `findings` judges, and is a pure function of the answers. A *fault* is felt by people, or the next failure will be; anything else
 is a *warning*.
@@ -59,7 +59,7 @@ class Examined(Struct, frozen=True):
 
 
 async def examine(client: Client) -> Examined:
-    """Ask every member. Raises Refused for who is no administrator, and NoNodeAnswers when none answers."""
+    """Query every member. Raises Refused for non-administrators, and NoNodeAnswers when none answers."""
     seen = await client.cluster()
     urls = client.member_urls(seen)
     asked = await asyncio.gather(*(_ask(client, url) for url in urls.values()))
@@ -134,7 +134,7 @@ def _unheard(nodes: Mapping[str, Node]) -> Iterator[Finding]:
 
 
 def _lagging(nodes: Mapping[str, Node]) -> Iterator[Finding]:
-    """Who has not received what is committed, as the leader says, or has not applied it."""
+    """Members that have not received the committed entries, according to the leader, or have not applied them."""
     answers = [node.cluster for node in nodes.values() if node.cluster is not None]
     lags = {each.node_id: each.commit_index - each.applied_index for each in answers}
     for leader in (each for each in answers if each.role == "leader"):

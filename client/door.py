@@ -41,7 +41,7 @@ class Door(BaseClient):
         return await self._write(f"{_path(space_id)}/kiosks", body, Kiosk, key=key, signed=True)
 
     async def remove_kiosk(self, space_id: str, kiosk_id: str) -> None:
-        """Let a screen show nothing any more. Harmless when there is none."""
+        """Remove a kiosk, if it exists."""
         path = f"{_path(space_id)}/kiosks/{quote(kiosk_id, safe='')}"
         await self._decided(Call("DELETE", path, key=self.make_key()), signed=True)
 

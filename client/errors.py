@@ -1,4 +1,4 @@
-"""How a call can end other than well: every exception is a `DeskraftError`, its text fit to show to a person."""
+"""The client's exceptions. Each is a `DeskraftError` with a message that can be shown to users."""
 
 from __future__ import annotations
 

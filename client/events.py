@@ -1,4 +1,4 @@
-"""What happens in the cluster, as it happens: `Client.events()`, and the same page by page.
+"""Cluster events as a live stream (`Client.events()`) or in pages.
 
     async for told in client.events():
         if isinstance(told, Reset):
@@ -116,7 +116,7 @@ class Events(BaseClient):
         return await self._read(PATH, EventPage, query, signed=self._session is not None)
 
     async def _somebody(self, course: _Course) -> str:
-        """The server to ask next; one that was only told of is met first."""
+        """The next server to use; a newly discovered one is probed first."""
         while True:
             now = time.monotonic()
             for url in self._servers.healthy(now) or self._servers.put_aside(now):

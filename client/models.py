@@ -1,4 +1,4 @@
-"""What a node answers, by the names that programs use. The types are those that nodes write with: see `deskraft.wire`.
+"""Public names of the response types. The server encodes the same types: see `deskraft.wire`.
 
 Instants are `datetime` with an offset (RFC 3339 on the wire); local times of day are texts such as "08:00".
 """

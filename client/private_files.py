@@ -1,4 +1,4 @@
-"""Files that only their owner may read, written whole or not at all.
+"""Atomic writes of files that only their owner can read.
 
 What is written lies beside its place under a name that nobody can foresee, made with mode 0600 and refused where something stands already
 (`O_EXCL`), so neither an old file's mode nor a planted link decides who reads it. Then it is synced and takes its name.

@@ -1,8 +1,8 @@
-"""Comparing the members of a running cluster: does every one of them hold the same history?
+"""Checks that all members of a running cluster have the same history.
 
-Each member tells the digest of its state at an index (`GET /api/v1/cluster/receipts/{index}`), which is a hash over everything
+Each member reports the digest of its state at an index (`GET /api/v1/cluster/receipts/{index}`), which is a hash over everything
 applied up to there. So one equal digest at an index that all have reached proves that all histories before it are equal; when
-they differ, the first index at which they do is looked for as far back as members remember.
+they differ, the first index at which they do is searched for as far back as members remember.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     A `digest` that the caller has kept is compared as well. Raises NoNodeAnswers when none answers at all.
     """
     seen = await client.cluster()
-    # Behind a proxy a member answers at another address than its own, so whoever is known is asked who it is.
+    # Behind a proxy a member answers at an address other than its own, so ask every known server for its id.
     known = list(dict.fromkeys([*client.servers, *client.member_urls(seen).values()]))
     told = dict(
         zip(

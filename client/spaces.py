@@ -1,4 +1,4 @@
-"""Looking: coworkings, their free seats, a seat's past, who sits where, and how full they were. Calls of `AsyncClient`."""
+"""Reads: spaces, availability, seat history, seating and occupancy. Calls of `AsyncClient`."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Browsing(BaseClient):
 
     @property
     def _signs(self) -> bool:
-        """Whether to say who asks, where that is not needed but adds something."""
+        """Whether to authenticate a request for which that is optional but adds information."""
         return self._session is not None
 
     async def spaces(self) -> list[Space]:
@@ -104,7 +104,7 @@ class Browsing(BaseClient):
         return (await self._decided(call, signed=False)).body
 
     async def check_in_rule(self, space_id: str) -> CheckInRule:
-        """How long the seat of somebody who has not checked in is kept. Raises Refused with status 404."""
+        """The check-in grace period. Raises Refused with status 404."""
         return await self._read(f"/api/v1/spaces/{quote(space_id, safe='')}/checkin", CheckInRule)
 
     async def day(self, space_id: str, date: str) -> DeskDay:

@@ -61,7 +61,7 @@ class SingleSignOn(BaseClient):
                 return web.Response(status=404)
             if pauses and request.query.get("error") in ("unavailable", "provider-unavailable"):
                 await asyncio.sleep(pauses.pop(0))
-                with contextlib.suppress(NoNodeAnswers):  # then the first error is told
+                with contextlib.suppress(NoNodeAnswers):  # then the first error is reported
                     alive = await self._decided(Call("GET", "/api/v1/auth/options"), signed=False)
                     return web.Response(status=302, headers={"Location": start_at(alive.server)})
             if not brought.done():

@@ -1,4 +1,4 @@
-"""`deskraft cluster certs`: a private authority for clusters that have none. It works on files alone."""
+"""`deskraft cluster certs`: a private certificate authority for clusters that have none. It only touches files."""
 
 from __future__ import annotations
 

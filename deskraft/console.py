@@ -1,4 +1,4 @@
-"""The console script `deskraft`: the one place that knows both halves, a member and its clients.
+"""The `deskraft` entry point: the only module that knows both the server and the client.
 
 `deskraft node` runs a member in the foreground, and `offline` has what works on files alone; every other command speaks to a
 running cluster and lives in `client.cli.main`. Each half is imported only when it is asked for.

@@ -414,7 +414,7 @@ def announce(config: Config, children: list[Child], made_password: str | None, f
 
 
 def add_example(config: Config, password: str | None) -> None:
-    """Give the new cluster of the sample something to see. Whoever has spaces of their own gets nothing that they did not ask for."""
+    """Add sample data to a new demo cluster. A cluster with custom spaces gets none."""
     sample = load_config(SAMPLE).bootstrap
     assert config.bootstrap is not None
     assert sample is not None

@@ -1,5 +1,5 @@
-"""What `deskraft demo` puts into a new cluster, so that there is something to see: a plan of the seats and what they have, a broken lamp, a day
-that is closed, a few people, their and guests' bookings for a week, and a place on the waitlist for the administrator.
+"""Sample data for `deskraft demo`: a floor plan with seat attributes, a broken lamp, a closed day, a few users, a week of user and guest
+bookings, and a waitlist entry for the administrator.
 
 Made through the public API, and marked as an example wherever people read a reason or a note.
 """

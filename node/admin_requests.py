@@ -1,7 +1,7 @@
-"""What an operator asks of a running member: another configuration, another leader.
+"""Operator requests to a running member: configuration changes and leadership transfer.
 
-The core asks the leader once (`core.change`); messages get lost and leaders change, so here a request is asked again until it is answered or
-its time is over. That is safe because every change says what shall be, not what to do: one that is so already is not made again.
+The core asks the leader once (`core.change`); messages get lost and leaders change, so here a request is retried until it is answered or
+times out. That is safe because every change states the desired result, and is therefore idempotent.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What makes the sans-I/O pipeline a running process: an event loop, a journal thread, links to peers, tasks, clocks, logging.
+"""Runs the sans-I/O pipeline in a process: event loop, journal thread, peer links, tasks, clocks, logging.
 
 What happens when, and what waits for what, is decided in `node.pipeline`; this module is its `Port` on asyncio and real disks. Effects
 that have passed the gate go to the links (messages) or to the owner (`node.member`).
@@ -53,7 +53,7 @@ TICK_SECONDS = 0.01
 IDLE_TICK_SECONDS = 0.1
 REDIAL_AFTER_SECONDS = 3.0
 TELL_MISSING_SECONDS = 3.0
-CLOSE_SECONDS = 1.5  # for what is being written when the member ends; nobody has been told of it
+CLOSE_SECONDS = 1.5  # for writes in progress at shutdown; none was acknowledged
 SWITCH_INTERVAL_SECONDS = 0.0005  # the journal thread must not wait 5 ms for the interpreter after each sync
 
 
@@ -276,7 +276,7 @@ class Driver:
         self._loop.call_soon(self.pipeline.turn)
 
     def turned(self, applied: bool) -> None:
-        """See `Port`; beside consensus, who leads and which links are dead is looked at."""
+        """See `Port`; also checks for leader changes and dead links."""
         self._tend_links()
         core = self.core
         if self._idle_timer is not None and not core.is_idle():

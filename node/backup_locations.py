@@ -154,7 +154,7 @@ def location_of(text: str, s3: S3Config | None) -> Location:
 
 
 def name_of(head: BackupHead) -> str:
-    """Names sort by time. Their end tells clusters of one name apart: the original, a restored copy, one that began on empty disks."""
+    """Names sort by time. The suffix distinguishes clusters of the same name: the original, a restored copy, one that began on empty disks."""
     founding = head.placed.configuration.founding[:_FOUNDING_CHARS]
     return f"{head.cluster}-{head.made_at:{_TIME}}-{head.index}-{founding}.backup"
 

@@ -40,7 +40,7 @@ class _TimedQueue(ProposalQueue):
         self._on_batch = on_batch
 
     def take_batch(self) -> list[bytes]:
-        """Also tells since when the oldest command has waited."""
+        """Also reports when the oldest command was queued."""
         self._on_batch(self._queue[0][3])
         return super().take_batch()
 

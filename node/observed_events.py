@@ -37,7 +37,7 @@ class ObservedEvents:
         self._note("started", node_id, 0)
 
     def leader(self, leader_id: str | None, term: int) -> None:
-        """Who leads, as far as this member knows."""
+        """The leader, as far as this member knows."""
         before = self._leader
         if leader_id is None:
             self._leader = (None, term)

@@ -1,4 +1,4 @@
-"""What stands between the consensus core and the world: turns, the gate, snapshots. The same object is shipped and simulated.
+"""The layer between the consensus core and I/O: turns, the durability gate, snapshots. Production and simulation run the same object.
 
 Why apart from `node.asyncio_driver`: the order in which things are done here decides whether a promise survives a crash, so it must be this very
 code that the simulator crashes. It does no I/O of its own. A `Port` does it: an event loop, a thread and sockets in production
@@ -62,7 +62,7 @@ __all__ = ["OnJournal", "OnThread", "Pause", "Pipeline", "Port", "Sequence", "Wo
 
 # A snapshot is due after that much journal, however few entries it holds; `node.storage.disk_space` keeps as much free.
 SNAPSHOT_JOURNAL_BYTES = 64 << 20
-# The first one is due at the birth: from then on a directory that has lost its journal is not taken for a new one.
+# The first one is due at bootstrap: from then on a directory that has lost its journal is not taken for a new one.
 FIRST_SNAPSHOT_ENTRIES = 1
 SNAPSHOT_PAUSE_SECONDS = 0.002  # between two pieces, so that writing one never holds up the loop
 
@@ -94,7 +94,7 @@ class Port(Protocol):
         ...
 
     def run(self, sequence: Sequence) -> None:
-        """Carry a sequence out, from soon on: work is what `Pipeline.advance` says, until there is none."""
+        """Schedule a sequence: run each work item that `Pipeline.advance` returns, until there is none."""
         ...
 
     def wake(self) -> None:
@@ -295,7 +295,7 @@ class Pipeline:
                 self.archive.fetcher.on_chunk(peer_id, message)
                 return False
             case m.Forward() if self.congested:
-                # It rests on nothing, so it need not wait for the disk; whoever asked may ask somebody else.
+                # This depends on no durable state, so it need not wait for the disk; the sender may try another member.
                 self._send_now(peer_id, m.Refused(message.request_ids, overloaded=True))
                 return False
             case _:
@@ -408,7 +408,7 @@ class Pipeline:
         return shortage
 
     def _look_at_room(self, core: Core) -> None:
-        """Know what is left on the disk, and tell the others whether it is the reserve."""
+        """Check the free disk space, and report to peers whether the reserve is intact."""
         now = self._monotonic()
         if now >= self._room_looked_at + LOOK_SECONDS:
             self._room_looked_at = float("inf")
@@ -468,7 +468,7 @@ class Pipeline:
         yield OnThread(writer.publish)
         self.snapshot_index = index
         self.snapshots_written += 1
-        # Who is fetching what has to be forgotten begins anew with this one.
+        # A peer that is fetching a snapshot with erased data restarts with this one.
         held = self._held = set() if forget else self.sender.held_indexes(core, self._monotonic())
         yield OnJournal((lambda: self._forget(forgets_ms)) if forget else (lambda: self._drop_old(held)))
         # A cluster at rest forgets by another snapshot of the same index, which needs the entry before it.

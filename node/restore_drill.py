@@ -1,4 +1,4 @@
-"""A rehearsal of a restore: prove a backup, make a member's files from it, start that member, read and write.
+"""A restore drill: verify a backup, create a member's files from it, start that member, read and write.
 
 The member is alone, on loopback, with a secret of its own. It has no API, outbox or backup schedule running, so the webhooks and mails in its
 state reach nobody.

@@ -1,11 +1,11 @@
-"""Backups that are made by themselves: by whichever member leads, into the folder or bucket that the replicated schedule names.
+"""Scheduled backups, written by the current leader to the folder or bucket in the replicated schedule.
 
-Each file is what `GET /api/v1/cluster/backup` sends: the whole state at one index, encrypted for the recovery key. It is written beside its
-place, synced, read back and compared with its checksum, and only then has its name. When the last one was made is told by the names in the folder
-and by nothing else: so it holds whoever led then, provided that all members see the same folder. Where each has a disk of its own there, a new leader
-begins with a backup.
+Each file is what `GET /api/v1/cluster/backup` sends: the whole state at one index, encrypted for the recovery key. It is written under a
+temporary name, synced, read back and compared with its checksum, and only then renamed. The time of the last backup comes only from the
+file names, so it survives a leader change, provided that all members see the same folder. Where each has a disk of its own there, a new
+leader begins with a backup.
 
-No defect and no disk here may end a node that takes bookings: whatever goes wrong is logged, told by metrics, and tried again.
+No bug or disk error here may stop a node that takes bookings: every failure is logged, reported in metrics and retried.
 """
 
 from __future__ import annotations
@@ -196,7 +196,7 @@ class ScheduledBackups:
     async def _segment(self, view: ArchiveView, number: int) -> bytes:
         try:
             return await self._ground.archive.segment(view, number)
-        except UnavailableError as error:  # a failure to tell of, unlike a lost leadership
+        except UnavailableError as error:  # a failure to report, unlike a lost leadership
             raise StorageError(str(error)) from None
 
     async def _own(self, location: Location) -> dict[str, int]:

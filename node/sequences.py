@@ -1,4 +1,4 @@
-"""What takes more than a turn is a generator of pieces of work: see `node.pipeline`."""
+"""Operations that span several turns, as generators of work items: see `node.pipeline`."""
 
 from __future__ import annotations
 

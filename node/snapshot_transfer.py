@@ -5,8 +5,8 @@ asks anew with each piece that has arrived, so the transfer paces itself, and go
 link carries in about WINDOW_SECONDS: more would hold up heartbeats, and a slow link would be taken for dead. Less would leave a distant one idle.
 
 What a peer is fetching stays what it is offered, and is held: its file is not removed and the log behind it is not trimmed (within bounds), or
-a peer that is slower than two snapshots of ours would begin anew for ever. The receiver verifies the file whole, replaces its own journal and
-state by it (`node.pipeline.Pipeline._install`), and says so by asking for what is behind its end.
+a peer that is slower than two snapshots of ours would restart for ever. The receiver verifies the file whole, replaces its own journal and
+state by it (`node.pipeline.Pipeline._install`), and confirms by requesting the end-of-file offset.
 
 Another leader has snapshots of other indexes, so after a change of leaders a transfer begins anew; if it happens to have the same one, the
 bytes are the same and it goes on. A receiver that restarts begins anew as well.
@@ -233,7 +233,7 @@ class SnapshotFetcher:
     def drop_overtaken(self, core: Core) -> None:
         """Give up what the log has overtaken meanwhile: installing it would take entries back that we acknowledged.
 
-        Whoever offered it does so again, is told that we have it, and lets entries follow.
+        The sender repeats its offer, learns that we have it, and continues with entries.
         """
         for receiver in (self._receiver, self.ready):
             if receiver is not None and snapshot_files.index_of(receiver.name) <= core.guard.commit_index:

@@ -1,7 +1,7 @@
-"""When the cluster's version rises (`statemachine.versions`): as soon as every member can run the next one, and nobody holds it.
+"""Raises the cluster version (`statemachine.versions`) once every member supports the next one, unless upgrades are on hold.
 
-Members say which versions they can run when they introduce themselves. One that is away counts as one that cannot: it might come back with the old
-program, and would be refused. Whoever has not come back for good is removed by an operator.
+Members announce their supported versions in the handshake. An offline member blocks the upgrade: it might return with the old program and
+be refused. An operator removes members that are gone permanently.
 """
 
 from __future__ import annotations

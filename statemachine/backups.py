@@ -1,4 +1,4 @@
-"""The rule by which an administrator sets when backups are made. What is so already stays so, and leaves no record."""
+"""The rule for setting the backup schedule, by administrators. Setting the current value is a no-op and is not audited."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which commands go on when the members' disks are nearly full: see `node.storage.disk_space`.
+"""Which commands are still accepted when the members' disks are nearly full: see `node.storage.disk_space`.
 
 Whatever is not named here may make the state grow, so a new command is refused then until somebody has thought about it. What is named
 takes nothing that lasts, gives something back, or is bounded (`statemachine.limits`) and needed by those who do that.
@@ -40,7 +40,7 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         CloseCalendar,
         RemoveKiosk,
         RemovePicture,
-        # Sessions: who has none can cancel nothing. A user has MAX_SESSIONS_PER_USER at most.
+        # Sessions: cancelling needs one. A user has MAX_SESSIONS_PER_USER at most.
         c.OpenSession,
         c.RotateSession,
         c.CloseSession,
@@ -48,7 +48,7 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         p.ChangePassword,
         # The same by single sign-on, with its settings; MAX_IDENTITIES bounds the accounts that it makes.
         *get_args(SsoCommand),
-        # Whoever has to enrol can cancel nothing before; MAX_ENROLLED_USERS bounds it.
+        # A user who must enrol cannot cancel until then; MAX_ENROLLED_USERS bounds it.
         *get_args(FactorCommand),
         # A user has one link at most, for half an hour.
         AskReset,
@@ -80,15 +80,15 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         RequirePeerTls,
         # A secret or key that has leaked cannot wait for room; MAX_DATA_KEYS and MAX_SIGNING_KEYS bound them.
         *get_args(KeyCommand),
-        # What was told to a sink, or given up, is held back no longer.
+        # Frees pending retries that were delivered or given up.
         o.Settle,
         o.ReplayLetters,
         o.SetSink,
         o.RemoveSink,
         o.DropLetters,
-        # A month is told once.
+        # Each month is reported once.
         o.TellReports,
-        # A stranger is mailed no more; MAX_DECLINED bounds it.
+        # Stops unwanted mail; MAX_DECLINED bounds it.
         o.DeclineAddress,
     }
 )

@@ -1,8 +1,8 @@
-"""The feed: the last FEED_EVENTS_KEPT events of the log, with the place of each.
+"""The feed: the last FEED_EVENTS_KEPT events of the log, with their positions.
 
-**Why it is state.** Streams to people, mails, webhooks and the broker all tell what has happened, and all of them go on
-from a place after a cut or a change of the leader. So every member keeps the same window of events, also right after a
-restart or after it has been given a snapshot, and "what came after this place" has one answer in the cluster.
+**Why it is state.** Streams, mails, webhooks and the broker all deliver events, and all resume from a position after a disconnect or a
+leader change. So every member keeps the same window of events, even right after a restart or a snapshot install, and all agree on what
+follows a position.
 
 **Invariants.** Places rise. Nothing is missing between two events that are kept. Whatever was dropped stood at or before
 `lost_through`; a reader who stands there or later has missed nothing. The window is bounded, and the oldest go first.
@@ -84,7 +84,7 @@ class EventLog:
             self._rows.drop_first()
 
     def after(self, place: Place, limit: int) -> list[Told]:
-        """The next events after a place, oldest first. Whether some are lost in between, `lost_through` tells."""
+        """The events after a position, oldest first. `lost_through` shows whether any in between were evicted."""
         if self.last is None or place >= self.last:
             return []
         return self._rows.slice(self._count_through(place), limit)
@@ -160,8 +160,8 @@ def _without_names(event: Event) -> Event:
 
 
 def _users_of(kind: type[Event]) -> Callable[[Event], tuple[str, ...]]:
-    """What gives the users whom an event of this kind names: looked up once, for a hundred thousand are asked at once. The erasure itself
-    names nobody here: whoever hears of it late has to know as well whom to forget.
+    """The getter for the users that an event of this type names; resolved once, as it runs on a hundred thousand events at a time. The
+    erasure event itself names nobody here: late consumers still need to know whom to erase.
     """
     fields = () if kind is AccountErased else kind.__struct_fields__
     names = [name for name in _NAMING_USERS if name in fields]

@@ -1,4 +1,4 @@
-"""The rules of imports: people, seats and bookings that another system or a spreadsheet has, each many at once and by administrators only.
+"""The rules of bulk imports of people, seats and bookings from another system or a spreadsheet. Administrators only.
 
 **All or nothing.** Each row is judged as if those before it had been carried out; when one cannot be had, nothing is done, and the answer has
 every such row. The functions that judge change nothing, so a dry run asks the same ones.
@@ -6,7 +6,7 @@ every such row. The functions that judge change nothing, so a dry run asks the s
 **Again is harmless.** What is there already (an account, a seat as described, the same booking) is no mistake and stays as it is.
 
 People get no password: an administrator resets it when they come. Bookings may break policies, as all that administrators do, and may not
-overlap. The audit has one record for an import; whose bookings they are is told by an event for each.
+overlap. The audit has one record for an import; an event for each booking names its owner.
 """
 
 from __future__ import annotations
@@ -202,7 +202,7 @@ def _is_listed(tables: Tables, details: SeatDetails) -> bool:
 def _put_seats(
     tables: Tables, context: ApplyContext, actor_id: str, space_id: str, seats: list[SeatDetails]
 ) -> None:
-    """Change the space once, and tell of each seat."""
+    """Change the space once, and emit an event for each seat."""
     before = tables.spaces.by_id[space_id]
     freed = [
         freed_by(tables, each, listed=any(seat.id == each.seat_id for seat in before.seats)) for each in seats

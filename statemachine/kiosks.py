@@ -1,4 +1,4 @@
-"""The rules of kiosks: the staff of a space sets up its screens and takes them away; each such act is in the audit."""
+"""The rules of kiosks: a space's staff adds and removes them, and each action is audited."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The limits of the replicated state. Each has an answer, named beside it; none is ever silently exceeded.
+"""The limits of the replicated state. Each names what happens when it is reached; none is silently exceeded.
 
 They are part of the state machine's meaning: members with different limits would diverge, so a change of one
 is a change of the log's format.
@@ -64,8 +64,8 @@ MAX_FAVOURITES = 50  # seats of one user: invalid-body
 MAX_DEVICES = 5  # browsers that notify one user: the oldest has to go
 MAX_DEVICE_CHARS = 1024  # of its address, and of each key: invalid-body
 MAX_DEPUTIES = 10  # who may book for one user: invalid-body
-MAX_COLLEAGUES = 50  # whose bookings one user is told of: invalid-body
-MAX_FOLLOWERS = 50  # who are told of one user: too-many-notifications
+MAX_COLLEAGUES = 50  # followed by one user: invalid-body
+MAX_FOLLOWERS = 50  # of one user: too-many-notifications
 MAX_SESSIONS_PER_USER = 50  # the oldest is ended to make room
 SESSION_MS = 30 * 24 * 3600 * 1000  # from the log-in, however often it is used: then one logs in again
 ADMINISTRATOR_SESSION_MS = 12 * 3600 * 1000  # the same for administrators: a working day
@@ -73,8 +73,8 @@ ADMINISTRATOR_SESSION_MS = 12 * 3600 * 1000  # the same for administrators: a wo
 REFRESH_GRACE_MS = 10_000
 ONE_TIME_PASSWORD_MS = 24 * 3600 * 1000  # then an administrator has to make another: one-time-password-ended
 MAX_FAILURE_ROWS = 20_000  # throttle keys with failed log-ins: the one quiet for longest is forgotten
-MAX_AUDIT_RECORDS = 100_000  # the oldest of whoever has most is forgotten; the numbers tell
-FEED_EVENTS_KEPT = 100_000  # of the feed: the oldest is forgotten; readers who still stand there are told
+MAX_AUDIT_RECORDS = 100_000  # evicts the oldest of the actor with most; numbers show the gap
+FEED_EVENTS_KEPT = 100_000  # the oldest is evicted; readers still at that position are notified
 MAX_AUDIT_DETAIL_CHARS = 512  # the rest of the text is cut
 SECURITY_LOG_DAYS = 90  # after the UTC day of a record: then it is forgotten
 ADMIN_RECORDS_PER_DAY = 500  # of the security log's chain `admin`: the rest count as anybody's
@@ -119,7 +119,7 @@ MAX_NOTIFICATIONS = 100_000  # users who have said what they want to hear: too-m
 MAX_MAIL_SUBJECT_CHARS = 150  # in own words: invalid-body
 MAX_MAIL_OPENING_CHARS = 1_000  # the same
 MAX_MONTH = 12 * 30_000  # of a report: malformed
-BURST_MS = 5 * 60 * 1000  # after which bookings of colleagues, and what waits for approval, are told together
+BURST_MS = 5 * 60 * 1000  # batching delay for notices of colleagues' bookings and pending approvals
 MAX_REMIND_MINUTES = 7 * 24 * 60  # before the start of a booking: invalid-body
 MAX_ADDRESSES_PER_DAY = 5  # codes that one user has mailed: too-many-addresses
 MAX_CODES_PER_ADDRESS = 5  # mailed there in a day, whoever asks: too-many-codes

@@ -1,4 +1,4 @@
-"""What the state machine answers. A refusal is a value; nothing that a client can cause raises.
+"""Command outcomes. A refusal is a value; no client input causes an exception.
 
 The codes are the whole vocabulary; `api/core/problems.py` gives each its HTTP status and its words.
 """
@@ -70,7 +70,7 @@ Code = Literal[
     "not-requested",  # nothing to approve: it was answered or cancelled, or it has lapsed
     "too-early-to-check-in",
     "waiting-not-found",  # or another user's
-    "too-many-waiting",  # the user stands in as many lines as one may
+    "too-many-waiting",  # the user is on the maximum number of waitlists
     "waitlist-full",
     "booked-already",  # one waits for nothing that one has
     "series-not-found",  # or another user's
@@ -116,7 +116,7 @@ Code = Literal[
     "too-many-codes",  # mailed to one address in a day, whoever asked
     "too-many-from-network",  # codes that one network asked for in a day
     "too-many-registrations",
-    "address-declined",  # whoever reads it has said that they want no codes
+    "address-declined",  # its owner opted out of codes
     "address-changed",  # the address is not the one that the code was mailed to
     "duplicate-id",  # an identifier made outside exists already
     # Spaces and seats (spaces.py).
@@ -188,7 +188,7 @@ class Outcome(Record, frozen=True):
 
 
 class Remembered(Record, frozen=True):
-    """The first outcome under an idempotency key. `lasting` tells a client's key from one made by a node."""
+    """The first outcome under an idempotency key. `lasting` distinguishes a client's key from one made by a node."""
 
     scope: str
     key: str

@@ -1,4 +1,4 @@
-"""The rule by which TLS between members becomes required. When it may is for the leader to find out: `node.transport.mesh`."""
+"""The rule that makes peer TLS mandatory. The leader decides when that is safe: `node.transport.mesh`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""The rules of pictures behind plans: an administrator lays them there and takes them away; each such act is in the audit.
+"""The rules of floor plan images: administrators set and remove them, and each action is audited.
 
-They stand in the state, in every snapshot: with MAX_PICTURE_BYTES and MAX_PICTURES that is bounded, and no member needs a way of its own to
-get at them.
+They are stored in the state and in every snapshot, bounded by MAX_PICTURE_BYTES and MAX_PICTURES, so members need no separate transfer.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Which rules this program applies the log by, as one short text for each version, which members compare before they talk to each other.
+"""A short fingerprint of this program's rules for each version. Members compare them before they communicate.
 
 Two programs that differ in a command, an event, a row of the state or a limit may each apply the same entry, and come to different states: one
 answers `ok` where the others find the command malformed. So a member and its peers must follow the same rules.
@@ -57,7 +57,7 @@ def schemas(version: int, **more: Any) -> dict[str, str]:
     kinds = {"batch": Batch, "envelope": Envelope, "header": Header, "rows": Rows, "trailer": Trailer}
     apart = {
         kind: _tag(kind) for kind in tagged.values() if _tag(kind)
-    }  # told by themselves: their tag will do
+    }  # described separately: their tag will do
     named = {**tagged, **rows, **kinds}
     # Together, so that what they share is read once.
     described = msgspec.inspect.multi_type_info(named.values())

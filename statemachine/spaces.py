@@ -305,7 +305,7 @@ def _refusal_of_consent(context: ApplyContext, touched: list[Booking], consent: 
 def _settle(
     tables: Tables, context: ApplyContext, actor: str, touched: list[Booking], consent: Consent
 ) -> None:
-    """Cancel the bookings, or tell that they are kept; an event for each."""
+    """Cancel or keep the bookings, and emit an event for each."""
     for booking in touched:
         if consent.then == "keep":
             context.record(BookingAffected(booking, consent.reason, context.now_ms))

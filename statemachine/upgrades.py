@@ -1,4 +1,4 @@
-"""The rules by which the cluster's version rises (`statemachine.versions`). When it may is for the leader to find out: `node.upgrades`."""
+"""The rules for raising the cluster version (`statemachine.versions`). The leader decides when that is safe: `node.upgrades`."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Endpoints of one's own account."""
+"""Endpoints for the caller's own account."""

@@ -1,4 +1,4 @@
-""" "That was not me": the page behind the link in a mail with a code, for people who have no account and never asked for anything.
+"""The "That was not me" page, linked from confirmation mails, for recipients who have no account and did not request a code.
 
 Programs that look through mails follow every link, so a GET shows a button and changes nothing; the POST behind the button does it. Mail
 programs that offer to be rid of such mails send the same POST by themselves (RFC 8058): no cookie, no log-in, and a body that says nothing

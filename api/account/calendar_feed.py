@@ -1,9 +1,8 @@
-"""Calendar feeds: secret addresses for each user who wants some, and what is read there; and a booking as a file.
+"""Calendar feeds: per-user secret URLs and their content, and a single booking as a file.
 
-An address is a capability: whoever knows it reads the user's bookings, or those of a space or seat, and can do nothing else. Its
-secret is 256 bits, made from the feed's id and the members' secret, so that a repeated request gets the same address without any
-node keeping it; the state holds a SHA-256 of it. A reader's secret is hashed and looked up by that hash: how long it takes tells
-nothing about the secrets there are.
+An address is a capability: whoever knows it reads the user's bookings, or those of a space or seat, and can do nothing else. Its secret is
+256 bits, derived from the feed's id and the members' secret, so that a repeated request gets the same address without any node keeping it;
+the state holds a SHA-256 of it. A reader's secret is hashed and looked up by that hash: the timing reveals nothing about existing secrets.
 
 An address ends when its user takes it away or asks for another for the same, erases the account, or for as long as the user is blocked. One
 with the names of others has them for as long as its user is staff of the space.
@@ -43,7 +42,7 @@ _SECRET = re.compile(r"[A-Za-z0-9_-]{43}")
 
 
 class CalendarBody(Body, frozen=True, omit_defaults=True):
-    """What an address shall show; the body may be left out."""
+    """What the feed shows; the body is optional."""
 
     space_id: Annotated[Name | None, Meta(description="All bookings of a space; null: one's own.")] = None
     seat_id: Annotated[Name | None, Meta(description="Only those of this seat of it.")] = None
@@ -64,7 +63,7 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
 
 
 async def list_feeds(context: RequestContext, _: None) -> web.Response:
-    """All addresses of whoever asks."""
+    """The caller's feed URLs."""
     identity = context.identity()
     state = await context.read_state()
     feeds = state.accounts.calendars.get(context.user_of(state, identity).id, {})

@@ -1,4 +1,4 @@
-"""The seats that somebody likes, who may book for them, who sees where they sit, and of whose bookings they are told."""
+"""User preferences: favourite seats, deputies, visibility and followed colleagues."""
 
 from __future__ import annotations
 
@@ -48,13 +48,13 @@ class DeputiesBody(Body, frozen=True):
 
 
 class ColleaguesBody(Body, frozen=True):
-    """Of whose bookings I am told from now on. They have to show me where they sit."""
+    """The colleagues whose bookings I am notified of. Their seats must be visible to me."""
 
     logins: Annotated[tuple[Name, ...], Meta(max_length=MAX_COLLEAGUES, examples=[["bob"]])]
 
 
 class VisibilityBody(Body, frozen=True):
-    """Who sees where I sit from now on, besides staff: nobody, who is in a group with me, or everybody with an account."""
+    """Who sees where I sit, besides staff: nobody, members of my groups, or everybody with an account."""
 
     shown_to: Literal["nobody", "groups", "everybody"]
 
@@ -105,7 +105,7 @@ def _person(state: State, user_id: str) -> PersonView:
 
 
 async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Response:
-    """`PUT /api/v1/me/deputies`. Whole logins only: whoever registers learns as much, that there is such a one."""
+    """`PUT /api/v1/me/deputies`. Exact logins only: registration already reveals whether one exists."""
     return await _name_people(context, body, SetDeputies)
 
 
@@ -119,7 +119,7 @@ async def get_colleagues(context: RequestContext, _: None) -> web.Response:
 
 
 def colleagues_of(state: State, user_id: str) -> list[PersonView]:
-    """Of whose bookings a user is told."""
+    """The colleagues whom a user follows."""
     chosen = state.accounts.choices.get(user_id)
     return [_person(state, each) for each in (() if chosen is None else chosen.colleagues)]
 

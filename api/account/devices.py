@@ -1,4 +1,4 @@
-"""Notifications in browsers (Web Push): which browsers tell somebody what others did to their bookings, and reminders.
+"""Web Push subscriptions: the browsers that receive a user's reminders and notices of changes by others to their bookings.
 
 They exist where people reach the nodes by HTTPS under one address, the `public_url` of cluster.yml: a browser subscribes to that address alone.
 """

@@ -91,7 +91,7 @@ def _taken(state: State, booking: Booking, cluster: str) -> list[str]:
 
 
 def _name_of(state: State, booking: Booking) -> str:
-    """Whose a booking is; empty for somebody who was forgotten."""
+    """The name of a booking's owner; empty if erased."""
     user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
     return user.login if user is not None else details.guest if details is not None else ""
 

@@ -1,4 +1,4 @@
-"""One's own account: password, sessions, a copy of one's data, and the end of it.
+"""The caller's account: password, sessions, data export and erasure.
 
 Where a password is asked for, it is verified here and the command carries the hash that was verified; the log refuses it when
 that is no longer the user's. A request that is repeated under its key finds its answer in the log before anything is

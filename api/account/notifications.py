@@ -1,4 +1,4 @@
-"""What one wants to hear by mail, and where: the settings, and the confirming of an address.
+"""Email notification settings and address confirmation.
 
 Nothing is mailed to an address before its user has shown the code that was mailed to it. The code is checked here, since it takes the
 members' secret; the command that follows names the address that it was good for, and the log refuses it when the user has entered
@@ -88,7 +88,7 @@ def _with_end(context: RequestContext, refusal: Refusal, command: SetNotificatio
 
 
 def notifications_view(state: State, user_id: str) -> NotificationsView:
-    """What a user wants to hear; whoever has never said so hears nothing."""
+    """A user's notification settings; all off by default."""
     settings = state.notifications.settings.get(user_id)
     if settings is None:
         return NotificationsView(None, False, "en", list(ALL_KINDS), 0, sends_mail(state))

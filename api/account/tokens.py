@@ -1,4 +1,4 @@
-"""Access tokens, one's own and those of service accounts: made, listed and ended by a person who is logged in, never by a token."""
+"""Creates, lists and revokes personal and service-account access tokens. Requires a log-in session; a token is not enough."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ DAY_MS = 24 * 3600 * 1000
 
 
 class TokenBody(Body, frozen=True, omit_defaults=True):
-    """A new token. What it may do is no more than what its user may."""
+    """A new token. Its permissions never exceed its user's."""
 
     name: Annotated[
         str, Meta(max_length=100, pattern=r"\S", description="What it is for.", examples=["Lights"])

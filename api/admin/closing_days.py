@@ -1,5 +1,5 @@
-"""Many exceptions of a space at once: from a table, or the public holidays of a country. They are judged and carried out as one change of the
-space, with the same list of the bookings that it touches (`spaces.py`).
+"""Bulk exceptions to a space's hours, from a table or a country's public holidays. They are validated and applied as one space change, with
+the same list of affected bookings (`spaces.py`).
 """
 
 from __future__ import annotations

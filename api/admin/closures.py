@@ -1,8 +1,8 @@
-"""What a change of hours closes, and the slots that it leaves to those who wait.
+"""Computes the time that a change of hours closes, and the slots that remain for waitlist entries.
 
-The first is the time that is open before it and not after, as ranges of cells. When the zone changes it is all time that was open and
-that clocks show differently from then on: bookings stay at their instants, so whoever booked ten o'clock has to be told that it
-is called something else.
+The first is the time that is open before it and not after, as ranges of cells. When the zone changes it is all time that was open and that
+clocks show differently from then on: bookings stay at their instants, so a user who booked ten o'clock must be notified of the new local
+time.
 
 Found here, because the log knows no time zones. Only days on which the change makes a difference are looked at; a change of
 the week or of the zone is followed until some time after the last accepted booking, and says so (`until_cell`): the log

@@ -1,4 +1,4 @@
-"""Groups of people: administrators make them, and say who is in them. For whom a zone is says the space: `admin/spaces.py`."""
+"""Administration of groups and their members. Zone access belongs to the space: `admin/spaces.py`."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class GroupNameBody(Body, frozen=True):
 
 
 class MembersBody(Body, frozen=True, omit_defaults=True):
-    """Who is in the group from now on, and who no longer."""
+    """The users to add to the group and to remove from it."""
 
     add: Users = ()
     remove: Users = ()

@@ -1,7 +1,7 @@
-"""Invitations to make an account: administrators send them, and whoever has none may have one mailed where the setting wants an address.
+"""Invitations to register: sent by administrators, or requested by mail where registration requires an address.
 
-What is asked for is answered alike whatever comes of it, so nobody learns who has an account, or wants no mails. Only that an address is not
-among those that are welcome is told: its owner could do nothing else about it.
+The response to a request does not depend on its outcome, so it does not reveal who has an account or opted out of mails. Only an address
+that is not allowed to register is reported: its owner could not act on it otherwise.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
     require_proof(context, body.proof, f"mail:{body.address}")
     now_ms, network = services.replica.now_ms(), services.throttle.name_of_client(context.client.address)
     if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
-        return empty_answer(context.index, status=202)  # whoever asks without end costs no entries
+        return empty_answer(context.index, status=202)  # repeated requests add no log entries
     invitation_id = uuid7(now_ms)
     secret_hash = hash_of(services.invitation_secrets.new(invitation_id))
     outcome = await context.execute(

@@ -1,6 +1,4 @@
-"""Mails in an administrator's own words, for all spaces or one: to read, to try and to set. Which words may stand in braces is checked here;
-the log keeps the texts.
-"""
+"""Reads, previews and sets custom mail templates, for all spaces or one. Placeholders are validated here; the log stores the texts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What administrators change of the cluster itself: its members, its leader, its snapshots.
+"""Cluster administration: membership, leadership and snapshots.
 
 A change of members is an entry of the log, but no command of the state machine. `recorded_actions.once` frames it with records in the state,
 which make an `Idempotency-Key` hold and leave an audit on all members.
@@ -169,7 +169,7 @@ async def _change(context: RequestContext, user: User, body: Body, change: Chang
 
 @contextmanager
 def _audited(user: User, change: str, member_id: str) -> Iterator[None]:
-    """However it ends other than well, the log tells; a refusal becomes a problem."""
+    """Logs every failure; a refusal becomes a problem response."""
     try:
         yield
     except ChangeRefusedError as error:

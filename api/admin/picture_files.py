@@ -1,4 +1,4 @@
-"""Pictures that somebody uploads: what they are, and what is left of them when all is taken out that is not needed to see them.
+"""Detects the format of uploaded images and strips everything that is not needed to display them.
 
 PNG, JPEG and WebP are runs of labelled pieces. Only those are kept that make up the picture: no places and cameras (EXIF, XMP), no comments,
 thumbnails, profiles or animation, nothing behind the end. So no script can hide in one, and none is decoded here: that is for the reader's
@@ -19,7 +19,7 @@ _PNG_KEPT = (b"IHDR", b"PLTE", b"tRNS", b"gAMA", b"sRGB", b"IDAT", b"IEND")
 _WEBP_KEPT = (b"VP8X", b"ALPH", b"VP8 ", b"VP8L")
 _WEBP_ALPHA = 0x10  # the flag of VP8X that may stay
 _APP0, _APP14 = 0xE0, 0xEE  # of JPEG: density, and how colours are stored
-_FRAMES = {*range(0xC0, 0xD0)} - {0xC4, 0xC8, 0xCC}  # segments that tell the sides
+_FRAMES = {*range(0xC0, 0xD0)} - {0xC4, 0xC8, 0xCC}  # segments with the dimensions
 _SCAN, _END = 0xDA, 0xD9
 _KEPT = {_APP0, _APP14, 0xC4, 0xDB, 0xDD, _SCAN} | _FRAMES
 
@@ -140,7 +140,7 @@ def _webp(data: bytes) -> Picture:
 
 
 def _riff(data: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """The pieces of a RIFF file, without those behind its end."""
+    """The chunks of a RIFF file, without trailing data."""
     at, end = 12, 8 + int.from_bytes(data[4:8], "little")
     _taken(data, 0, end)
     while at < end:

@@ -1,4 +1,4 @@
-"""Pictures behind the plans of spaces: administrators lay them there, and everybody who sees the space may see them."""
+"""Floor plan background images: uploaded by administrators, visible to everyone who can see the space."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Public holidays by country, from the package `holidays`; asked in a thread, for its data is loaded when it is needed first.
+"""Public holidays by country, from the package `holidays`. Called in a thread, because it loads its data on first use.
 
 A holiday becomes an exception of a space like any other (`space_patch.rules_with_days`), so members need not have the same data. Days that have
 hours of their own already keep them, and so do days that are over: an administrator has thought about the first, and reports count the second.

@@ -1,4 +1,4 @@
-"""What administrators do outside the state machine (members, leadership, snapshots, backups): recorded on all members, and done once under a key.
+"""Administrative actions outside the state machine (membership, leadership, snapshots, backups): audited on all members, idempotent per key.
 
 Such an act is no command, so the log neither judges nor remembers it. Two records of the audit (`NoteAct`, which is a command) stand
 around it instead:
@@ -12,8 +12,8 @@ was lost between, or the act was refused) it acts again. That is harmless, becau
 could mean something else by then was fixed when it was asked for first (`RecordedTarget`): the disk that is given up, who led. A refusal is the
 leader's, of that moment, and leaves no second record: to repeat the request is to ask again.
 
-So there is no act without a record, and a record without a second one tells that it was refused or that its end is not known.
-The records are bounded (`MAX_AUDIT_RECORDS`); should an answer be forgotten within the 24 hours of its key, the act is done again.
+So there is no action without a record, and a record without a second one means that it was refused or that its outcome is unknown.
+The records are bounded (`MAX_AUDIT_RECORDS`); if a response is evicted within the 24 hours of its key, the action runs again.
 """
 
 from __future__ import annotations
@@ -110,7 +110,7 @@ async def _ended(context: RequestContext, act: RecordedAction, view: V, done_key
     except (UnavailableError, OutcomeUnknownError, OverloadedError, Refusal) as error:
         if keyed:  # only the record makes a repetition answer alike: it is to be asked for again
             raise OutcomeUnknownError(str(error)) from None
-        # What is done is done, and the first record tells of it. The session may have ended meanwhile, or this member.
+        # The action is done, and the first record shows it. The session may have ended meanwhile, or this member stopped.
         audit.warning("event=unrecorded act=%s subject=%s reason=%s", act.done, act.subject, error)
         return view
     state = context.services.replica.state

@@ -1,4 +1,4 @@
-"""Settings of the whole cluster, which are in the log: when backups are made by themselves, and who may make an account."""
+"""Replicated cluster settings: the backup schedule and the registration policy."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ MailDomain = Annotated[str, Meta(max_length=253, examples=["example.org"])]
 
 
 class SettingsBody(Body, frozen=True, omit_defaults=True):
-    """What shall be otherwise: either `backups`, where null is none by themselves, or what is said of registration."""
+    """The settings to change: either `backups` (null turns scheduled backups off) or the registration fields."""
 
     backups: BackupScheduleBody | UnsetType | None = UNSET
     registration: Annotated[

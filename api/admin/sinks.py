@@ -1,4 +1,4 @@
-"""What administrators do about sinks of every kind: look at them, pause them, see to dead letters. Webhooks are made in `webhooks.py`.
+"""Administration of all kinds of sinks: inspect, pause, manage dead letters. Webhooks are created in `webhooks.py`.
 
 Every act is one command of the log, judged and recorded there.
 """

@@ -1,5 +1,5 @@
-"""Merges the body of a PATCH into the rules of a space or the details of a seat. Pure: bodies and records in, records out; what
-cannot be is a `Refusal` that points at the field.
+"""Merges the body of a PATCH into the rules of a space or the details of a seat. Pure: bodies and records in, records out; invalid input
+raises a `Refusal` that points at the field.
 """
 
 from __future__ import annotations

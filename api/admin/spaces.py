@@ -1,11 +1,11 @@
-"""What administrators change of spaces and seats, on any node.
+"""Administration of spaces and seats, on any node.
 
 A change is worked out from the space as this node knows it and names that revision, so the log refuses it when the space has
 changed meanwhile, and it is worked out again. `If-Match` asks for the opposite: refuse rather than work it out anew.
 
-A change that touches accepted bookings is answered with the list of them and its token; with the token and a word on what shall
-become of them the same request is carried out, if the list is still the same. `?dry_run=true` only looks. Whether the session
-is an administrator's is judged by the log, for a dry run and for what is only read by the state that is read.
+A change that affects accepted bookings returns their list and a token for it. Repeated with the token and a decision about them, the
+request is applied if the list is unchanged. `?dry_run=true` changes nothing. The administrator role is checked on apply; for dry runs and
+reads, against the state that is read.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ from deskraft.statemachine.state import State
 from deskraft.wire.problems import AffectedView
 from deskraft.wire.spaces import ManagedSpacesView, ManagedSpaceView, SpaceChangeView
 
-MAX_LISTED = 200  # affected bookings in one answer; `count` tells of all
+MAX_LISTED = 200  # affected bookings per response; `count` is the total
 
 Make = Callable[[State], Command | None]
 

@@ -1,4 +1,4 @@
-"""What administrators do about people: find, block, reset, promote, and read the audit.
+"""User administration: search, block, reset, promote, and read the audit log.
 
 Every act is one command of the log, judged there; its answer has no body, so that a repeated request gets the same one
 without anything being kept. The one-time password of a reset is not kept either: it is made from the cluster's secret and
@@ -287,7 +287,7 @@ def _login(state: State, user_id: str) -> str | None:
 
 
 async def administrated(context: RequestContext) -> tuple[State, User]:
-    """The state to answer from and the user who asks, an administrator. Raises `Refusal`."""
+    """The state to read and the calling administrator. Raises `Refusal`."""
     identity = context.identity()
     state = await context.read_state()
     asking = context.user_of(state, identity)

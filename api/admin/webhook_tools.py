@@ -1,4 +1,4 @@
-"""What the endpoints of webhooks need beside the log: keys, a client for test deliveries, the check of a URL."""
+"""Helpers for the webhook endpoints: keys, a client for test deliveries, URL validation."""
 
 from __future__ import annotations
 

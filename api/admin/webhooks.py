@@ -1,4 +1,4 @@
-"""Webhooks, as administrators make and tend them. What becomes of events is the outbox's (`node/delivery/outbox.py`).
+"""Webhook administration. Events are delivered by the outbox (`node/delivery/outbox.py`).
 
 A secret is shown in the answer to the request that made it, and to a repetition of that request under its `Idempotency-Key`; it can be shown again
 there because it is made from a name that the state keeps (`node/delivery/transports/webhook_signature.py`), and nowhere else.
@@ -44,7 +44,7 @@ from deskraft.wire.webhooks import WebhooksView, WebhookTestView, WebhookView, W
 
 TEST_TYPE = "deskraft.webhook.test"
 # For the addresses of a name that is entered; a slower one is judged when it is connected to.
-ANSWER_SECONDS = 0.1  # kept of the budget to tell what came of a test
+ANSWER_SECONDS = 0.1  # of the budget, reserved to report a test's result
 HOUR_MS = 3_600_000
 
 
@@ -127,7 +127,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 
 async def test(context: RequestContext, _: EmptyBody) -> web.Response:
-    """Send a test event, whatever the state of the webhook, and tell what came of it."""
+    """Send a test event, whatever the state of the webhook, and return the result."""
     state, _user = await administrated(context)
     sink, webhook = _found(state, context)
     services = context.services

@@ -1,4 +1,4 @@
-"""Bookings that staff has to approve: what waits for an answer, and the answers. Who is staff is judged by the log."""
+"""Lists, approves and declines booking requests. The state machine checks staff permissions."""
 
 from __future__ import annotations
 

@@ -1,9 +1,9 @@
 """A space on one local day: which slot of which seat is free.
 
-This is the page that everybody looks at, so it is made cheap. What depends only on the rules of the space and the date
+This is the most requested view, so it is made cheap. What depends only on the rules of the space and the date
 (slots with their times, the parts of the JSON text around the rows) is prepared once per day and revision, and a
 row is looked up by the seat's occupancy bits, since most seats look alike. The whole is made once for each change of a
-booking on that day and each slot that begins. Who has a booking there gets the same with other rows for their seats.
+booking on that day and each slot that begins. A user with a booking there gets the same with other rows for their seats.
 
 A slot is `past` once it has begun, whoever has it; else `mine` or `taken`; else `closed` while the seat is out of
 service; else `reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
@@ -144,8 +144,8 @@ class DayPage:
         now_ms: int,
         changed_index: int,
     ) -> list[bytes]:
-        """The parts as they were made for whoever came first, with other rows for the seats that either of the two has booked. To whom zones are
-        closed, gets parts of their own.
+        """The parts cached for the first reader, with new rows for the seats that either reader has booked. Readers excluded from zones get
+        separate parts.
         """
         if closed:
             return self._parts(state, space_id, mine, closed, now_ms)

@@ -1,4 +1,4 @@
-"""Several seats and times in one request: all of them, or none."""
+"""Books several seats and times atomically in one request."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Booking, cancelling and looking at one's bookings, under the API's own names.
+"""Creates, cancels and reads the caller's bookings under the versioned paths.
 
 `reserve`, `give_back` and `page_of_bookings` are shared with the user's names for the same three (`short_routes.py`).
 

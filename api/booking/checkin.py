@@ -1,4 +1,4 @@
-"""Saying that one is there; and whether a space asks for it."""
+"""Check-in, and whether a space requires it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from deskraft.wire.bookings import BookingView, CheckInView
 
 
 class GraceBody(Body, frozen=True):
-    """How long the seat of somebody who has not checked in is kept."""
+    """The check-in grace period."""
 
     grace_minutes: Annotated[
         int, Meta(ge=0, le=MAX_GRACE_MINUTES, description="After the start; 0: nobody has to check in.")

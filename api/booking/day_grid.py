@@ -1,4 +1,4 @@
-"""The bookable slots of a local day, as instants. Which of them are free is asked in `availability.py`.
+"""The bookable slots of a local day, as instants. `availability.py` determines which are free.
 
 The state machine knows no time zones (members may carry different versions of the database and would diverge). So the
 zone is asked here, and the answer travels in the command as a `DayGrid` of UTC cells with the revision of the rules

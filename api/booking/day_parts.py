@@ -1,4 +1,4 @@
-"""Parts of a day that people take as one: "the morning" as the space defines it, or the whole day.
+"""Day parts that are booked as a unit: "the morning" as the space defines it, or the whole day.
 
 A part is a run of slots: those that lie within it and within the hours of that day. Of a part that has begun, the rest is meant.
 """

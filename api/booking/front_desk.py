@@ -1,7 +1,7 @@
-"""The front desk: who sits where on a day, for the staff of a space; and whom a login belongs to, so that staff can book for them.
+"""The front desk: a day's seating for the staff of a space, and user lookup by login for booking on someone's behalf.
 
-What staff does for others goes through the calls that people have for themselves: `bookings.py`, `moves.py`, `checkin.py`. Who is staff is
-judged by the log there, and here by the state that answers.
+Staff acts for others through the ordinary endpoints: `bookings.py`, `moves.py`, `checkin.py`. There the staff role is checked on apply;
+here, against the state that is read.
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ def _row(item: DeskItemView) -> tuple[str | None, ...]:
 
 
 async def person(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/people/{login}`. Whole logins only: whoever registers learns as much, that there is such a one."""
+    """`GET /api/v1/people/{login}`. Exact logins only: registration already reveals whether one exists."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

@@ -1,4 +1,4 @@
-"""Another place for a booking, and what a booking has been through."""
+"""Moving a booking, and its change history."""
 
 from __future__ import annotations
 

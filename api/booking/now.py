@@ -1,6 +1,6 @@
-"""A space at this moment: which seats are free, until when, and what comes next. What somebody at the door wants to know.
+"""Current availability of a space, for use at the door: which seats are free, until when, and what comes next.
 
-A day's page (`availability.py`) cannot tell it: there the slot that has begun is `past`, whoever has it.
+The day view (`availability.py`) cannot show this: there a slot that has begun is `past`, taken or not.
 """
 
 from __future__ import annotations
@@ -127,7 +127,7 @@ def _ahead(now: _Now, name: str) -> list[Booking]:
 
 
 def _initials_of(state: State, booking: Booking) -> str | None:
-    """ "V. O." of Vera Orlova; None for somebody who was forgotten."""
+    """ "V. O." for Vera Orlova; None if the person was erased."""
     user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
     name = user.login if user is not None else details.guest if details is not None else ""
     return " ".join(f"{word[0].upper()}." for word in _WORD.findall(name)[:2]) or None

@@ -1,6 +1,6 @@
-"""QR codes that lead to a seat or a space on the page. They hold an address and no secret: what one may do there, the log-in says.
+"""QR codes that link to a seat or a space on the page. They contain a URL and no secret; permissions come from the log-in.
 
-A code is told as a path of SVG, so that the page can draw it and the command line can print it.
+A code is returned as an SVG path, so that the page can draw it and the command line can print it.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
-"""The part of RFC 5545's recurrence rules that bookings need, and the days that a rule names.
+"""The subset of RFC 5545 recurrence rules that bookings need, and their expansion into dates.
 
 `FREQ=DAILY` and `WEEKLY` with `BYDAY`, `MONTHLY` with numbered weekdays in `BYDAY` (`2TU`: the second Tuesday, `-1FR`: the last Friday) or with
 `BYMONTHDAY`; each with `INTERVAL`, and an end by `COUNT` or `UNTIL`. Anything else is refused by name.
 
 Days are those of the space's calendar and the time is that of its clocks, so a series at nine stays at nine when the clocks change. As the RFC
-asks (3.3.5, 3.3.10): weeks begin on Monday, a month without such a day is passed over, a time that a day shows twice is the first of the two,
-and a day on which the clocks jump over the time is passed over and not counted.
+asks (3.3.5, 3.3.10): weeks begin on Monday, a month without such a day is skipped, a time that a day shows twice is the first of the two,
+and a day on which the clocks jump over the time is skipped and not counted.
 
-`dateutil` finds the days. What ends a rule is decided here, as `dateutil` would count the days that are passed over.
+`dateutil` finds the days. What ends a rule is decided here, as `dateutil` would count the days that are skipped.
 """
 
 from __future__ import annotations
@@ -171,7 +171,7 @@ def _until(text: str) -> tuple[date | None, datetime | None]:
         if re.fullmatch(r"\d{8}T\d{6}Z", text):
             return None, datetime.strptime(text, "%Y%m%dT%H%M%SZ").replace(tzinfo=UTC)
     except ValueError:
-        pass  # a day that no month has: told below like any other text that is no date
+        pass  # no such day: reported below like any other invalid date
     raise _bad("UNTIL must be a date such as 20261231, or an instant in UTC such as 20261231T080000Z")
 
 

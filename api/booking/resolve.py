@@ -1,4 +1,4 @@
-"""A place that somebody wants, and how it becomes a command.
+"""Resolves a booking request into a command.
 
 A time is named by an instant with an offset, or by the date and time that the clocks of the space show. Which cells and
 windows that means is found here, since the log knows no time zones; the log refuses what was found by rules that

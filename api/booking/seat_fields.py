@@ -1,4 +1,4 @@
-"""The own fields of a space, as people ask for them: `standing`, `screen>=27`, `side=window`.
+"""Filters on a space's custom seat fields: `standing`, `screen>=27`, `side=window`.
 
 One such text is a condition, in a query as in a body. What it means depends on the fields of the space, so it is read against its rules.
 """

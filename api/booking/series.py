@@ -1,6 +1,4 @@
-"""The same place again and again: making a series, looking at it, changing or giving up the rest of it; and giving up all that one has on some
-days.
-"""
+"""Recurring bookings: create and read a series, move or cancel its remainder. Also cancels all of a user's bookings on given days."""
 
 from __future__ import annotations
 
@@ -120,7 +118,7 @@ class RestBody(ReasonBody, frozen=True, omit_defaults=True):
 
 
 class MoveSeriesBody(Body, frozen=True, omit_defaults=True):
-    """What shall be otherwise about the bookings of a series that have not begun. What is left out stays as it is, the days always do."""
+    """Changes to the bookings of a series that have not begun. Omitted fields are unchanged; the days never change."""
 
     from_booking_id: Annotated[
         Name | None, Meta(description="Only this booking and those that begin later.")

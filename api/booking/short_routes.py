@@ -1,4 +1,4 @@
-"""`POST /book`, `POST /cancel` and `GET /history`: the user's own names for booking, cancelling and looking back.
+"""`POST /book`, `POST /cancel` and `GET /history`: short aliases for booking, cancelling and listing bookings.
 
 Date and time are local to the space. A time that its clocks jump over, or show twice, is refused with 422: guessing would
 book an hour that nobody meant.

@@ -1,4 +1,4 @@
-"""Spaces and their days: what anybody may look at."""
+"""Public reads of spaces and their days."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
 
 
 def _outages(views: Iterable[SpaceView]) -> Iterator[OutageView]:
-    """All that are told: the next one to end vanishes then."""
+    """All that are shown: the next one to end disappears at that time."""
     return (outage for view in views for seat in view.seats for outage in seat.outages)
 
 
@@ -148,7 +148,7 @@ def first_reads(state: State, now_ms: int) -> tuple[str, ...]:
     now_cell = now_ms // CELL_MS
     try:
         today = local_date(space, now_cell)
-    except UnknownZoneError:  # the page is served all the same, and is told when it asks
+    except UnknownZoneError:  # the page is still served; its own request gets the error
         return (listed,)
     for day in (today + timedelta(days) for days in range(FIRST_DAYS)):
         start_cell, count = window_of(space, day, state.spaces.rules.get(space.id))
@@ -158,7 +158,7 @@ def first_reads(state: State, now_ms: int) -> tuple[str, ...]:
 
 
 async def _read(context: RequestContext) -> tuple[State, str]:
-    """The state to answer from, and who asks; "" is anybody."""
+    """The state to read, and the caller; "" is anonymous."""
     identity = context.identity_if_given()
     state = await context.read_state()
     return state, context.user_of(state, identity).id if identity else ""

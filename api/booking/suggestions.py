@@ -1,8 +1,8 @@
-"""The best free seat for a time, so that one press is enough: the one that one usually has, then those that one likes, then the one that one had
-last, then whatever is free. Whoever wants to sit near a colleague gets the nearest seats first, if that colleague shows them where they sit.
+"""Ranks free seats for one-click booking: the user's usual seat, then favourites, then the last one used, then any other. A request to sit
+near a colleague puts the nearest seats first, if that colleague's seat is visible to the user.
 
-Among seats that nothing speaks for, those with fewer attributes come first: a monitor stays free for who asks for one. Nothing is held by
-asking: whoever books one may find it taken by then, and takes the next.
+Among otherwise equal seats, those with fewer attributes come first, so a monitor stays free for someone who needs it. A suggestion reserves
+nothing: if the seat is taken by then, the client books the next.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Waiting for a place that somebody has, and seeing how the line moves."""
+"""Waitlist endpoints: wait for a taken seat and follow the position in the queue."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who is in a space on a day, for everybody with an account: of those who have chosen to be seen (`statemachine/accounts/own_choices.py`)."""
+"""Shows any logged-in user who is in a space on a day. Lists only users who opted in (`statemachine/accounts/own_choices.py`)."""
 
 from __future__ import annotations
 

@@ -69,7 +69,7 @@ def _hops(request: web.BaseRequest) -> Iterator[_Hop]:
 
 def _standard_hops(text: str) -> Iterator[_Hop]:
     for element in _elements_from_right(text):
-        # The time that the pattern takes grows with the square of the length, and strangers write here too.
+        # The pattern takes quadratic time, and this input is untrusted.
         found = _PAIR.findall(element) if len(element) <= MAX_ELEMENT_CHARACTERS else []
         pairs = {name.lower(): quoted or plain for name, quoted, plain in found}
         yield _Hop(_node(pairs.get("for", "")), _scheme(pairs.get("proto", "")), _host(pairs.get("host", "")))

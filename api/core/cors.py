@@ -14,7 +14,7 @@ from deskraft.node.config.cluster_file import Config
 from deskraft.node.replica import Replica
 
 LOOK_EVERY_SECONDS = 1.0
-LOOK_AGAIN_SECONDS = 0.05  # for an origin that is not known; strangers cause no more work than that
+LOOK_AGAIN_SECONDS = 0.05  # for an unknown origin; bounds the work that untrusted clients cause
 
 _LOOPBACK_NAMES = {"127.0.0.1": "localhost", "[::1]": "localhost"}
 

@@ -1,4 +1,4 @@
-"""How a call is declared: once, for the dispatcher and for the OpenAPI document alike."""
+"""Endpoint declarations, shared by the dispatcher and the OpenAPI document."""
 
 from __future__ import annotations
 
@@ -43,10 +43,10 @@ class Parameter:
 
 @dataclass(frozen=True)
 class Deprecation:
-    """That a call will go: since when people are told, from when on it may be gone, and where the reason is told.
+    """The deprecation of an endpoint: announcement date, sunset date and a link to the reason.
 
     Becomes the headers `Deprecation` (RFC 9745), `Sunset` (RFC 8594) and `Link` with `rel="deprecation"`, and `deprecated` in the
-    OpenAPI document. docs/integrating/api.md tells the policy.
+    OpenAPI document. docs/integrating/api.md describes the policy.
     """
 
     since: datetime
@@ -68,10 +68,10 @@ class Endpoint:
     """One method on one path. `answers` maps a status to the type of its body (None: no body).
 
     A body that may be left out is then `body()`. `keyed` is false for a write that keeps no `Idempotency-Key`. `matched` is true for a
-    change that heeds `If-Match`. `streamed`: the answer has no bytes that could be compared, so it gets no ETag. `compressed`: it is long, and
+    change that honours `If-Match`. `streamed`: the answer has no bytes that could be compared, so it gets no ETag. `compressed`: it is long, and
     holds no secret (`compression.py`).
-    `with_one_time_password`: who has to change the password first may call it nevertheless.
-    Who has to add a second factor first may call those, and the ones `for_enrolment`.
+    `with_one_time_password`: a user who must change the password first may call it nevertheless.
+    A user who must add a second factor first may call those, and the ones `for_enrolment`.
     `external`: a step of a protocol with others, who may add parameters. Those are ignored, and the answer is never cached or stale.
     """
 
@@ -99,12 +99,12 @@ class Endpoint:
 
     @cached_property
     def tagged(self) -> bool:
-        """Whether what is read gets an ETag and heeds `If-None-Match`. What a node tells of itself changes all the time."""
+        """Whether the response gets an ETag and honours `If-None-Match`. A node's own status changes constantly."""
         return self.method == "GET" and self.access != "node" and not self.external and not self.streamed
 
     @cached_property
     def takes_key(self) -> bool:
-        """Whether the call heeds `Idempotency-Key`."""
+        """Whether the endpoint supports `Idempotency-Key`."""
         return self.method != "GET" and self.keyed
 
     @cached_property
@@ -119,7 +119,7 @@ class Endpoint:
 
     @cached_property
     def parameters(self) -> dict[str, Parameter]:
-        """What may stand in the query, by name."""
+        """The allowed query parameters, by name."""
         reads = self.method == "GET" and self.access != "node" and not self.external
         return {parameter.name: parameter for parameter in (*self.query, *((CONSISTENCY,) if reads else ()))}
 

@@ -1,4 +1,4 @@
-"""How answers are written: as JSON, and instants by one rule.
+"""JSON encoding of responses, with one format for timestamps.
 
 An instant has its offset in figures, "+00:00" too, and either no fraction of a second or three decimals. msgspec alone would write "Z" and six.
 """

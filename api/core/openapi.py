@@ -292,7 +292,7 @@ def problems_of(call: Endpoint) -> dict[int, list[str]]:
 
 
 def _links(call: Endpoint, kind: Any, calls: Sequence[Endpoint]) -> dict[str, Any]:
-    """What can be done next with what was made: the calls below this one whose path parameters the answer tells.
+    """Links from a created resource: the endpoints below this one whose path parameters the response supplies.
 
     A parameter is the field of its own name; the last one may be `id`.
     """

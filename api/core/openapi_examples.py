@@ -1,4 +1,4 @@
-"""Examples of the OpenAPI document: a body for each call that takes one, and what the ids of paths are.
+"""Examples for the OpenAPI document: request bodies and path parameters.
 
 They are about one story (Ada books a desk in a coworking of Moscow), decode by the real decoders, and are tried by a test.
 """

@@ -1,10 +1,10 @@
-"""Every refusal that leaves the node, in one table.
+"""The table of all error responses.
 
 A client decides by `type`; people read `title` and `detail`. `type` is the URN `urn:deskraft:problem:<code>`
 (RFC 9457 allows any URI; a URN promises no page that would have to be served for ever). The code is stable;
 titles and details may be reworded.
 
-The codes that a state machine's `Outcome` carries stand in the same table, so a new one without a status is
+The codes that a state machine's `Outcome` carries are in the same table, so a new one without a status is
 found by a test and not by a user.
 """
 

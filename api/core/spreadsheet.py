@@ -1,4 +1,4 @@
-"""Tables as CSV (RFC 4180), for whoever reads them in a spreadsheet."""
+"""CSV output (RFC 4180) for spreadsheets."""
 
 from __future__ import annotations
 

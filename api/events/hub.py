@@ -180,7 +180,7 @@ class EventHub:
         while self._open and not self._replica.stopping:
             lost_since = 0.0 if self._replica.not_ready_because() is None else lost_since or loop.time()
             if lost_since and loop.time() - lost_since > LOST_SECONDS:
-                break  # cut off from the others, it would be silent; elsewhere there may be something to tell
+                break  # a partitioned node would stay silent; another may have events
             index = self._replica.applied_index
             began = loop.time()
             until = self._replica.state.feed.last
@@ -191,7 +191,7 @@ class EventHub:
             await self._something_new(index)
 
     async def _something_new(self, index: int) -> None:
-        """Until more than `index` is applied, somebody has come who is behind, or heartbeats may be due."""
+        """Wait until more than `index` is applied, a lagging reader connects, or heartbeats may be due."""
         applied = asyncio.ensure_future(self._replica.wait_until_applied(index + 1, TICK_SECONDS))
         behind = asyncio.ensure_future(self._somebody_is_behind.wait())
         try:
@@ -303,13 +303,13 @@ def place_message(place: Place) -> bytes:
 
 
 def reset_message(reason: str, place: Place) -> bytes:
-    """Tells a reader that events are missing: what it knows has to be read anew; the stream goes on from `place`."""
+    """Signals that events are missing: the reader must reload its data. The stream continues from `place`."""
     text = place_text(place)
     return f'id: {text}\nevent: reset\ndata: {{"reason":"{reason}","id":"{text}"}}\n\n'.encode()
 
 
 def first_message(place: Place | None, feed: EventLog) -> tuple[Place, bytes]:
-    """Where a stream begins that asks to go on after `place` (None: now), and what it is told first."""
+    """The start position and first message of a stream that resumes after `place` (None: now)."""
     hello = f"retry: {RETRY_MS}\n".encode()
     if place is None or place == here(feed):
         return here(feed), hello + place_message(here(feed))

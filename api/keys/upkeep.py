@@ -1,4 +1,4 @@
-"""Making data keys when they are first needed, and what the leader does for keys by itself.
+"""Creates data keys on first use, and runs the leader's automatic key maintenance.
 
 Nothing here writes to the log of a cluster at rest: the age of a signing key is measured in log time, which only entries advance.
 """

@@ -1,4 +1,4 @@
-"""Requests about one's own account and, by administrators, other people's."""
+"""Request bodies for account self-service and user administration."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What requests are decoded into, and the OpenAPI document is made of. Unknown fields are refused."""
+"""Request body types, used for decoding and for the OpenAPI document. Unknown fields are rejected."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class ReasonBody(Body, frozen=True, omit_defaults=True):
 
 
 class NoteBody(Body, frozen=True, omit_defaults=True):
-    """What shall stand on a booking, instead of what is there. Empty: nothing. Left out: as before."""
+    """New text for a booking. An empty value clears it; an omitted one is unchanged."""
 
     note: Annotated[
         Annotated[str, Meta(max_length=MAX_NOTE_CHARS)] | None,
@@ -176,12 +176,12 @@ class ReplaceBody(Body, frozen=True):
 
 
 class TransferBody(Body, frozen=True):
-    """Who shall lead; the body may be left out."""
+    """The new leader; the body is optional."""
 
     to: Annotated[Name | None, Meta(description="A voter. The most caught-up one when left out.")] = None
 
 
 class UpgradeBody(Body, frozen=True):
-    """Whether the cluster shall keep its version, whatever programs its members run."""
+    """Whether to hold the cluster at its version, whatever programs its members run."""
 
     held: bool

@@ -1,4 +1,4 @@
-"""Requests about mails in an administrator's own words."""
+"""Request bodies for custom mail templates."""
 
 from __future__ import annotations
 

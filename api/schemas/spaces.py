@@ -1,4 +1,4 @@
-"""Requests about spaces and seats: how administrators say what shall change.
+"""Request bodies for changes to spaces and seats.
 
 In the body of a PATCH a field that is left out stays as it is; `null`, where it is allowed, takes away.
 """
@@ -172,7 +172,7 @@ class DayPartBody(Body, frozen=True):
 
 
 class SeatFieldBody(Body, frozen=True, omit_defaults=True):
-    """Something to be told of seats: that they have it (`flag`), how much (`number`, with a `unit`), or which of its `options` (`choice`)."""
+    """A custom seat field: present or not (`flag`), a quantity (`number`, with a `unit`), or one of its `options` (`choice`)."""
 
     id: FieldId
     name: Title
@@ -182,7 +182,7 @@ class SeatFieldBody(Body, frozen=True, omit_defaults=True):
 
 
 class ConsentBody(Body, frozen=True, omit_defaults=True):
-    """What shall become of accepted bookings that the change touches: kept as they are, or cancelled."""
+    """Whether to keep or cancel the accepted bookings that the change affects."""
 
     if_affected: Literal["keep", "cancel"] = "keep"
     affected_token: AffectedToken = ""
@@ -190,7 +190,7 @@ class ConsentBody(Body, frozen=True, omit_defaults=True):
 
 
 class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
-    """What shall be otherwise about a space. `zone_rules`, `group_policies`, `day_parts` and `seat_fields` are all of them from now on.
+    """Changes to a space. `zone_rules`, `group_policies`, `day_parts` and `seat_fields` are replaced as a whole.
 
     Seats lose what the new fields cannot have.
     """
@@ -240,7 +240,7 @@ class OutageBody(Body, frozen=True, omit_defaults=True):
 
 
 class SeatChangeBody(ConsentBody, frozen=True, omit_defaults=True):
-    """What shall be otherwise about a seat. `outages` are all of them from now on; of `fields`, those that are left out stay."""
+    """Changes to a seat. `outages` is replaced as a whole; omitted `fields` are unchanged."""
 
     label: Title | UnsetType = UNSET
     zone: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] | UnsetType = UNSET

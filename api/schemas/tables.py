@@ -1,4 +1,4 @@
-"""Requests about tables: what is imported, and which days are closed."""
+"""Request bodies for table imports and closed days."""
 
 from __future__ import annotations
 

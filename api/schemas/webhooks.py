@@ -44,7 +44,7 @@ SpaceIds = Annotated[
 
 
 class NewWebhookBody(Body, frozen=True, omit_defaults=True):
-    """Where events shall go, and which."""
+    """A new webhook: its destination and event filters."""
 
     url: Url
     description: Description = ""
@@ -60,7 +60,7 @@ class NewWebhookBody(Body, frozen=True, omit_defaults=True):
 
 
 class WebhookChangeBody(Body, frozen=True, omit_defaults=True):
-    """What shall be different; `state` is asked for alone."""
+    """Changes to a webhook; `state` must be sent on its own."""
 
     url: Url | UnsetType = UNSET
     description: Description | UnsetType = UNSET

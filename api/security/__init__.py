@@ -1,1 +1,1 @@
-"""The security log, and what keeps robots and unused accounts out."""
+"""The security log, and defences against bots and unused accounts."""

@@ -1,1 +1,1 @@
-"""One node as a process: start, birth or joining, service, and end."""
+"""The node's process lifecycle: start, bootstrap or join, serve, shut down."""

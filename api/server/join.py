@@ -1,12 +1,12 @@
-"""How a member that cluster.yml does not name begins: it asks the living cluster who belongs to it.
+"""Joining: a member that is not in cluster.yml fetches the membership from the running cluster.
 
-Over an empty directory the node asks the given addresses for `GET /api/v1/cluster` and begins with the newest record that it is
-told, provided that the record names it at the addresses where it is to listen and expects its disk (an open seat). The record is
-only where to begin: what counts comes with the log, over links that the secret authenticates. Over existing data nobody is
-asked: the directory knows what it joined, and a node must start while all others are down.
+With an empty directory the node asks the given addresses for `GET /api/v1/cluster` and begins with the newest record that it receives,
+provided that the record names it at the addresses where it is to listen and expects its disk (an open seat). The record is only a starting
+point: the authoritative one comes with the log, over links that the secret authenticates. With existing data nobody is asked: the directory
+knows what it joined, and a node must start while all others are down.
 
-A member of cluster.yml with an empty directory and no password uses the same question to learn whether the cluster exists already: then
-it was replaced, and there is nothing to give birth to.
+A member of cluster.yml with an empty directory and no password uses the same request to learn whether the cluster exists already: then
+it was replaced, and there is nothing to bootstrap.
 """
 
 from __future__ import annotations
@@ -214,7 +214,7 @@ def _placed(record: ClusterStatus) -> ConfigurationAt:
 
 
 def _asking(secret_file: Path, file: Config | None) -> aiohttp.ClientSession:
-    """A session that shows the members' secret: strangers are not told all. It trusts the members' own authorities, too. Raises JoinError."""
+    """A session that presents the cluster secret, to get the full status. It also trusts the members' own CAs. Raises JoinError."""
     own = None if file is None or file.peer_tls is None else file.peer_tls.ca_file
     try:
         token = MemberTokens(Keyring.load(secret_file)).active

@@ -1,6 +1,6 @@
-"""What a node answers while it reads its data: that it is alive, that it is not ready, and how far it is.
+"""Responses while a node loads its data: live, not ready, and the progress.
 
-The listener is closed again before the node's own begins on the same port. If it cannot listen, that is left for the node's own to tell.
+This listener closes before the main one binds the same port. A bind error is left for the main listener to report.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Ends the process when its event loop cannot: a thread that needs neither the loop nor the disk.
 
-Two things may keep a node from ending by itself: a call on the loop that does not return (a look at a disk that has stopped answering), and a
+Two things may keep a node from exiting: a call on the loop that does not return (access to an unresponsive disk), and a
 thread that hangs in one, for which the interpreter waits before it exits. Both leave a process that holds its ports and serves nobody. What was
 acknowledged is durable, so nothing is lost by `os._exit`. (A thread that the kernel does not let go may outlive even that.)
 
@@ -21,7 +21,7 @@ from deskraft.node.runtime.timers import until_next
 
 LOOK_SECONDS = 0.25
 LOOP_SECONDS = 10.0  # without a sign of the loop
-STOP_SECONDS = 9.5  # from the moment when the node was told to end, or had to
+STOP_SECONDS = 9.5  # from the stop request or fatal error
 EXIT_FAILED = 1
 
 
@@ -33,7 +33,7 @@ def _end_process(why: str) -> NoReturn:
 
 
 class Watchdog:
-    """See the module. Watches from `start` on; made by whoever owns the process."""
+    """See the module. Active after `start`; created by the owner of the process."""
 
     def __init__(self, end: Callable[[str], object] = _end_process) -> None:
         self._end = end

@@ -1,4 +1,4 @@
-"""Shaping spaces and seats: the administrators' calls, as `Client.premises` of the asynchronous and of the blocking client.
+"""Administration of spaces and seats: `Client.premises` of both clients.
 
     premises = client.premises
     seen = await premises.set_days("hq", "2026-12-31", reason="New Year", dry_run=True)
@@ -32,7 +32,7 @@ FieldValue = bool | int | str | None  # of a seat, by the kind of the field
 
 
 class Agreed(Struct, frozen=True):
-    """What shall become of the affected bookings whose list has this token."""
+    """What to do with the affected bookings whose list has this token."""
 
     token: str = ""
     if_affected: Literal["keep", "cancel"] = "keep"
@@ -252,7 +252,7 @@ class Premises:
         await self._client.tell("PUT", _path(space_id) + "/picture", body, query={"floor": floor}, key=key)
 
     async def remove_picture(self, space_id: str, *, floor: str = "", key: str | None = None) -> None:
-        """Take the picture of a floor away. Harmless when there is none."""
+        """Remove a floor's picture, if any."""
         await self._client.tell("DELETE", _path(space_id) + "/picture", None, query={"floor": floor}, key=key)
 
     async def _change(

@@ -1,4 +1,4 @@
-"""Groups of people: the administrators' calls, as `Client.groups` of the asynchronous and of the blocking client.
+"""Administration of groups: `Client.groups` of both clients.
 
     await client.groups.create("founders", "Founders")
     await client.groups.change("founders", add=[await client.people.find("ada")])
@@ -33,7 +33,7 @@ class Groups:
         return (await self._client.send("GET", _ALL, None, GroupsView)).items
 
     async def get(self, group_id: str) -> Members:
-        """One group and who is in it."""
+        """One group and its members."""
         return await self._client.send("GET", _path(group_id), None, Members)
 
     async def create(self, group_id: str, name: str, *, key: str | None = None) -> Group:

@@ -1,4 +1,4 @@
-"""Mails in an administrator's own words. Calls of `AsyncClient`."""
+"""Custom mail templates. Calls of `AsyncClient`."""
 
 from __future__ import annotations
 

@@ -65,7 +65,7 @@ class Verdict(msgspec.Struct, frozen=True):
 def verify(
     records: Iterable[SecurityRecordView], receipts: Sequence[SecurityReceiptView], now: datetime
 ) -> Verdict:
-    """Check a whole log, in any order and with repeats. Without a receipt, a log that was cut off at its end or hashed anew passes."""
+    """Check a whole log, in any order and with repeats. Without a receipt, a log that was truncated or rehashed passes."""
     problems: list[str] = []
     unchecked: list[str] = []
     first: dict[str, SecurityRecordView] = {}

@@ -1,4 +1,4 @@
-"""Accounts of programs. Calls of `AsyncClient`."""
+"""Service accounts. Calls of `AsyncClient`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tables in and out, for administrators: people, seats, bookings and closures as CSV, and public holidays. Calls of `AsyncClient`."""
+"""Import and export, for administrators: people, seats, bookings and closures as CSV, and public holidays. Calls of `AsyncClient`."""
 
 from __future__ import annotations
 

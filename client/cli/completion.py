@@ -1,7 +1,7 @@
-"""What the shell offers when TAB is pressed: ids that the cluster knows, free times, coming dates; and `deskraft completion`.
+"""Shell completion of ids from the cluster, free times and upcoming dates; and `deskraft completion`.
 
-Completion must never stand in anybody's way: it has COMPLETE_SECONDS, and whatever goes wrong within them (no node, no log-in, no
-right to see it) offers nothing and says nothing. Arguments get it by their type: `type=completing.SPACE`.
+Completion must never block the user: it has COMPLETE_SECONDS, and on any failure (no node, no log-in, no permission) it silently offers
+nothing. Arguments get it from their type: `type=completion.SPACE`.
 """
 
 from __future__ import annotations
@@ -195,7 +195,7 @@ ATTRIBUTE = click.Choice(ATTRIBUTES)
 
 
 class _Having(_Text):
-    """What a seat shall have: an attribute, or a condition on an own field of the space, such as screen>=27."""
+    """A seat requirement: an attribute, or a condition on a custom field, such as screen>=27."""
 
     name = "what"
 

@@ -1,5 +1,4 @@
-"""What every command of `deskraft` shares: `--server` and `--json`, the client made from them, and how it
-ends.
+"""Shared by all commands: `--server` and `--json`, the client built from them, and exit handling.
 
 Exit status: 0 done, 1 refused, 2 wrong usage, 3 no node answers. With `--json` the answer, or the problem
 that came instead of it, is one JSON document on standard output; without, people read standard output and
@@ -127,9 +126,9 @@ def print_json(answer: Any) -> None:
 
 
 def show(answer: object, *told: RenderableType | Callable[[], RenderableType | None], hint: str = "") -> None:
-    """Print an answer: as JSON for a program. For people `told`, and on standard error what they may do next.
+    """Print a result: as JSON for programs, otherwise `told`, with next steps on standard error.
 
-    What is told are lines and tables, or functions that make one or print by themselves.
+    The items are lines and tables, or functions that return one or print directly.
     """
     if wants_json():
         print_json(answer)

@@ -1,8 +1,8 @@
-"""Where the command line keeps its log-ins: one private file in the user's own configuration folder.
+"""Stores the command line's sessions in one private file in the user's configuration folder.
 
 A log-in belongs to the servers it was made on: its tokens are never sent to others, so that `--server` may
-be pointed anywhere. Logging out ends the session and leaves the *device token*, which opens nothing: with
-it the next log-in is not kept waiting by strangers who guess at one's password (`Session.device_token`).
+be pointed anywhere. Logging out ends the session and leaves the *device token*, which grants no access: with
+it the next log-in is not delayed by other people's password guesses (`Session.device_token`).
 
 The file is private and replaced as a whole (`private_files`).
 """

@@ -1,4 +1,4 @@
-"""What to do about a refusal: free places as commands that only need to be pasted, and the next step for everything else."""
+"""Hints for errors: free alternatives as ready-to-paste commands, otherwise the next step."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The users' part of the `deskraft` command. The operators' part, `deskraft cluster`, is in `commands/cluster.py`.
+"""The user commands of `deskraft`. The operators' `deskraft cluster` is in `commands/admin/cluster.py`.
 
 Each command is a thin shell around one or two calls of `_async_client.Client`; what they share is in `context.py`,
 what they draw in `render.py` and `render_floor_plan.py`, what they advise in `hints.py`. `COMMANDS` is what the console script offers
@@ -290,7 +290,7 @@ def history(when: str | None, status: str | None, limit: int, everything: bool, 
     async def work(client: Client) -> tuple[list[dict[str, Any]], str | None, dict[str, Space]]:
         if login is not None:
             query["user_id"] = await _whom(client, login)
-        items: list[dict[str, Any]] = []  # as the API writes them, for whoever reads JSON
+        items: list[dict[str, Any]] = []  # in the API's format, for JSON output
         cursor: str | None = None
         while everything or len(items) < limit:
             size = PAGE_ITEMS if everything else min(PAGE_ITEMS, limit - len(items))
@@ -347,7 +347,7 @@ COMMANDS: dict[str, click.Command] = {
     "cluster": cluster,
 }
 
-# The order of `deskraft --help`. A command that is named nowhere stands in the last section.
+# The order of `deskraft --help`. Unlisted commands go in the last section.
 SECTIONS: dict[str, tuple[str, ...]] = {
     "Get started": ("register", "login", "whoami", "logout", "completion"),
     "Seats and bookings": (

@@ -1,4 +1,4 @@
-"""What the command line draws: the seat map, the list of bookings, the table of nodes.
+"""Terminal rendering of the seat map, the booking list and the node table.
 
 Symbols carry the meaning and colours only repeat it, so a pipe, `NO_COLOR` and colour-blind eyes lose
 nothing.
@@ -143,7 +143,7 @@ def bookings_table(bookings: Iterable[Booking], spaces: Mapping[str, Space]) -> 
 
 
 def nodes_table(views: Sequence[NodeView]) -> Table:
-    """One row for each node, as each tells it of itself; the leader is marked."""
+    """One row per node, from its own report; the leader is marked."""
     table = Table(box=None, pad_edge=False, header_style="bold")
     for column in ("Node", "API", "Role", "Term", "Commit", "Applied", "Digest", "Reaches"):
         table.add_column(

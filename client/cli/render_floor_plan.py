@@ -1,4 +1,4 @@
-"""The plan of a space in the terminal: every seat where it stands, with its state at one time.
+"""Renders a floor plan in the terminal: each seat at its position, with its state at one time.
 
 Seats have whole numbers for places (`x` to the right, `y` downwards), in whatever unit the administrator had in mind. The
 smallest distance between two columns (or rows) becomes one column of the picture, so that aisles stay visible; where that

@@ -1,4 +1,4 @@
-"""Writing to a terminal: what people have typed is data there, and never controls it.
+"""Terminal output that never lets user-supplied text act as control sequences.
 
 Names, labels and reasons come from others. Printed as they are, an escape sequence in one could colour, move or hide what stands around
 it, and a bidirectional override could make one name look like another (Unicode Technical Report 36, 2.5). Both are shown instead of obeyed.

@@ -1,4 +1,4 @@
-"""What nodes answer over HTTP: one type for the server, which writes it and makes the OpenAPI document of it, and for the client, which reads it.
+"""HTTP response types, shared by the server (encoding, OpenAPI) and the client (decoding).
 
 Members of two versions may answer one client. So a reader ignores fields that it does not know, and a field that comes after a release has a
 default, for older members do not send it; a set of words that may grow is `fields.known`.

@@ -1,4 +1,4 @@
-"""People: who they are, where they are logged in, what they are told by mail, and what administrators did."""
+"""Users, sessions, notification settings and audit records."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class UserView(Struct, frozen=True):
 
 
 class MeView(UserView, frozen=True):
-    """Who is logged in. `staff_of`: the ids of the spaces whose front desk they tend."""
+    """The logged-in user. `staff_of`: the ids of the spaces where they are staff."""
 
     staff_of: tuple[str, ...]
     groups: list[GroupNameView] = []
@@ -127,8 +127,8 @@ class AccessTokensView(Struct, frozen=True):
 
 
 class AuthOptionsView(Struct, frozen=True):
-    """How people get in here. `registration`: who may make an account. `invitation_by_mail`: whoever has no invitation can have one mailed.
-    `password_by_mail`: so can whoever has forgotten a password have a link.
+    """The ways to get access. `registration`: who may register. `invitation_by_mail`: an invitation can be requested by mail.
+    `password_by_mail`: so can a password reset link.
     """
 
     registration: Annotated[str, known("open", "invitation", "domain", "closed")]

@@ -1,4 +1,4 @@
-"""Bookings, alone and in series, who waits for one, and the front desk."""
+"""Bookings, series, waitlist entries and the front desk."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class GuestView(Struct, frozen=True):
 
 
 class PersonView(Struct, frozen=True):
-    """Who has an account."""
+    """A registered user."""
 
     id: str
     login: str
@@ -277,7 +277,7 @@ class DeputiesView(Struct, frozen=True):
 
 
 class ColleaguesView(Struct, frozen=True):
-    """Of whose bookings I am told while they show me where they sit (`colleagues`), and who is told of mine (`followers`)."""
+    """Whose bookings I am notified of while their seats are visible to me (`colleagues`), and who is notified of mine (`followers`)."""
 
     colleagues: list[PersonView]
     followers: list[PersonView]
@@ -292,7 +292,7 @@ class CheckInView(Struct, frozen=True):
 
 
 class DeskItemView(Struct, frozen=True):
-    """A booking as staff sees it. `user` is null for a guest, and both are for somebody who was forgotten."""
+    """A booking as staff sees it. `user` is null for a guest, and both are for an erased person."""
 
     id: str
     seat_id: str

@@ -1,4 +1,4 @@
-"""The cluster: its members, what operators ask of it, and what each node says of itself."""
+"""Cluster membership, operator actions and node status."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ class MemberStatus(Struct, frozen=True):
     `match_index` is known on the leader and for the node itself. `url` is where clients reach the member. `program` and the lowest and highest of
     the `versions` that it can run are those of its last visit, and empty before that.
 
-    `voter`, `incarnation`, `disk_low` and `disk_free_mib` are told to administrators and members alone, and left out for others. A member
-    that is no voter is a learner. `incarnation` names the disk that counts; "" is open: the first disk that comes is written down. `disk_low`:
-    less than its reserve of disk is left. `disk_free_mib`: how much is; None where it has not said so.
+    `voter`, `incarnation`, `disk_low` and `disk_free_mib` are returned only to administrators and members, and left out for others. A member
+    that is not a voter is a learner. `incarnation` names the disk that counts; "" is open: the first disk that connects is recorded. `disk_low`:
+    less than its reserve of disk is left. `disk_free_mib`: the free space; None if not reported.
     """
 
     id: str
@@ -53,9 +53,9 @@ class MemberStatus(Struct, frozen=True):
 class ClusterStatus(Struct, frozen=True):
     """The answer of `GET /api/v1/cluster`; `applied_index` and `digest` are read together. `version` is the one that the cluster works by.
 
-    `members` is the newest configuration that the node has applied, `configuration_index` the index of its entry and `founding` a random name,
-    "" before the first leader has written it. `upgrades_held`: an administrator keeps `version` as it is. These three are told to
-    administrators and members alone.
+    `members` is the newest configuration that the node has applied, `configuration_index` the index of its entry and `founding` a random
+    name, "" before the first leader has written it. `upgrades_held`: an administrator keeps `version` as it is. These three are returned
+    only to administrators and members.
     """
 
     cluster: str
@@ -81,7 +81,7 @@ class ClusterStatus(Struct, frozen=True):
 
 
 class PublicMemberView(Struct, frozen=True):
-    """What everybody is told of a member; `MemberStatus` has more."""
+    """The public view of a member; `MemberStatus` has more."""
 
     id: str
     raft: str
@@ -95,7 +95,7 @@ class PublicMemberView(Struct, frozen=True):
 
 
 class PublicClusterView(Struct, frozen=True):
-    """What everybody is told of the cluster; `ClusterStatus` has more."""
+    """The public view of the cluster; `ClusterStatus` has more."""
 
     cluster: str
     node_id: str
@@ -117,7 +117,7 @@ class ChangeView(Struct, frozen=True):
 
 
 class LeaderView(Struct, frozen=True):
-    """Who leads now."""
+    """The current leader."""
 
     leader_id: str
 
@@ -155,8 +155,8 @@ class BackupScheduleView(Struct, frozen=True):
 class SettingsView(Struct, frozen=True):
     """Settings of the whole cluster. `backups` null: none are made by themselves.
 
-    `registration`: who may make an account: anybody, who was invited, who reads mail at one of `mail_domains`, or nobody. `confirm_by_mail`: also
-    where anybody may, they show first that they read mail at some address.
+    `registration`: who may register: anybody, invited people, owners of an address at one of `mail_domains`, or nobody. `confirm_by_mail`:
+    even open registration requires a confirmed address.
     """
 
     backups: BackupScheduleView | None
@@ -176,14 +176,14 @@ class CertificateView(Struct, frozen=True):
 
 
 class DiagnosisView(Struct, frozen=True):
-    """What a node finds out about its machine and its files. Judging it, and comparing it with the others, is for who asks.
+    """A node's report on its host and files. The caller evaluates it and compares it with the others.
 
     `clock_ahead_seconds`: of the median of the members. `sync_seconds`: how long the disk took for a sync, on average since the start.
-    `timezone_data` is the version of the database, "" when it does not say so; `unknown_timezones` are those of spaces that it lacks. `secrets`
-    names the lines of the secret file, the one that signs first; the names tell nothing of the secrets. `backup_keys` counts who can open backups.
-    Backups are made every `backup_every_minutes`; 0: not by themselves. `last_backup_at` is when the newest was made that this
-    node sees, `backup_trouble` why its own last attempt failed. `stalls`: how often the process stood still for more than 0.2 s
-    in the last five minutes. `bookings`: how many it holds in memory.
+    `timezone_data` is the version of the database, "" if unknown; `unknown_timezones` are those of spaces that it lacks. `secrets` names
+    the lines of the secret file, the one that signs first; the names reveal nothing about the secrets. `backup_keys` counts who can open
+    backups. Backups are made every `backup_every_minutes`; 0: no schedule. `last_backup_at` is when the newest was made that this node
+    sees, `backup_trouble` why its own last attempt failed. `stalls`: how often the process stalled for more than 0.2 s in the last five
+    minutes. `bookings`: how many it holds in memory.
     """
 
     node_id: str

@@ -1,4 +1,4 @@
-"""What a node tells whoever stands at the door: seats at this moment, screens, and QR codes."""
+"""Current seat availability, kiosks and QR codes."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from msgspec import Struct
 
 
 class CloudEventView(Struct, frozen=True):
-    """A CloudEvent 1.0. Its `id` is `index.position`; what is in `data` goes by its `type` (docs/integrating/events.md)."""
+    """A CloudEvent 1.0. Its `id` is `index.position`; `data` depends on its `type` (docs/integrating/events.md)."""
 
     specversion: str
     id: str

@@ -1,4 +1,4 @@
-"""What fields of several answers are made of."""
+"""Field types shared by several responses."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ Instant = Annotated[datetime, Meta(tz=True, description="RFC 3339 with an offset
 
 
 def known(*words: str) -> Meta:
-    """The words of an open set that this version writes. Whoever reads takes others too, which a later version may write."""
+    """The values of an open enum that this version writes. Readers also accept others, which a later version may write."""
     return Meta(extra_json_schema={"enum": sorted(words)})
 
 

@@ -1,4 +1,4 @@
-"""Mails in an administrator's own words."""
+"""Custom mail templates."""
 
 from __future__ import annotations
 

@@ -137,7 +137,7 @@ class GroupPolicyView(Struct, frozen=True):
 
 
 class SeatFieldView(Struct, frozen=True):
-    """Something that the space tells of its seats. `unit` is that of a number, `options` are what a choice can be."""
+    """A custom seat field. `unit` applies to a number, `options` to a choice."""
 
     id: str
     name: str
@@ -240,8 +240,8 @@ class ManagedSpacesView(Struct, frozen=True):
 class SpaceChangeView(Struct, frozen=True):
     """A change of a space or seat that was made, or, for a dry run, that could be made at `index`.
 
-    `revision` is the space's: the new one, or for a dry run the one it was worked out from. `token` and `bookings`, the first
-    of those that are affected, are told by a dry run.
+    `revision` is the space's: the new one, or for a dry run the one it was computed from. `token` and `bookings`, the first
+    of those that are affected, are returned by a dry run.
     """
 
     dry_run: bool

@@ -1,4 +1,4 @@
-"""Webhooks, as administrators see them."""
+"""Webhook views for administrators."""
 
 from __future__ import annotations
 

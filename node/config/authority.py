@@ -1,4 +1,4 @@
-"""A private authority for clusters that have none: a folder with its certificate `ca.pem`, its key `ca.key`, and both for each node.
+"""A private certificate authority for clusters that have none: a folder with its certificate `ca.pem`, its key `ca.key`, and both for each node.
 
 A node's certificate names the hosts at which it is reached, and serves both `tls` and `peer_tls`. Nothing here is asked while a node runs.
 """
@@ -20,7 +20,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 AUTHORITY_DAYS = 3_650
 DEFAULT_DAYS = 397
-MAX_DAYS = 825  # browsers on Apple's systems refuse certificates that last longer, whoever has made them
+MAX_DAYS = 825  # browsers on Apple's systems reject longer-lived certificates from any issuer
 EARLIER = timedelta(hours=1)  # for clocks that are behind ours
 
 _AUTHORITY = "ca"
@@ -118,7 +118,7 @@ class Authority:
         return self.issue(node_id, former.hosts, days)
 
     def node_ids(self) -> list[str]:
-        """Who has a certificate here."""
+        """The nodes that have a certificate here."""
         return sorted(path.stem for path in self.folder.glob("*.pem") if path.stem != _AUTHORITY)
 
     def _issued(self, node_id: str, certificate: x509.Certificate) -> Issued:

@@ -1,4 +1,4 @@
-"""`cluster.yml`, read strictly: what gives a cluster its birth. And what a member that joins later has instead of it.
+"""Strict parsing of `cluster.yml`, the bootstrap configuration, and its equivalent for a member that joins later.
 
 Why strict: a mistyped key that is silently ignored becomes a cluster with a default that nobody chose, and it
 is found on the day of a failure. So every key is known, every value has one type and a range, and the first

@@ -1,7 +1,7 @@
 """The keys `smtp`, `nats`, `syslog` and `outbox` of cluster.yml: how this node delivers events to the world.
 
-All optional. Unlike the rest of cluster.yml they do not give birth to anything: each node reads them at its start, and
-those of the node that leads count, so they should be the same everywhere. Passwords never stand in the file: `password_env` names the environment
+All optional. Unlike the rest of cluster.yml they are not bootstrap settings: each node reads them at its start, and
+those of the leader apply, so they should be the same everywhere. Passwords are never in the file: `password_env` names the environment
 variable that has one, and a node where it is not set does not start (`with_passwords`; other readers of the file need none).
 """
 
@@ -51,7 +51,7 @@ _SYSLOG_SERVER = re.compile(
 
 @dataclass(frozen=True)
 class Smtp:
-    """A mail server. `sender` is what stands in From; `page_url` the web page that mails link to, without a final slash ("": no links).
+    """A mail server. `sender` is the From header; `page_url` the web page that mails link to, without a final slash ("": no links).
 
     `user` is empty when the server asks for no log-in; `ca_file` names the authorities that may have signed the server's certificate, "" those of
     the machine.

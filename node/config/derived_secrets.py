@@ -1,6 +1,6 @@
-"""Secrets that open one thing each, such as a calendar or an invitation: made from its id and the members' secret.
+"""Single-purpose secrets, as for a calendar feed or an invitation: derived from the object's id and the cluster secret.
 
-So a repeated request gets the same one, every node can tell it again, and none is stored: the state holds a SHA-256 of it.
+So a repeated request gets the same one, every node can derive it again, and none is stored: the state holds a SHA-256 of it.
 """
 
 from __future__ import annotations

@@ -1,12 +1,11 @@
-"""The secret that the members of a cluster share, and the keys made from it.
+"""The shared cluster secret and the keys derived from it.
 
 One file, mode 0600, one secret a line (`#` begins a comment line). The **first line is active**: it signs.
-**Every line is accepted**: it verifies. So a secret is rotated without a pause: add the new line *below* on
-every member, then move it to the top on every member, then take the old one away. Members that run take the
-file up again when they are told to (`take_over`).
+**Every line is accepted**: it verifies. So a secret is rotated without downtime: add the new line *below* on
+every member, then move it to the top on every member, then remove the old one. Running members reload the file on request (`take_over`).
 
 No key of one purpose can stand in for another: each is HKDF-SHA256 (RFC 5869) of the line with the purpose
-as `info`. A line is named by its `kid`, which is derived in the same way and so tells nothing about the
+as `info`. A line is named by its `kid`, which is derived in the same way and so reveals nothing about the
 line itself.
 
 Lines that begin with `backup-key` are no secrets of this kind: they are what backups are made with (`node.storage.backup_key`). They
@@ -43,7 +42,7 @@ class SecretError(Exception):
 
 
 class DerivedKeys(dict[str, bytes]):
-    """The keys of one purpose by `kid`, the active one first. Whoever holds them has those of today: `take_over` renews them in place."""
+    """The keys of one purpose by `kid`, the active one first. They are always current: `take_over` renews them in place."""
 
     @property
     def active_kid(self) -> str:
@@ -147,7 +146,7 @@ class Keyring:
         return self._derived[purpose]
 
     def take_over(self, other: Keyring) -> bool:
-        """Be what the other is, for everybody who has this one or its `keys`. Whether that changes anything."""
+        """Adopt the other's secrets in place, for all holders of this object or its `keys`. Returns whether anything changed."""
         if (self.kids, self.backup_keys) == (other.kids, other.backup_keys):
             return False
         self._extracted, self.kids, self.active_kid = other._extracted, other.kids, other.active_kid

@@ -1,4 +1,4 @@
-"""Which settings of cluster.yml a running node takes up when it reads the file again. This is the one place that says it.
+"""The single definition of which cluster.yml settings a running node can reload.
 
 All others wait for the next start of the node and are named, except `bootstrap`, which counts once, when the cluster is born. Of `tls` and `peer_tls`
 other files and another mode are taken up; a port that begins or ceases to speak TLS is opened anew, at the next start.

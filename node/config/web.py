@@ -1,4 +1,4 @@
-"""How people reach the nodes, how much they may ask, and what the nodes log and trace, as `cluster.yml` says it."""
+"""The `cluster.yml` settings for client access, rate limits, logging and tracing."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How a hand-written YAML file is taken apart strictly: the tools behind `cluster_file.py`.
+"""Helpers for strict parsing of hand-written YAML, used by `cluster_file.py`.
 
 The text is composed into YAML nodes first, where repeated keys are still visible, then constructed by the
 safe constructor. A `Section` hands its keys out one by one and, when closed, refuses whatever nobody asked
@@ -122,7 +122,7 @@ def take_text(key: str, value: object, pattern: re.Pattern[str] | None = None, r
 
 
 def take_whole(key: str, value: object, low: int, high: int) -> int:
-    """A whole number in a range (`true` is none)."""
+    """An integer in a range (`true` is rejected)."""
     if not isinstance(value, int) or isinstance(value, bool):
         refuse_type(key, "a whole number", value)
     if not low <= value <= high:
@@ -182,6 +182,6 @@ class Section:
             raise Mistake(self.key(_one_line(name)[:MAX_TEXT_CHARACTERS]), f"unknown key{hint}")
 
     def _refuse_unknown_like(self, missing: str) -> None:
-        """A mistyped key is both unknown and missing; the first of the two tells more."""
+        """A mistyped key is both unknown and missing; "unknown" is the more useful error."""
         for name in difflib.get_close_matches(missing, self._left, n=1):
             raise Mistake(self.key(_one_line(name)), f"unknown key; did you mean {missing}?")

@@ -1,5 +1,4 @@
-"""What is mailed about accounts and not about bookings: invitations, forgotten passwords, and that something has changed which its
-owner should know of. See `mail_content.py` for what holds for every letter."""
+"""Account mails: invitations, password resets and notices of account changes. `mail_content.py` has the invariants of all mails."""
 
 from __future__ import annotations
 

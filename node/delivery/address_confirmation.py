@@ -1,4 +1,4 @@
-"""Which mail addresses are taken, the codes that users confirm theirs by, and the links by which others say that it was not them.
+"""Email address validation, confirmation codes and "That was not me" links.
 
 An address is plain ASCII, as RFC 5321 has it, without quotes or comments: what is taken here goes into headers and SMTP commands, and everything
 that would need an escape there is refused instead. People whose address is written in another alphabet need SMTPUTF8 (RFC 6531), which
@@ -10,7 +10,7 @@ user and that address alone, and does not run out: who shows it has read a mail 
 A link of refusal names the user, and the mailbox by its hash (`statemachine.accounts.address_consent`), with a mac: it says nothing of the
 address in logs and histories, and only who got the mail has it.
 
-Fifty bits, in ten characters of Crockford's Base32 (no I, L, O, U): whoever tries a thousand a second has tried half of them after
+Fifty bits, in ten characters of Crockford's Base32 (no I, L, O, U): at a thousand guesses a second, trying half of them takes
 eighteen thousand years.
 """
 
@@ -55,7 +55,7 @@ class AddressCodes:
     def confirms(self, given: str, user_id: str, address: str) -> bool:
         """Whether it is the code, under any line of the secret; however its letters are written."""
         read = given.upper().translate(_READ_AS).encode(errors="replace")
-        # All are compared, so that the time tells nothing about which line it was.
+        # Compare all, so that the timing does not reveal which line matched.
         matches = [
             hmac.compare_digest(read, _plain(_code(key, user_id, address))) for key in self._keys.values()
         ]

@@ -1,4 +1,4 @@
-"""What a webhook of a chat is told: one line about a booking, in the form that the chat takes.
+"""Formats a booking event as one line in the payload format of a chat webhook.
 
 Everybody in the chat reads it, so it says where and when, and never who. Names of spaces and seats come from people: where a chat takes some
 characters for more than text they are taken out of that.

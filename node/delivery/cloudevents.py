@@ -1,4 +1,4 @@
-"""What events are called outside, what they tell, and whom: one mapping for streams, pages, webhooks and the broker.
+"""Maps events to their public type, payload and audience, for streams, pages, webhooks and the broker alike.
 
 **Form.** CloudEvents 1.0 in its JSON format: `source` names the cluster, `id` is `index.position`, and the two together
 name one change for ever, so a receiver can drop what it has had. `time` is log time; instants are RFC 3339 in UTC, for what
@@ -57,10 +57,10 @@ class Seen(Struct, frozen=True):
 
 
 class EventStory(Struct, frozen=True):
-    """An event as it is told. `users` see it in full, as administrators do, and who is staff in all of `desks`; all others see
+    """An event as published. `users` see it in full, as administrators do, and staff of all of `desks`; all others see
     `public`, or nothing.
 
-    `subject` orders deliveries: what has the same one is told in the order of the log. `spaces` is what filters look at.
+    `subject` orders deliveries: events with the same subject are delivered in log order. Filters match on `spaces`.
     """
 
     type: str
@@ -74,7 +74,7 @@ class EventStory(Struct, frozen=True):
 
 
 def story_of(event: Event) -> EventStory:
-    """How an event is told."""
+    """The published form of an event."""
     return _STORIES[type(event)](event)
 
 
@@ -426,7 +426,7 @@ def _report_due(event: outbox.ReportDue) -> EventStory:
 
 
 def _colleague_booked(event: ColleagueBooked) -> EventStory:
-    """For who is told alone. It names no booking: that is the colleague's."""
+    """For the notified user only. It names no booking, which is private to the colleague."""
     data = {
         "user_id": event.user_id,
         "colleague_id": event.booking.user_id,

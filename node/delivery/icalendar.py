@@ -76,14 +76,14 @@ def instant(instant_ms: int) -> str:
 
 
 def text(value: str) -> str:
-    """A TEXT value (RFC 5545, 3.3.11). Other control characters may not stand in one and are left out."""
+    """A TEXT value (RFC 5545, 3.3.11). Other control characters are not allowed and are left out."""
     escaped = value.replace("\\", "\\\\").replace(";", "\\;").replace(",", "\\,")
     escaped = escaped.replace("\r\n", "\\n").replace("\n", "\\n")
     return "".join(each for each in escaped if each >= " " and each != "\x7f")
 
 
 def parameter(value: str) -> str:
-    """A quoted parameter value (RFC 5545, 3.2); what may not stand in one is written by RFC 6868 or left out."""
+    """A quoted parameter value (RFC 5545, 3.2); forbidden characters are escaped per RFC 6868 or left out."""
     escaped = value.replace("^", "^^").replace('"', "^'").replace("\r\n", "^n").replace("\n", "^n")
     return '"' + "".join(each for each in escaped if each >= " " and each != "\x7f") + '"'
 

@@ -1,9 +1,9 @@
-"""How times and lengths are said in Russian and in English: the words, plurals and forms are those of the CLDR, by Babel.
+"""Formats times and durations in Russian and English, with CLDR words, plurals and forms from Babel.
 
 No locale of the machine has a part in it: members may have different ones, and a mail must not change its language with the node
 that leads. The order within a date is fixed here, as the CLDR changes it now and then.
 
-A time is always printed with its zone and its offset: whoever reads a mail may be in another zone than the desk.
+A time is always printed with its zone and its offset: the recipient may be in another zone than the desk.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
-"""What a user is told about an event: a subject, some sentences and some facts, in their language. Pure: no mail, no SMTP.
+"""The content of a notification: subject, sentences and facts, in the user's language. Pure: no MIME, no SMTP.
 
 A letter is a list of parts and not a text, so that the plain and the HTML form (`mail_mime.py`) say the same.
 
 Invariants.
-- A letter about a booking tells of the booking as the event left it. Only the names of the space and the seat are of today.
+- A letter about a booking describes the booking as the event left it. Only the names of the space and the seat are current.
 - What goes to an address that is not confirmed holds nothing that whoever entered the address has chosen, but for its language: otherwise
   anybody could have their own words mailed to anybody.
 - Nothing here has a line break or another control character in it: names come from people, and end up in headers.
@@ -204,7 +204,7 @@ _WORDS: dict[Language, _Words] = {
 
 
 def about(event: Event, state: State, language: Language) -> MailContent | None:
-    """The letter to the user of the booking that an event is about; None for one that nobody is told of."""
+    """The mail to the owner of the event's booking; None if the event causes no notification."""
     words = _WORDS[language]
     match event:
         case SeatBooked(booking=booking, by_user_id=by):
@@ -282,7 +282,7 @@ def _by_whom(state: State, by_user_id: str, booking: Booking, oneself: str, depu
 
 
 def with_code(language: Language, code: str, not_me_url: str = "") -> MailContent:
-    """The letter that an address is confirmed by; `not_me_url` is for whoever has not asked for it."""
+    """The address confirmation mail; `not_me_url` is for a recipient who did not request it."""
     words = _WORDS[language]
     subject, opening = words.code
     ignore, link = words.not_me
@@ -335,7 +335,7 @@ def _in_an_hour(language: Language, kind: TextKind, opening: str) -> str:
 
 
 def with_footer(letter: MailContent, cluster: str, page_url: str) -> MailContent:
-    """The letter with the lines at its end."""
+    """The letter with its footer appended."""
     words = _WORDS[letter.language]
     if letter.code:
         return letter  # its reader has asked for nothing yet

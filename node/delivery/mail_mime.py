@@ -1,10 +1,10 @@
-"""A letter as a mail: RFC 5322 and 2045–2047 by the standard library (`email.policy.SMTP`), text and HTML, and the booking for a calendar.
+"""Builds the MIME message: RFC 5322 and 2045–2047 by the standard library (`email.policy.SMTP`), text and HTML, and the booking for a calendar.
 
-The calendar part is an iTIP message (RFC 5546) carried by mail (RFC 6047): `METHOD:REQUEST` for a booking that is, `METHOD:CANCEL` for one that is no
-more. Why not PUBLISH: it is for those who only look on; programs show it as a foreign calendar or a one-time import, and most do not
+The calendar part is an iTIP message (RFC 5546) carried by mail (RFC 6047): `METHOD:REQUEST` for a live booking, `METHOD:CANCEL` for a
+cancelled one. Why not PUBLISH: it is for non-participants; programs show it as a foreign calendar or a one-time import, and most do not
 apply a later one to what they have. REQUEST and CANCEL with one UID and a growing SEQUENCE are what Google Calendar, Outlook and Apple's
-Calendar update and remove events by. Whoever gets the mail made the booking, so they take part already (`PARTSTAT=ACCEPTED`) and nobody
-waits for their answer (`RSVP=FALSE`). The organizer is the address that the mail comes from, in all of them: a CANCEL from another is ignored.
+Calendar update and remove events by. The recipient made the booking, so they take part already (`PARTSTAT=ACCEPTED`) and nobody waits for
+their answer (`RSVP=FALSE`). The organizer is the address that the mail comes from, in all of them: a CANCEL from another is ignored.
 
 The object stands there twice, as programs differ: among the alternatives, with its method in the type (RFC 6047, 2.4), for those that read
 invitations; and as a file, for those that open attachments.

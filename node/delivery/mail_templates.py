@@ -1,4 +1,4 @@
-"""Mails in an administrator's own words: what may stand in braces, and how it is filled in.
+"""Custom mail templates: the allowed placeholders and their substitution.
 
 A name in braces is replaced once, by plain text: whatever a seat is called, it can bring neither another name in braces nor HTML.
 """

@@ -1,12 +1,11 @@
-"""The outbox of the node that leads: tells every sink what has happened. Decisions only; `node/delivery/runner.py` carries them out.
+"""The leader's outbox: delivers events to every sink. Decisions only; `node/delivery/runner.py` executes them.
 
-**Nothing early, nothing that did not happen.** Only events of applied entries are told, and only up to a *read index* that a majority has confirmed
-for this leader (`Confirm`): so what is told is committed, durable on this node as well (the read index passes the gate of
-`node/pipeline.py`), and a leader that has been cut off from the others tells nothing.
+**Nothing early, nothing that did not happen.** Only events of applied entries are delivered, and only up to a *read index* that a majority
+has confirmed for this leader (`Confirm`): so what is delivered is committed, durable on this node as well (the read index passes the gate
+of `node/pipeline.py`), and a partitioned leader delivers nothing.
 
-**Nothing untold.** What is known for good is in the replicated state; each sink's `SinkScheduler` (`node/delivery/sink_scheduler.py`) keeps
-what was found out since, and forgets it when this node leads no more. The next leader begins from the cursors, and may tell the last few
-events again.
+**Nothing lost.** Durable progress is in the replicated state; each sink's `SinkScheduler` (`node/delivery/sink_scheduler.py`) holds later
+progress and drops it on loss of leadership. The next leader resumes from the cursors and may redeliver the last few events.
 
 **Nobody waits for it.** Deliveries take no lock and no command of anybody; a settlement is one command like those of clients, at most one
 for each sink at a time. A sink that fails, hangs or is away costs its own attempts and nothing else.
@@ -97,7 +96,7 @@ class Outbox:
         self.dispatches: dict[str, SinkScheduler] = {}
         self._through = 0  # the highest read index confirmed
         self._confirming = False
-        self._month = 0  # for which nobody has to be told a report any more
+        self._month = 0  # for which no reports remain to be sent
         self._executing: dict[
             str, float
         ] = {}  # by sink: until when no other command is made; infinity: one is under way
@@ -133,7 +132,7 @@ class Outbox:
         return actions
 
     def _reports(self, state: State, month: int, now: float) -> list[Action]:
-        """Have a month told that is over since the last look."""
+        """Trigger the reports for a month that has ended since the last tick."""
         if month == self._month or state.version < REPORTS_SINCE or not self._may_execute(REPORTS, now):
             return []
         if any(0 < each.report_month < month for each in state.notifications.settings.values()):

@@ -1,4 +1,4 @@
-"""What makes the outbox run on a member: tasks, time limits, commands. What is done when is decided in `node/delivery/outbox.py`.
+"""Runs the outbox on a member: tasks, timeouts, commands. Scheduling is in `node/delivery/outbox.py`.
 
 A defect in here or in a courier must not end a node that takes bookings: it is logged, what was under way is given up, and the outbox
 begins anew from the replicated cursors.
@@ -92,7 +92,7 @@ class OutboxRunner:
         self._rng = rng
         self.outbox = self._new_outbox()
         self._tasks: set[asyncio.Task[None]] = set()
-        self._missed: dict[str, tuple[int, float]] = {}  # by sink: how many were told of, and when
+        self._missed: dict[str, tuple[int, float]] = {}  # by sink: count reported, and when
         self._defect: BaseException | None = None  # what a task has died of
 
     def _new_outbox(self) -> Outbox:

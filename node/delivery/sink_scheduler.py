@@ -1,8 +1,8 @@
-"""One sink, as the leader's outbox works on it: what to try now, and what to write down. Without I/O; see `node/delivery/outbox.py`.
+"""Schedules one sink on the leader: which deliveries to attempt and what progress to record. No I/O; see `node/delivery/outbox.py`.
 
-What is known for good stands in the replicated state: the cursor, what is held back, the dead letters (`statemachine/delivery/sinks.py`). Here is
-only what the leader has found out since the last settlement, and all of it is bounded: at most MAX_AHEAD events that have been
-looked at and not passed, at most MAX_WIDTH attempts in flight.
+Durable progress is in the replicated state: the cursor, pending retries and dead letters (`statemachine/delivery/sinks.py`). This holds
+only the leader's progress since the last settlement, and is bounded: at most MAX_AHEAD events read ahead of the cursor, at most MAX_WIDTH
+attempts in flight.
 
 **Order.** Events of one subject are started one after the other: not while an earlier one is in flight, has failed and is not settled, or is
 held back. An event that became a dead letter lets later ones of its subject go only when that is in the log; else another leader, who
@@ -71,7 +71,7 @@ class SinkScheduler:
         ] = {}  # wanted, after the cursor, in order; with their subjects
         self._flying: dict[Place, Flight] = {}
         self._results: dict[Place, tuple[Flight, Result]] = {}  # that the log does not know yet
-        self._included: tuple[Place, ...] = ()  # those of them that stand in the last settlement
+        self._included: tuple[Place, ...] = ()  # those of them that are in the last settlement
         self._settling = False
         self._width = 1
         self._away = 0  # times in a row that nobody was there
@@ -96,7 +96,7 @@ class SinkScheduler:
     def tick(self, state: State, through: int, wants: Wants, now_ms: int, now: float) -> list[Flight]:
         """What to start now. Events of entries after `through` are left alone: the caller cannot vouch for them yet."""
         sink = state.outbox.sinks[self.sink_id]
-        if state.feed.erasures != self._erasures:  # who is erased is named no more, and has another subject
+        if state.feed.erasures != self._erasures:  # erased users are removed, which changes the subject
             self._erasures = state.feed.erasures
             self._ahead.clear()
             self._examined, self._passed, self._held_known = sink.cursor, 0, (-1, -1)
@@ -251,7 +251,7 @@ class SinkScheduler:
         return included
 
     def _settle_ahead(self, sink: Sink, sheet: _Sheet, included: list[Place]) -> Place:
-        """Pass over what needs no more looking at, up to the first event that does; the new cursor."""
+        """Skip finished events up to the first unfinished one; return the new cursor."""
         leaving = {*sheet.taken, *(bury.place for bury in sheet.buried)}
         waiting = {subject for place, subject in self._held_order if place not in leaving}
         cursor = sink.cursor

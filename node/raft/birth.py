@@ -41,7 +41,7 @@ class Birth:
         self._journal = journal
         self._present = present  # whose links to this member stand
         self._introductions = introductions  # of these and of those whose links have ended
-        self._adopt_term = adopt_term  # as if that member had told of that term
+        self._adopt_term = adopt_term  # as if that member had reported that term
 
     def awaits(self) -> list[str]:
         """The members that block the bootstrap: absent voters and peers with a log. Empty when this member may promise."""

@@ -17,7 +17,7 @@ from collections.abc import Callable, Collection
 
 SAMPLES = 8
 FRESH_SECONDS = 3.0
-LATENESS_MS = 1_000  # a message later than that is not told from a clock that was set back
+LATENESS_MS = 1_000  # a longer delay looks the same as a clock that was set back
 TOLERATED_SKEW_MS = 5_000  # further than that from the median of a majority: refuse to lead
 
 

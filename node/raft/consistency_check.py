@@ -1,9 +1,9 @@
-"""The state itself is compared between members, row by row, not only what was done to it.
+"""Compares the state itself between members, row by row, not only the applied entries.
 
 **Why.** Memory errors and bugs change rows without an entry. No digest that is kept up to date by the entries can see that, and the next
 snapshot would hand the wrong row on. CockroachDB's consistency checker and etcd's corruption check exist for the same reason.
 
-**How.** All members *walk* the rows of a frozen view of the state as of the same log index and tell the others the hash
+**How.** All members *walk* the rows of a frozen view of the state as of the same log index and exchange the hash
 (`node.raft.digest_check` says what a difference leads to). The indexes follow from the log and the state alone:
 
 - each multiple of `entries_between`, which grows with the state, so that a walk is over before the next is due;

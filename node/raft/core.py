@@ -144,7 +144,7 @@ class Core:
         journal.on_placed = self._configuration_changed
         self.busy = False  # another step should follow at once
         # Nothing beyond is applied: a single voter counts an entry as committed before its own disk has it, and what is applied is seen.
-        # Set by whoever writes the journal. Of an entry that replaced another one a majority has the new one on disk when it is committed.
+        # Set by the journal writer. Of an entry that replaced another one a majority has the new one on disk when it is committed.
         self.durable_index = sys.maxsize
         self._heartbeat_at = 0.0
         self._expire_at = 0.0
@@ -194,7 +194,7 @@ class Core:
 
     @property
     def leader_id(self) -> str | None:
-        """Who leads, as far as this member knows: itself only while it does, another only while its link is up."""
+        """The known leader: this member only while it leads, another only while its link is up."""
         if self.guard.leading:
             return self.node_id
         leader_id = self.guard.engine.leader_id()
@@ -322,7 +322,7 @@ class Core:
         self.elections.settle_sight()
 
     def _forget(self, peer_id: str) -> None:
-        """Whoever comes under that id from now on has another disk, and has said nothing yet."""
+        """A future member with that id has another disk and has reported nothing yet."""
         self.guard.forget(peer_id)
         self.leader_reads.forget(peer_id)
         self.digests.forget(peer_id)
@@ -360,7 +360,7 @@ class Core:
             self.elections.leader_lost(self._monotonic())
 
     def execute(self, request_id: int, envelope: bytes, timeout_seconds: float) -> bool:
-        """Carry out a command of this node; its end appears as `Answer` or `Fail`. False: too many are pending."""
+        """Submit a local command; its result appears as `Answer` or `Fail`. False: too many are pending."""
         return self.requests.add(request_id, envelope, self._monotonic() + timeout_seconds)
 
     def read(self, token: int) -> None:
@@ -473,7 +473,7 @@ class Core:
         return self.reserves.suffice(self.journal.placed.configuration.voters, self._monotonic())
 
     def _growing(self, request_ids: list[int], envelopes: list[bytes]) -> set[int]:
-        """Those that would make the state grow. Who asks again for what was done gets the remembered answer, as ever."""
+        """The commands that would grow the state. A retry of an applied command still gets its cached outcome."""
         growing = set()
         for request_id, data in zip(
             request_ids, envelopes, strict=False
@@ -646,7 +646,7 @@ class Core:
                     if self.requests.done(request_id):
                         self._effects.append(Answer(request_id, outcome))
             elif command[:2] == ENTRY_PREFIX and index > self.applied_placed.index:
-                self._heartbeat_at = 0.0  # who has an empty disk waits to hear that the cluster is founded
+                self._heartbeat_at = 0.0  # peers with empty disks wait to hear that the cluster is founded
                 self.applied_placed = self.journal.placed_at(index)
                 self.configuration_version += 1
                 self.elections.settle_sight()
@@ -665,8 +665,8 @@ class Core:
     def transfer_leadership(self, to: str | None = None) -> bool:
         """Ask a follower to take over; False when all lack something yet. Call again and again while `draining`.
 
-        One at a time: several candidates of one term may split the votes of five. Who has not taken over HEIR_SECONDS later is
-        passed over while there are others.
+        One at a time: several candidates of one term may split the votes of five. A candidate that has not taken over HEIR_SECONDS later is
+        skipped while there are others.
         """
         if not self.guard.leading or self.queue:
             return False
@@ -721,7 +721,7 @@ class Core:
             if outcome is not None:
                 self._effects.append(Answer(request_id, outcome))
             else:
-                # The log that would tell whether it was carried out is gone, so from now on its outcome may be unknown.
+                # The log that would show whether it was applied is gone, so from now on its outcome may be unknown.
                 self.requests.add(request_id, envelope, self._monotonic() + seconds_left, maybe_logged=True)
         for token in old.reads.tokens():
             self.reads.add(token)

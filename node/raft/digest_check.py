@@ -36,7 +36,7 @@ class DigestCheck:
         self._counts = counts  # whether that member is a voter with the disk that is meant
         self._reachable = reachable
         self._told: dict[int, dict[str, bytes]] = {}
-        self.newest: tuple[int, bytes] = (0, b"")  # our own; what heartbeats tell
+        self.newest: tuple[int, bytes] = (0, b"")  # our own; sent in heartbeats
         self.alarm = ""
 
     def reached(self, index: int, digest: bytes) -> None:

@@ -1,4 +1,4 @@
-"""Which members have their reserve of disk (`node.storage.disk_space`), as they say in their heartbeats.
+"""Tracks from heartbeats which members still have their disk reserve (`node.storage.disk_space`).
 
 A word counts for WORD_SECONDS. A member that is away for longer has no reserve that the others could rest on: what they commit until it
 is back stands on their own disks alone.

@@ -1,4 +1,4 @@
-"""What a core wants to happen outside: nothing of it before the frames that were taken with it are durable (`node.pipeline`)."""
+"""Side effects that the core requests. None runs before the frames taken with it are durable (`node.pipeline`)."""
 
 from __future__ import annotations
 

@@ -120,7 +120,7 @@ class Elections:
         leaderless = not self._guard.leading and now - self._leader_heard_at >= ELECTION_SECONDS[0]
         granted = complete and leaderless and message.term > self._guard.term and self._may_elect()
         if granted and self._courteous:
-            # Once, then it is our turn: the one who asks again and again may be the one who cannot win.
+            # Yield only once: a peer that keeps campaigning may be unable to win.
             self._courteous = False
             self._deadline = max(self._deadline, now + self._draw(COURTESY_SECONDS))
         if granted and (message.last_log_term, message.last_log_index, peer_id) > (

@@ -38,7 +38,7 @@ _clock: Callable[[], float] = time.monotonic
 
 
 def set_clock(clock: Callable[[], float]) -> None:
-    """Let the library tell time by `clock` (seconds, monotonic). A simulation sets its own; it holds for the process."""
+    """Make the library use `clock` (seconds, monotonic), process-wide. A simulation sets its own."""
     global _clock
     _clock = clock
 
@@ -57,11 +57,11 @@ class _EntryCodec:
 
 class _NoPoller:
     def poll(self, timeout: float) -> None:
-        """Sockets are polled by whoever drives the core."""
+        """The driver of the core polls the sockets."""
 
 
 class SnapshotPort:
-    """Stands for the library's dump file and its serializer: tells it where a restored log begins, and nothing else.
+    """Replaces the library's dump file and serializer. It only reports where a restored log begins.
 
     `restored` are the two log entries at the end of the snapshot from which the state machine was restored.
     """

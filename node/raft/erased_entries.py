@@ -1,4 +1,4 @@
-"""From which entry on the log holds nothing of whoever was erased: see `node.storage.erasure`."""
+"""Tracks the first log entry from which no data of erased users remains: see `node.storage.erasure`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ SETTLED_MS = 60_000  # a request lives for seconds
 
 
 def settled_ms(journal: RaftLog, state: State, index: int) -> int:
-    """Up to which log time whoever was erased has nothing in the entry before `index`, in that one, and in any later one."""
+    """The log time up to which erased users have no data in the entry before `index` or any later one."""
     if index <= journal.first_index:
         return 0  # the entry before is not in memory any more: after the next one it will be
     for command, _, _ in (journal.entry_at(index - 1), journal.entry_at(index)):
@@ -21,5 +21,5 @@ def settled_ms(journal: RaftLog, state: State, index: int) -> int:
 
 
 def wants_entry(journal: RaftLog, state: State) -> bool:
-    """Whether a log at rest has to go on, SETTLED_MS after the last erasure, so that a snapshot of its end has forgotten that one, too."""
+    """Whether an idle log needs a new entry, SETTLED_MS after the last erasure, so that a snapshot at its tail is free of the erased data."""
     return settled_ms(journal, state, journal.last_index) < state.accounts.erased_at_ms[-1]

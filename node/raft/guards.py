@@ -6,12 +6,12 @@ The library's rules have gaps that lose acknowledged writes. Each guard closes o
     F1   an acknowledgement counts only in the term it was given in, and never beyond our own log
     F2   entries that a follower has already are taken off the message, so that it never truncates what matches
     F3   the commit index a follower learns never exceeds what this very message has verified
-    F4   who speaks in an old term is told the new one, and steps down
+    F4   a sender with a stale term is sent the new one, and steps down
     F5   one vote per voter and term, from voters only, and from the disk that is meant
     F9   the library's own forwarding of commands is not used
     F10  a rejected message rewinds the leader once, to the start of the conflicting term; older rejections are stale
-    F11  a follower that needs a snapshot is taken out of the library's sight until it has one
-    F13  no more than a window of entries is on the way to a follower; its answers open it
+    F11  a follower that needs a snapshot is hidden from the library until it has one
+    F13  no more than a window of entries is in flight to a follower; its answers open it
 
 (F6 and F12, elections, are in `node.raft.election`; F7, durable before visible, is the gate in `node.pipeline`; F8, reads, is
 `node.raft.read_index`.)
@@ -139,7 +139,7 @@ class Guard:
         self.leading = new == LEADER
         if old == LEADER:
             # F6: out of sight in the same moment. The library's own timer has long run out while it led; with the others still in
-            # sight its next tick would campaign without a pre-vote, and topple the leader that has just been told of.
+            # sight its next tick would campaign without a pre-vote, and depose the leader that was just announced.
             for peer_id in self.engine.shown():
                 self.engine.hide(peer_id)
         if new == LEADER:
@@ -188,7 +188,7 @@ class Guard:
             progress.unanswered_bytes >= self.window_bytes
             or not progress.throttle.admits(entries, self.journal, self.commit_index, self._monotonic())
         ):
-            # F13: a heartbeat instead. Its answer covers all that was sent before, or tells that some of it was lost.
+            # F13: a heartbeat instead. Its answer covers all that was sent before, or shows that some of it was lost.
             self.engine.hold_back(peer_id, entries[0][1])
             entries = []
         elif entries:
@@ -275,7 +275,7 @@ class Guard:
         return True
 
     def _strip(self, message: AppendEntries) -> tuple[int, int, list[Entry]]:
-        """F2: (previous index, previous term, entries) without the prefix that stands in our log already."""
+        """F2: (previous index, previous term, entries) without the prefix that is already in our log."""
         journal = self.journal
         previous_index, previous_term, entries = (
             message.previous_index,

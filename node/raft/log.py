@@ -1,4 +1,4 @@
-"""The Raft log as the consensus core sees it: entries in memory, and a list of what must be written down.
+"""The Raft log as the consensus core sees it: entries in memory, and a list of changes to persist.
 
 `RaftLog` is handed to PySyncObj in place of its own journal. It does no I/O: every change is kept as an *operation*,
 and the driver takes all operations of a turn as one frame (`take_frame`), has it synced, and only then lets

@@ -1,10 +1,10 @@
-"""Who belongs to the cluster: configurations, the entries of the log that carry them, and the rules of changing them.
+"""Cluster membership: configurations, their log entries, and the rules for changing them.
 
 A *configuration* names all members: voters, whose copies and votes count, and learners, who follow the log and serve but do not count.
-cluster.yml gives birth to the first one. From then on a configuration is an entry of the log, always the whole list, and the latest
-one **in the log** is in force, committed or not (Ongaro's thesis, 4.1): on a leader from the moment it appends the entry, on a follower
-from the moment it has it, and no longer once it is truncated. Snapshots carry the configuration as of their index. Each
-differs from the one before by at most one voter, and the next is proposed when the last has been applied, so that majorities of neighbours overlap.
+cluster.yml defines the first one. From then on a configuration is an entry of the log, always the whole list, and the latest one **in the
+log** is in force, committed or not (Ongaro's thesis, 4.1): on a leader from the moment it appends the entry, on a follower from the moment
+it has it, and no longer once it is truncated. Snapshots carry the configuration as of their index. Each differs from the one before by at
+most one voter, and the next is proposed when the last has been applied, so that majorities of consecutive configurations overlap.
 
 An *incarnation* is a random name of one life of a member's disk. The first leader writes the incarnations of all that it meets into the log (the
 *founding* configuration); from then on a member that comes back with another disk under the old name is not the one that made the promises: it is
@@ -149,7 +149,7 @@ class Change(Struct, frozen=True, array_like=True):
 def changed(old: Configuration, change: Change) -> Configuration:
     """The configuration after the change; `old` itself when it is so already. Raises RefusedChangeError.
 
-    What depends on the moment (who is reachable, who has caught up, who leads) is judged by `node.raft.membership_changes`.
+    Runtime conditions (reachability, catch-up, leadership) are checked by `node.raft.membership_changes`.
     """
     member = old.by_id.get(change.member_id)
     if change.kind == "add":

@@ -1,10 +1,10 @@
-"""What members say to each other. msgpack arrays with a type tag; decoding validates every field.
+"""Peer messages: msgpack arrays with a type tag. Decoding validates every field.
 
 The consensus messages mirror those of PySyncObj and carry what its own lack: acknowledgements name the term and the message they
 answer. Nothing here is ever pickled.
 
-What comes with a later version stands in `statemachine.versions.SINCE`, as for the log. A new kind of message is sent from that version on: whoever
-sends it asks the state.
+Additions of later versions are listed in `statemachine.versions.SINCE`, as for the log. A new message type is sent only from that version
+on: the sender checks the state.
 """
 
 from __future__ import annotations
@@ -174,7 +174,7 @@ class SnapshotOffer(_Message, frozen=True, tag=16):
 
 
 class SnapshotWant(_Message, frozen=True, tag=17):
-    """Go on from `offset_bytes` of the offered file; at its end: installed."""
+    """Resume the offered file from `offset_bytes`; an offset at end of file means installed."""
 
     name: str
     offset_bytes: int

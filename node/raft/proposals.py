@@ -127,7 +127,7 @@ class PendingCommands:
         for request_id in unsent:
             pending = self._pending[request_id]
             if pending.deadline <= now:
-                continue  # one attempt more would only make its end uncertain; `expire` is about to end it
+                continue  # another attempt would only make the outcome unknown; `expire` is about to fail it
             pending.sent_to = target
             ids.append(request_id)
             envelopes.append(pending.envelope)

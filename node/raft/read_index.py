@@ -3,7 +3,7 @@
 On the leader a round goes: note the commit index, *then* ask the voters whether they know of a later term; a majority that
 does not proves that the noted index was the newest when the round began. Reads that arrive during a round join the next one,
 because the round under way may have begun before a write that they must see. A leader that has not yet applied an
-entry of its own term says that it cannot tell.
+entry of its own term answers that it has no read index.
 
 A follower asks the leader for such an index, with one question for all of its waiting reads. The question carries its term, and was sent after those
 reads arrived, so it is a proof for them. Among three voters that makes a majority with the leader, who answers without a round.
@@ -220,7 +220,7 @@ class PendingReads:
             self._send(leader_id, ReadRequest(self._request, self._term()))
 
     def on_answer(self, peer_id: str, message: ReadAnswer) -> None:
-        """The leader's answer; an outdated or negative one leaves the reads waiting for the next look."""
+        """The leader's answer; an outdated or negative one leaves the reads waiting for the next tick."""
         if peer_id != self._asked or message.request > self._request:
             return
         answered = [request for request in self._asking if request <= message.request]

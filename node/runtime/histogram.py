@@ -1,4 +1,4 @@
-"""Counts of values by upper bounds, as Prometheus has them."""
+"""A histogram with Prometheus-style upper-bound buckets."""
 
 from __future__ import annotations
 

@@ -51,7 +51,7 @@ class Formatter(logging.Formatter):
 
 
 def configure(config: WebConfig, node_id: str) -> None:
-    """Use that level and format from now on. Handlers of whoever embeds the node stay as they are, and `info` is their level."""
+    """Use that level and format from now on. Handlers of an embedding program stay as they are, and `info` is their level."""
     formatter = Formatter(node_id, as_json=config.log_format == "json")
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(formatter)

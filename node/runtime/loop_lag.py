@@ -1,4 +1,4 @@
-"""How late the timers of the event loop fire: whatever holds the loop up, consensus and every request wait for.
+"""Measures event loop lag. Anything that blocks the loop delays consensus and every request.
 
 A timer is due every `EVERY_SECONDS`, so a pause that is longer than that is always seen. What a timer was late by is counted in a histogram.
 An idle process is sampled every `IDLE_SECONDS` only: the timers would be most of its work.

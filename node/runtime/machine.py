@@ -1,4 +1,4 @@
-"""What a process can find out about the machine that it runs on: files, memory, the time zone database. Linux alone."""
+"""Host information: files, memory, the time zone database. Linux only."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from contextlib import suppress
 from importlib.metadata import version
 from pathlib import Path
 
-_UNLIMITED = 1 << 60  # what control groups call a limit that there is none of, and more
+_UNLIMITED = 1 << 60  # cgroup values from here up mean "no limit"
 
 
 def open_files() -> tuple[int, int]:

@@ -1,7 +1,7 @@
-"""Exceptions that callbacks leave to the event loop, which only logs them: those of the member's own code end the member.
+"""Stops the member on an uncaught exception in one of its own callbacks, which the event loop would only log.
 
-A timer or a wake-up that died is not called again, and whoever waits for it waits for ever; going on would be limping. Errors inside a
-connection's `data_received` are not meant: the loop closes that connection, and a stranger who finds one must not be able to end the member.
+A timer or wake-up that raised is not called again, so its waiters would hang and the member would run half broken. Errors in a connection's
+`data_received` are exempt: the loop closes that connection, and an attacker who triggers one must not be able to stop the member.
 """
 
 from __future__ import annotations

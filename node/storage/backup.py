@@ -10,7 +10,7 @@ Opened, the first frame is msgpack of `BackupHead`, those between are the state 
 holds the proofs: 32 bytes for each backup key of the member, over the content and order of all frames before. So frames that were
 left out, changed places or came from another file are noticed. The proof is compared before anything else is decoded.
 
-Between the state and the proofs stands a frame for each segment of the archive (`node.archive.segments`), told by its first bytes.
+Between the state and the proofs is a frame for each segment of the archive (`node.archive.segments`), identified by its first bytes.
 
 A restored cluster is a new one: `node.storage.new_cluster`. Passwords are those of the backup, and so is everything else but the sessions.
 """

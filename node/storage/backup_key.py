@@ -1,4 +1,4 @@
-"""The recovery key, which opens and proves backups when every host is dead, and the backup key, by which members make them.
+"""The recovery key, which decrypts and authenticates backups even if all hosts are lost, and the backup key, with which members create them.
 
 **The recovery key** is an identity of age (https://age-encryption.org, X25519), one line that begins with `AGE-SECRET-KEY-1`. `deskraft init`
 shows it once. People keep it, and no member ever has it.
@@ -8,13 +8,13 @@ shows it once. People keep it, and no member ever has it.
 - the *recipient*, the public half. What is sealed for it is opened by the recovery key alone, so members cannot read old backups;
 - the *proof key*: HMAC-SHA256 of a fixed text under the recovery key.
 
-Why a proof: anybody who knows a recipient can seal for it, so age alone does not say who made a file. Each backup therefore holds an HMAC of its
-content under the proof key. Members know that key from their secret file, and a forger who knows the recipient does not. Whoever holds the recovery
-key makes the proof key anew from it, and so needs nothing else, least of all a host that lives. The way back does not exist.
+Why a proof: anybody who knows a recipient can encrypt for it, so age alone does not say who made a file. Each backup therefore holds an
+HMAC of its content under the proof key. Members know that key from their secret file, and a forger who knows the recipient does not. The
+holder of the recovery key derives the proof key from it, and so needs nothing else, least of all a live host. The derivation is one-way.
 
 Why no signature: its public half would be a second thing to keep beside the recovery key, and to find again on the worst of days.
 
-What it cannot tell: whoever has a member's secret file can forge. They could as well change what the cluster itself holds.
+Limitation: anyone with a member's secret file can forge a backup. They could equally change the cluster's own data.
 """
 
 from __future__ import annotations
@@ -103,7 +103,7 @@ class RecoveryKey:
 
     @classmethod
     def generate(cls) -> Self:
-        """A new one, by chance."""
+        """Generate a random key."""
         from pyrage import x25519
 
         return cls(x25519.Identity.generate())

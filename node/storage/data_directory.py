@@ -1,10 +1,10 @@
-"""What one member has on its disk, opened as a whole: identity, snapshot, journal, and how they fit together.
+"""Opens a member's data directory: identity, snapshot and journal, and their consistency.
 
 Identity. `identity.json` is made with the directory, before anything else: whose it is, a random *incarnation* (the name of this life
 of the disk, by which the others know a wiped one; `node.raft.membership`), and the configuration that the member was born with. It never
 says anything else.
 
-What a start relies upon, it has made durable itself. After a sync that failed, a file or a name may stand in the cache of the kernel alone, and
+What a start relies upon, it has made durable itself. After a sync that failed, a file or a name may exist only in the kernel's cache, and
 the next sync has nothing to write (`node.storage.wal`). So each start writes identity and last segment into new files and renames them. That
 changes the directory, whose names go to the disk together: the few that a member has fill one block, and a file system that cannot write its
 journal stops altogether. Snapshots need no more, because a file gets its name after its own sync has succeeded.
@@ -89,7 +89,7 @@ def random_incarnation() -> str:
 
 
 def is_new(disk: Disk) -> bool:
-    """Whether no member has lived in that directory yet (so a joining one must be told a configuration first)."""
+    """Whether no member has used the directory yet (so a joining one must fetch a configuration first)."""
     return _IDENTITY not in disk.names()
 
 
@@ -102,12 +102,12 @@ def read_identity(
 ) -> Identity:
     """Whose directory it is; written down when it is new. Raises StorageError for another member's or cluster's.
 
-    `birth` is what cluster.yml says (index 0), or what a joining member has been told (index above 0, for a new directory alone).
+    `birth` is what cluster.yml says (index 0), or what a joining member has fetched (index above 0, for a new directory only).
     """
     if is_new(disk):
         if last_marked(disk) or any(name.endswith((".seg", ".dsk")) for name in disk.names()):
             raise StorageError(f"the directory holds data but no {_IDENTITY}; it cannot be told whose it is")
-        # Before the identity, so that a member without a journal is told from one that has lost it.
+        # Before the identity, so that a member without a journal is distinguished from one that has lost it.
         mark_last(disk, last_marked(disk), 0)
         return _write_identity(disk, Identity(_VERSION, cluster, node_id, make_incarnation(), birth))
     identity = _parsed(disk.read(_IDENTITY))
@@ -131,7 +131,7 @@ def owner_of(disk: Disk) -> Identity:
 
 
 def write_identity(disk: Disk, cluster: str, member: MemberEntry, birth: ConfigurationAt) -> Identity:
-    """Make the directory that member's, who was told the configuration that it begins with."""
+    """Assign the directory to a member that was given its initial configuration."""
     return _write_identity(disk, Identity(_VERSION, cluster, member.id, member.incarnation, birth))
 
 
@@ -183,7 +183,7 @@ def _refuse_other_voters(born_with: list[str], named: ConfigurationAt) -> None:
 def check_members(opened: Opened, identity: Identity, named: ConfigurationAt) -> str:
     """Compare the members that cluster.yml names with those of the log; a warning, or "" when there is nothing to say.
 
-    Raises StorageError while cluster.yml still counts (nothing founded in snapshot or log) and names other voters than at birth.
+    Raises StorageError while cluster.yml still counts (nothing founded in snapshot or log) and names other voters than at bootstrap.
     """
     latest = opened.journal.placed
     if not latest.configuration.founded:

@@ -1,12 +1,12 @@
-"""Room on the members' disks: what each keeps in reserve, and when the state may grow no more.
+"""Disk space: each member's reserve, and when the state must stop growing.
 
 Members that are alike fill their disks together, and a member whose disk is full stops. So a cluster that took everything until the end
 would lose all its members at about the same time, with nothing left to make room with. etcd answers this with its NOSPACE alarm, and so do we:
 
-- a member with less than its *reserve* tells people (log, metrics, status) and the other members (heartbeat);
+- a member with less than its *reserve* alerts operators (log, metrics, status) and the other members (heartbeat);
 - while fewer than a quorum of the voters have theirs, the leader puts nothing into the log that would make the state grow
   (`statemachine.disk_pressure`). Reading, cancelling, logging out and whatever makes room go on, out of the reserve;
-- it ends by itself, somewhat above the reserve, so that it does not go to and fro.
+- the restriction lifts automatically, somewhat above the reserve, so that it does not flap.
 
 The reserve is what a member needs to go on without growing: two more snapshots (one that it writes, one that it fetches), the journal until a
 snapshot lets it drop the oldest part, and LAST_SEGMENTS that no snapshot ever takes.
@@ -81,7 +81,7 @@ class Room:
         return 2 * self.snapshot_bytes + (JOURNAL_SEGMENTS + LAST_SEGMENTS) * self._segment_bytes
 
     def shortage(self, what: str, size_bytes: int) -> str:
-        """Why a file of that size has to wait, in words that people are told now and then; "" when it fits beside the journal's last room."""
+        """Why a file of that size must wait, as a message that is reported periodically; "" if it fits beside the space kept for the journal."""
         wanted_bytes = size_bytes + LAST_SEGMENTS * self._segment_bytes
         if self.free_bytes >= wanted_bytes:
             self._told_at.pop(what, None)

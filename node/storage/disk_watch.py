@@ -1,8 +1,8 @@
-"""How much waits for a member's disk, and for how long. No I/O: `node.pipeline` tells it what was begun and what has ended.
+"""Tracks the size and age of pending disk work. No I/O: `node.pipeline` reports each start and completion.
 
-A disk may be slow, or never answer again. So what waits for it is bounded: beyond `Limits` the member is *congested*. And a write, or another
-call to the disk, that has not returned for as long as `Limits` say ends the member: it can promise nothing any more, and whoever asks it had
-better ask another one. (Nothing that rests on the disk leaves in that time, a leader's heartbeats included, so that it is replaced long before.)
+A disk may be slow, or never answer again. So what waits for it is bounded: beyond `Limits` the member is *congested*. And a write, or
+another call to the disk, that has not returned for as long as `Limits` say stops the member: it can acknowledge nothing, and clients should
+use another. (Nothing that depends on the disk is sent in that time, a leader's heartbeats included, so that it is replaced long before.)
 
 A disk that nobody asks for anything is not missed. So a leader that has nothing to write asks it for an answer every PROBE_SECONDS, and after
 DOUBT_SECONDS without one its heartbeats wait, too. (Not before: else a disk that is only slow would cost a cluster at rest its leader.)

@@ -1,15 +1,15 @@
-"""Whoever is erased from the state is erased from this member's disk as well, and when.
+"""Schedules the removal of erased users' data from this member's disk.
 
 The state forgets a person in one entry of the log. Journal and snapshots from before still hold name, addresses and password hash. So some time
 after an erasure each member writes a snapshot, begins its journal anew from there, and removes everything older (`node.pipeline`).
 
-- **One for many.** That happens FORGET_AFTER_MS after the first erasure that the disk still remembers, for all that have come until then: however
-  many accounts are erased, a member writes at most one such snapshot in nearly that time.
-- **What was under way.** Requests of that person may reach the log behind the erasure; they are refused there, and hold what was typed. None is
-  left after SETTLED_MS. A snapshot ends with two entries of the log, and the journal begins with the same two, so both must be newer than that. In a
-  cluster at rest no such entries would come: the leader makes them (`wants_entry`).
-- **Who was away** finds on its disk, or is sent, what the others have forgotten. It forgets at once, and is not ready while it holds something for
-  longer than FORGOTTEN_WITHIN_MS.
+- **Batching.** That happens FORGET_AFTER_MS after the first erasure that the disk still remembers, for all that have come until then:
+  however many accounts are erased, a member writes at most one such snapshot in nearly that time.
+- **In-flight requests.** Requests of that person may reach the log behind the erasure; they are refused there, and hold what was typed.
+  None is left after SETTLED_MS. A snapshot ends with two entries of the log, and the journal begins with the same two, so both must be
+  newer than that. In an idle cluster no such entries would come: the leader makes them (`wants_entry`).
+- **A member that was offline** finds on its disk, or is sent, what the others have forgotten. It forgets at once, and is not ready while it
+  holds something for longer than FORGOTTEN_WITHIN_MS.
 
 All times are the log's. The name of the empty file `forgotten-<ms>.mark` says up to which erasure this disk has forgotten; without one it has
 forgotten nothing, which costs no more than a snapshot that was not needed.
@@ -40,14 +40,14 @@ class Forgetting:
         self.through_ms = max(map(_ms_of, _marks(disk)), default=0)
 
     def _first_ms(self, state: State) -> int | None:
-        """When the first one was erased whom this disk remembers; None when there is none."""
+        """The time of the earliest erasure whose data is still on this disk, or None."""
         erased = state.accounts.erased_at_ms
         if not erased or erased[-1] <= self.through_ms:
             return None
         return erased[bisect_right(erased, self.through_ms)]
 
     def is_pending(self, state: State) -> bool:
-        """Whether this disk still holds somebody who was erased."""
+        """Whether this disk still holds data of an erased user."""
         return self._first_ms(state) is not None
 
     def is_due(self, core: Core) -> bool:
@@ -66,7 +66,7 @@ class Forgetting:
         return first_ms is not None and core.now_ms() > first_ms + FORGOTTEN_WITHIN_MS
 
     def forgotten(self, through_ms: int) -> None:
-        """Note, durably, that nothing is left of anybody who was erased up to then. Blocks."""
+        """Record durably that no data remains of users erased up to then. Blocks."""
         old = _marks(self._disk)
         self._disk.create(f"{_PREFIX}{through_ms:015d}{_SUFFIX}").close()
         for name in old:

@@ -1,7 +1,7 @@
-"""What the journal's thread does next: frames that wait are written together, with one sync. Shipped and simulated alike.
+"""Group commit: the journal thread writes pending frames together, with one sync. Used in production and simulation.
 
-No thread and no clock of its own. The owner, on the event loop, submits frames and tasks. Whoever may block on the disk calls `take`, carries
-out what it gets, and gives the *report* that comes back to the owner, who calls it on the loop. In production that is the thread of
+No thread and no clock of its own. The owner, on the event loop, submits frames and tasks. A worker that may block on the disk calls `take`,
+carries out what it gets, and gives the *report* that comes back to the owner, who calls it on the loop. In production that is the thread of
 `node.storage.writer_thread`, in the simulation virtual time (`scripts/tools/simulator/member.py`).
 
 Invariants.

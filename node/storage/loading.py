@@ -1,7 +1,7 @@
-"""Reads a member's data at the start: in a thread of its own, so that the process answers and can be ended meanwhile.
+"""Loads a member's data at start-up in a separate thread, so that the process stays responsive and can be stopped.
 
-A large state takes tens of seconds. The thread is a daemon: when the process is told to end, it does not wait for the rest. Nothing is lost by that:
-what is written while reading (`node.storage.data_directory`) leaves the disk readable at every point.
+A large state takes tens of seconds. The thread is a daemon: when the process is asked to stop, it does not wait for the rest. Nothing is
+lost by that: what is written while reading (`node.storage.data_directory`) leaves the disk readable at every point.
 """
 
 from __future__ import annotations

@@ -1,14 +1,14 @@
-"""When the majority is lost for good: a new cluster from what is left on the disks of the survivors.
+"""Recovery from permanent quorum loss: builds a new cluster from the surviving disks.
 
 **Which survivor.** The one whose log ends with the highest term, and of these the longest: the order by which Raft's voters judge candidates
 (Ongaro & Ousterhout 2014, 5.4.1). It has everything that any survivor knows to be confirmed. Its files are replayed and proved first
 (`node.storage.verify`); those with a fault are left out. A damaged segment of the archive is taken from another survivor.
 
-**What is lost.** Entries that only lost disks had, all of them later than the last one here. Nobody can tell how many there were, or whether
+**What is lost.** Entries that only lost disks had, all of them later than the last one here. It is unknown how many there were, or whether
 there were any. None were when fewer voters than a majority are lost: then there is nothing to recover, and the members are to be started.
 
-**What is kept though it may never have been confirmed.** The last entries of the log that are not known to be committed. Whoever asked for
-them was told that the outcome is not known, or nothing, so both ends are right, and one of them may be the only trace of a confirmed booking.
+**What is kept though it may never have been confirmed.** The last entries of the log that are not known to be committed. Their clients got
+"outcome unknown" or no response, so either outcome is valid, and one of them may be the only trace of a confirmed booking.
 
 **Nothing is overwritten.** The new folders are made whole under another name. Then those that are in their places are renamed, and the new ones
 take these. Each step leaves every file that there was.

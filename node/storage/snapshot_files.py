@@ -1,4 +1,4 @@
-"""Snapshots on disk: written a slice at a time beside normal work, published whole or not at all.
+"""Snapshot files: written incrementally alongside normal work, published atomically.
 
 A file `snapshot-<index>.dsk` is a header of our own (which log entries it ends with, and the configuration in force there) and the state
 machine's own checksummed stream. It is written under another name, synced, renamed, and the directory synced: a name without `.part` is a

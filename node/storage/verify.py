@@ -1,4 +1,4 @@
-"""Proof, offline: a member's files, or a backup, are read whole and replayed with the code that runs.
+"""Offline verification: reads a member's files or a backup completely and replays them with the production code.
 
 A backup is proved with its recovery key. Without it one sees that the file is undamaged, and not who made it or what is in it.
 

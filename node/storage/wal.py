@@ -3,26 +3,26 @@
 Why its own format: the stock journal is never synced, has no checksums and is rewritten in place at compaction, which
 loses its tail when the process dies in the middle. Here nothing that was synced is ever written again.
 
-Layout. A segment `journal-<number>.seg` is SEGMENT_BYTES of zeros at birth; frames are written one behind the other, each from the beginning of
+Layout. A segment `journal-<number>.seg` is SEGMENT_BYTES of zeros when created; frames are written consecutively, each from the beginning of
 a sector of SECTOR_BYTES:
 
     magic u32 | sequence u64 | length u32 | payload crc32 u32 | header crc32 u32 | payload | zeros up to the end of the sector
 
-The first byte of each sector of a frame is SECTOR_MARK, and what is above stands in the bytes between. So no sector that was written is all
+The first byte of each sector of a frame is SECTOR_MARK, and the layout above fills the bytes between. So no sector that was written is all
 zero, whatever the payload holds. One write is one frame, synced before the next begins. `sequence` counts frames over all segments without gap.
 The header has a checksum of its own, so that a flipped bit in the length cannot pose as the end of the log. One frame holds everything that one
 turn of the event loop wanted to keep, so a turn is durable as a whole or not at all.
 
 Reading. The first position that holds no valid frame ends the log if (a) only zeros follow: a clean end, or (b) it
 is a torn write: the write that was under way when the machine stopped. Because the file held zeros and devices write whole sectors,
-a torn frame has at least one sector that is still all zero. A torn end is left out: it was never synced, so nobody was told of it.
+a torn frame has at least one sector that is still all zero. A torn end is left out: it was never synced, so never acknowledged.
 Everything else (no zero sector, a valid frame further on, a gap in the sequence, damage in an older segment, a file shorter than it was made)
-is corruption, and the member stops: going on would mean to have forgotten something that it promised.
+is corruption, and the member stops: continuing would lose acknowledged data.
 
-Starting. What is read may stand in the page cache alone: the process died before it had synced, or a sync **failed**, and then Linux marks
+Starting. What is read may exist only in the page cache: the process died before it had synced, or a sync **failed**, and then Linux marks
 the pages clean and keeps them, so that a later sync succeeds and writes nothing (Rebello et al., "Can Applications Recover from fsync
 Failures?", USENIX ATC 2020). Only the last segment can be so, because the failure ends the process. Recovery therefore writes the frames of the
-last segment into a new file, syncs it and renames it into place, before anything rests on them. That needs nothing of the file system (O_DIRECT
+last segment into a new file, syncs it and renames it into place, before anything depends on them. That needs nothing of the file system (O_DIRECT
 would), keeps more than the medium may have, and never writes in place.
 
 Missing files. A segment gets its name with its first frame in it, so an empty one has lost its content. The name of the empty file
@@ -33,9 +33,9 @@ Frames share blocks of the file system (4 KiB), not sectors. That is safe where 
 cut short: both hold the same bytes of the frames before. A sector that it destroys cannot be read, or fails its checksum: the member stops, and
 forgets nothing silently. A block for each frame would make journals of small frames five times as large for that case alone.
 
-Limits. A frame of which every sector is written but whose last sync never returned is taken as written: more durable than promised.
-Damage to the very last frame that clears a whole sector cannot be told from a torn write, and neither can a device that confirms a write of
-which it has kept a part (a Linux loop device over a full file system does).
+Limits. A frame of which every sector is written but whose last sync never returned is taken as written: more durable than promised. Damage
+to the very last frame that clears a whole sector cannot be distinguished from a torn write, and neither can a device that confirms a write
+of which it has kept a part (a Linux loop device over a full file system does).
 """
 
 from __future__ import annotations
@@ -266,7 +266,7 @@ class SegmentedLog:
         return [(number, payload) for number, _, segment in scanned for payload in segment.payloads]
 
     def note_index(self, segment_number: int, index: int) -> None:
-        """Recovery tells which log indexes stand in which segment."""
+        """Called by recovery to record which log indexes are in which segment."""
         for segment in reversed(self._segments):
             if segment.number == segment_number:
                 segment.max_index = max(segment.max_index, index)
@@ -344,7 +344,7 @@ class SegmentedLog:
     def begin_anew(self, payload: bytes, max_index: int) -> None:
         """Begin a segment with a frame that repeats what must be kept, so that a coming snapshot can do without anything older.
 
-        Until `drop_before_anew` the older segments stay, and whoever reads them all finds the same log.
+        The older segments remain until `drop_before_anew`; reading them all yields the same log.
         """
         self._rotate(payload)
         self._segments[-1].max_index = max_index

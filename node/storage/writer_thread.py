@@ -1,4 +1,4 @@
-"""The journal's thread: carries out what `node.storage.group_commit` says, and reports on the event loop.
+"""The journal thread: executes the work from `node.storage.group_commit` and reports back on the event loop.
 
 Only the writing and the sync happen here; what is written was encoded on the loop.
 """

@@ -23,7 +23,7 @@ from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.tls import TlsConfig
 from deskraft.node.config.yaml_source import Mistake
 
-WARN_SECONDS = 14 * 86_400  # before its end; whoever renews by a program has done it earlier
+WARN_SECONDS = 14 * 86_400  # before expiry; automatic renewal happens earlier
 MAX_FLIGHTS = 4  # of messages in a handshake, one side after the other
 
 log = logging.getLogger("deskraft.certificates")

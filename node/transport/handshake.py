@@ -1,4 +1,4 @@
-"""What goes over one link between members, as a protocol without I/O: bytes in, bytes and frames out.
+"""The sans-I/O protocol of a peer link: bytes in, bytes and frames out.
 
     dialler  -> listener   length u16 | hello: version, cluster, to whom, which key, nonce, introduction | MAC with the secret's hello key
     listener -> dialler    length u16 | answer: nonce, verdict | MAC over hello and answer
@@ -7,9 +7,10 @@
 The listener judges the introduction (`node.raft.membership`, `node.raft.program`). A refusal is authenticated as a welcome is, because a member
 may stop for it: its MAC covers the nonce that the dialler has just made, so nobody can repeat or invent one. After a refusal the listener closes.
 
-Frame keys come from both nonces, so nothing recorded earlier is of use: who sends a recorded hello learns a verdict, cannot make the empty frame, and
-before that one nothing longer is collected and nobody is told of a peer. A stranger gets no byte of an answer. Frames are authenticated here, and
-encrypted where the link is one of TLS (`node.transport.certificates`); else the peer network is trusted to keep silent, not to be honest.
+Frame keys come from both nonces, so nothing recorded earlier is of use: an attacker who replays a hello learns a verdict, cannot make the
+empty frame, and before that one nothing longer is buffered and no peer is reported. An unauthenticated client gets no response. Frames are
+authenticated here, and encrypted where the link is one of TLS (`node.transport.certificates`); else the peer network is trusted for
+confidentiality, not for integrity.
 
 Inside TLS all keys are bound to the certificates of both ends (`binding`), so nobody can stand between two members with certificates of their own
 and pass this conversation on.

@@ -151,7 +151,7 @@ class Mesh:
                 accepted.close("it is not encrypted")
 
     def log_should_require(self) -> bool:
-        """What this member proposes when it leads. Whoever leads without a certificate has a majority that does without TLS."""
+        """What this member proposes as leader. A leader without a certificate has a majority that works without TLS."""
         if self.certificate is None or self._lifted:
             return False
         return self._log_requires or (self.certificate.required and all(map(self._is_sealed, self._peers)))
@@ -499,7 +499,7 @@ class _Dialling:
 
 
 def parse_address(raft: str) -> Address | None:
-    """An address that a member gave of itself: `host:port`, `[host]:port`; None when it is none."""
+    """Parse a member's advertised address, `host:port` or `[host]:port`; None if invalid."""
     host, _, port = raft.rpartition(":")
     host = host.removeprefix("[").removesuffix("]")
     if not host or not (port.isascii() and port.isdigit()) or not 0 < int(port) < 1 << 16:

@@ -24,14 +24,14 @@ _LARGEST_VERSION = 0x0F  # in the third byte, where a hello of a member has 0x96
 
 
 def _done(future: asyncio.Future[None]) -> None:
-    if not future.done():  # it is told again and again until somebody reads
+    if not future.done():  # called repeatedly until the socket is read
         future.set_result(None)
 
 
 class TlsServer:
     """`context` is asked for each connection that begins with TLS, `in_clear` for others: whether they are let in.
 
-    `on_refused` is told why a handshake failed.
+    `on_refused` is called with the reason for a failed handshake.
     """
 
     def __init__(
@@ -75,7 +75,7 @@ class TlsServer:
                 connection, _ = listening.accept()
             except (BlockingIOError, InterruptedError, ConnectionAbortedError):
                 return
-            except OSError:  # no files or no memory: it would be told again at once
+            except OSError:  # out of descriptors or memory: it would fire again at once
                 self._loop.remove_reader(listening)
                 self._loop.call_later(WITHOUT_FILES_SECONDS, self._accept_again, listening)
                 return
@@ -114,7 +114,7 @@ class TlsServer:
                     self._make_protocol, connection, ssl=self._context(), ssl_handshake_timeout=self._seconds
                 )
             else:
-                # It has begun. If `close` cancelled this now, uvloop would close the transport and not tell its protocol.
+                # It has begun. If `close` cancelled this now, uvloop would close the transport and not notify its protocol.
                 self._beginning.pop(task, None)
                 await self._loop.connect_accepted_socket(self._make_protocol, connection)
         except ssl.SSLCertVerificationError as error:
@@ -123,7 +123,7 @@ class TlsServer:
             self._on_refused(str(error.reason))
         except OSError:  # it went away, or took too long (TimeoutError is one)
             pass
-        except Exception:  # whatever strangers find here ends their connection, and not the node
+        except Exception:  # a bug triggered by a client closes its connection, not the node
             log.exception("a connection could not begin")
 
     async def _begins_tls(self, connection: socket.socket) -> bool:

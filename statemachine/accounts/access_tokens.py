@@ -1,7 +1,7 @@
-"""The rules of access tokens: people make them for their programs, name what each may do, and end them.
+"""The rules of access tokens: users create them for programs, set their scopes and revoke them.
 
-**A token is no log-in.** It cannot be refreshed, does not count as a session, and cannot do what is for the person alone (NOT_BY_TOKEN): whoever
-finds one gets no further tokens, no password and no other address by it. What its scopes allow is judged by the node, as it depends on the call.
+**A token is not a log-in.** It cannot be refreshed, does not count as a session, and cannot do what is for the person alone (NOT_BY_TOKEN):
+a leaked token cannot create tokens or change the password or address. Scopes are checked by the node, as they depend on the call.
 
 **At once, everywhere**, as sessions are: whether a token lives is asked of the state. It ends by its time, when it is revoked, and with all that
 logs a user out everywhere: a block, a change or reset of the password, "log out everywhere", the end of the account.

@@ -1,4 +1,4 @@
-"""Who may be mailed a code, and who has said that they want none.
+"""Limits on confirmation codes by mail, and opt-outs from them.
 
 A code goes to an address that somebody has typed, who need not be its owner. So three limits hold, each for a day and on all nodes: codes
 that one user asks for, codes to one mailbox whoever asks, and codes that one network asks for. And whoever gets a code without having asked
@@ -8,8 +8,7 @@ A mailbox is known by a hash of its address, so that the state does not keep the
 no key, for it has to outlast the cluster's secret: whoever has the state can find out whether an address is in there. Capitals, dots and
 what follows a `+` make no difference to most mail servers, so they make none here.
 
-Counts are never forgotten before their day is over, or whoever asks often enough would have them forgotten: with MAX_CODE_ROWS of them no more codes
-are mailed.
+Counters are never evicted before their day is over, or an attacker could flush them: at MAX_CODE_ROWS counters no more codes are mailed.
 """
 
 from __future__ import annotations
@@ -42,7 +41,7 @@ _HASH_BYTES = 16
 
 
 class Obstacle(NamedTuple):
-    """Why no code is mailed, and the log time at which that ends; 0: nobody can tell."""
+    """Why no code is mailed, and the log time at which that ends; 0: unknown."""
 
     code: Code
     until_ms: int
@@ -67,7 +66,7 @@ def is_address(text: str) -> bool:
 
 
 def obstacle(tables: Tables, user_id: str, address: str, network: str, now_ms: int) -> Obstacle | None:
-    """What is in the way of mailing a code to an address for a user who asks from a network ("": not known); None: nothing is."""
+    """Why a code cannot be mailed to an address for this user and network ("": unknown); None if it can."""
     mailbox = mailbox_of(address)
     declined = tables.notifications.declined.get(mailbox)
     if declined is not None and declined.at_ms + DECLINED_MS > now_ms:
@@ -126,7 +125,7 @@ def names_unconfirmed(tables: Tables, user_id: str, mailbox: str) -> bool:
 def decline_address(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: DeclineAddress
 ) -> Outcome:
-    """Mail no code there for long, and take the address from the user who has named it, unless that user has shown its code."""
+    """Block codes to the address for a long time, and remove it from the user who entered it, unless they have confirmed it."""
     if not 0 < len(command.mailbox) <= MAX_ID_CHARS:
         return context.refuse("malformed")
     tables.notifications.put_declined(Declined(command.mailbox, context.now_ms))

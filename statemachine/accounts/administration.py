@@ -1,19 +1,17 @@
-"""The rules of one's own account, and of what administrators do to other people's.
+"""The rules of account self-service and user administration.
 
 **At once, everywhere.** A token speaks for a session, and whether that session lives is asked of the state; so blocking,
 resetting and changing a password end sessions here, in the log, and hold on every member from that entry on.
 
-**Standing.** What is special about a user (blocked, has a one-time password) stands in a record of its own. A user of whom
-nothing special is known has none, and costs nothing.
+**Status.** Exceptional state (blocked, one-time password) is in a separate record. Ordinary users have none, and cost nothing.
 
 **Never without an administrator.** The last one who is not blocked can be neither demoted nor blocked, and cannot
 erase the account (`last-administrator`).
 
-**Erasing** leaves no personal data: the record of the user becomes an empty one (its id stays, so that it is never given
-again), the login is free for anybody, sessions and remembered outcomes go, and bookings stay as statistics that
-belong to `ERASED`. Live ones are cancelled first, with events. Work on bookings is bounded for each entry (ERASE_STEP):
-whoever has more than that is erased as a person at once, and the rest of the bookings follow with the next entries, newest
-first. The audit has ids and no names, and stays as it is.
+**Erasing** leaves no personal data: the record of the user becomes an empty one (its id stays, so that it is never reused), the login is
+free for anybody, sessions and remembered outcomes go, and bookings stay as statistics that belong to `ERASED`. Live ones are cancelled
+first, with events. Work on bookings is bounded for each entry (ERASE_STEP): a user with more is erased as a person at once, and the rest of
+the bookings follow with the next entries, newest first. The audit has ids and no names, and stays as it is.
 """
 
 from __future__ import annotations
@@ -67,7 +65,7 @@ WITH_ONE_TIME_PASSWORD = frozenset({ChangePassword, CloseSession, EndSessions, E
 def change_password(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangePassword
 ) -> Outcome:
-    """Another password; whoever else was logged in with the old one is no longer."""
+    """Change the password and end the user's other sessions."""
     user = tables.accounts.users[tables.accounts.sessions[envelope.session_id].user_id]
     if not 0 < len(command.new_hash) <= MAX_TEXT_CHARS:
         return context.refuse("malformed")
@@ -81,7 +79,7 @@ def change_password(
 
 
 def recover(tables: Tables, context: ApplyContext, user_id: str, new_hash: str) -> None:
-    """Another password, for who has forgotten theirs."""
+    """Set a new password in place of a forgotten one."""
     end_all_sessions(tables, context, user_id, "password-reset")
     _drop_own_links(tables, user_id)
     _put(tables, context, tables.accounts.users[user_id], password_hash=new_hash)
@@ -114,7 +112,7 @@ def shut_out_others(tables: Tables, context: ApplyContext, user_id: str, session
 def end_sessions_of(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EndSessionsOf
 ) -> Outcome:
-    """Log a user out everywhere. Who is logged in nowhere stays so, and there is no record."""
+    """Log a user out everywhere. Without sessions this is a no-op and is not audited."""
     user, refusal = _subject(tables, context, envelope, command.user_id)
     if user is None:
         return context.refuse(refusal)
@@ -224,7 +222,7 @@ def set_staff(tables: Tables, context: ApplyContext, envelope: Envelope, command
 
 
 def dismiss_staff(tables: Tables, context: ApplyContext, actor_id: str, space_id: str) -> None:
-    """A space is no more: nobody tends its front desk."""
+    """Remove all staff from a retired space."""
     staff = [each for each in tables.accounts.standings.values() if space_id in each.staff_of]
     for standing in staff:
         left = tuple(each for each in standing.staff_of if each != space_id)
@@ -321,7 +319,7 @@ def erase_bookings(tables: Tables, context: ApplyContext) -> None:
         if user_id not in tables.bookings.by_user:
             del tables.accounts.erasing[user_id]
             if tables.accounts.users[user_id].revision.split(".")[0] != str(context.index):
-                tables.forget_told(user_id)  # what was told of the bookings meanwhile
+                tables.forget_told(user_id)  # events emitted for the bookings meanwhile
 
 
 def note_act(tables: Tables, context: ApplyContext, envelope: Envelope, command: NoteAct) -> Outcome:

@@ -1,19 +1,17 @@
-"""What administrators did, and staff for others: one record for every such command, in the state itself.
+"""The audit log, in the replicated state: one record per command by an administrator, or by staff on someone's behalf.
 
 **Why in the state.** A line in one node's log is on one disk, and a node that is lost takes it along. A record in
-the state is written by the very command that it tells of: there is no act without a record and no record
-without an act, on every member and in every snapshot.
+the state is written by the very command that it describes: there is no action without a record and no record
+without an action, on every member and in every snapshot.
 
-**Order.** Records stand in the order of the log, by `index.position` of the change that they tell of. Each has a
-`number` besides, counted from 1 since the cluster was born and never used twice: it is the cursor of pages, and
-gaps say what has been forgotten.
+**Order.** Records are in log order, by the `index.position` of their change. Each also has a `number`, counted from 1 since bootstrap and
+never reused: it is the paging cursor, and gaps show what was evicted.
 
-**Bounded, in fair shares.** MAX_AUDIT_RECORDS are kept; when another comes, the oldest of *whoever has most* is forgotten. So nobody can
-flush the records of others: whoever acts without end loses their own. Texts longer than their limits are cut: a record must never be what an
-act fails for.
+**Bounded, in fair shares.** MAX_AUDIT_RECORDS are kept; a new one evicts the oldest of *the actor with the most*. So nobody can flush the
+records of others: a flood evicts only its author's. Overlong texts are truncated: an action must never fail because of its record.
 
-**No names.** Actors and subjects are ids; what they are called is looked up when the record is read. So a person who
-erases their account leaves the fact and not the name. Whoever writes `detail` keeps names out of it, too.
+**No names.** Actors and subjects are ids; names are looked up when the record is read. So a person who
+erases their account leaves the fact and not the name. Callers must keep names out of `detail`, too.
 """
 
 from __future__ import annotations

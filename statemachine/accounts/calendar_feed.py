@@ -1,7 +1,7 @@
-"""The rules of calendar feeds: a user has one for each thing that it can be about, taken away or replaced at once and everywhere.
+"""The rules of calendar feeds: one per user and target. Revoking or replacing one takes effect at once on all nodes.
 
-Anybody may have the feed of a space, which says when its seats are taken, as its days do. By whom is for its staff; that is in the audit, and who is
-no longer staff has no names from then on (`api/account/calendar_feed.py`).
+Any user may have a space's feed, which shows when seats are taken, like its day view. Names are for its staff only; such a feed is audited,
+and loses the names when its user is no longer staff (`api/account/calendar_feed.py`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The rules of groups: administrators make them, and say who is in them.
+"""The rules of groups: administrators create them and manage their members.
 
 What a member may do is asked where it counts: who may book in a zone, in `booking/policies.py`. Whose member somebody is stands with
 whatever else is special about them (`AccountStatus.groups`), so it ends with the account.
@@ -65,7 +65,7 @@ def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 
 def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangeGroup) -> Outcome:
-    """Add people and take others out: all of them, or nobody. Who is in already, or out, stays so and leaves no record."""
+    """Add and remove members atomically. Users already in the requested state are skipped and not audited."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")

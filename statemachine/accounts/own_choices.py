@@ -1,13 +1,12 @@
-"""What people choose for themselves: the seats that they like, who may book for them, who sees where they sit, and which browsers tell them what
-happens.
+"""User preferences: favourite seats, deputies, visibility and push devices.
 
-**Deputies** may book for whoever has named them, and move, give back and check in that person's bookings, within that person's limits and zones
-(`booking/policies.py`). Only the person can name them, and take it back at any time. Whatever a deputy does is in the history of the booking.
+**Deputies** may book for the user who named them, and move, cancel and check in that person's bookings, within that person's limits and zones
+(`booking/policies.py`). Only the person can name them, and revoke it at any time. Whatever a deputy does is in the history of the booking.
 
 **Who is in.** Nobody but staff sees where somebody sits, until they show it to their groups or to everybody with an account. A space can forbid it
 (`SpaceRules.anonymous`).
 
-**Colleagues.** Whoever sees where somebody sits can ask to be told when they book (`delivery/bursts.py`), and they see who has.
+**Colleagues.** A user who can see where another sits can follow their bookings (`delivery/bursts.py`). Users see their followers.
 """
 
 from __future__ import annotations
@@ -85,8 +84,8 @@ def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: 
 
 
 def follow(tables: Tables, context: ApplyContext, envelope: Envelope, command: Follow) -> Outcome:
-    """Say of whose bookings one wants to hear. Only who shows one where they sit can be added: of anybody else it is not even told that they
-    are there. Who has hidden since may stay; nothing is told of them.
+    """Set whom the user follows. Only visible users can be added; the existence of others is not revealed. A user who has since become
+    hidden may stay on the list, but causes no notifications.
     """
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     named = command.user_ids
@@ -111,7 +110,7 @@ def is_shown(tables: Tables, user_id: str, reader_id: str) -> bool:
 
 
 def add_device(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddDevice) -> Outcome:
-    """Let a browser tell one what happens. One too many takes the place of the oldest."""
+    """Register a browser for push notifications. At the limit, it replaces the oldest."""
     device = command.device
     texts = (device.endpoint, device.public_key, device.auth, device.kid)
     if (
@@ -132,7 +131,7 @@ def add_device(tables: Tables, context: ApplyContext, envelope: Envelope, comman
 def remove_device(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveDevice
 ) -> Outcome:
-    """Let a browser tell nothing more. Harmless when it does not."""
+    """Unregister a browser. A no-op if it is not registered."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
     others = tuple(each for each in before.devices if each.id != command.device_id)

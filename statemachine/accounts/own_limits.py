@@ -1,4 +1,4 @@
-"""Limits of one person: other ones than a space has for everybody, and a time for which they cannot have a seat.
+"""Per-user overrides of a space's limits, and periods in which a user is barred from having a seat.
 
 An administrator sets all of them at once. What they mean is judged where it counts: `booking/policies.py`. They end with the account.
 """

@@ -1,10 +1,10 @@
 """The rules of forgotten passwords: a link is mailed to the confirmed address of the user, is good once and for RESET_MS, and ends all sessions.
 
-**A stranger is told nothing.** `AskReset` goes through the log and leaves one event whether or not anybody has the login, and answers the same:
-neither the answer nor its time nor the feed tells. Links are counted for each user apart from codes, or counts would tell whose an address is.
+**No account enumeration.** `AskReset` goes through the log, emits one event and returns the same outcome whether or not the login exists:
+response, timing and feed reveal nothing. Links are counted per user, separately from codes, or the counts would reveal who owns an address.
 
-**A stolen session is no stolen account.** Who has one can enter another address. So an address that was entered by somebody who was logged in is good
-for links only ADDRESS_TRUSTED_AFTER_MS after it was confirmed, and whoever reads the one before is told at once.
+**A stolen session does not give the account away.** Its holder can enter another address. So an address entered in a session receives reset
+links only ADDRESS_TRUSTED_AFTER_MS after its confirmation, and the previous address is notified at once.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ def ask_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, comman
 
 
 def finish_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: FinishReset) -> Outcome:
-    """Another password, by the mailed secret. Whoever was logged in is no longer."""
+    """Set a new password with the mailed secret, and end all sessions."""
     if not is_text(command.new_hash):
         return context.refuse("malformed")
     pending = tables.accounts.resets_by_hash.get(command.secret_hash)

@@ -1,14 +1,14 @@
-"""Who may make an account, and invitations.
+"""The registration policy and invitations.
 
-By the setting everybody may, or who was invited, or who reads mail at some domains, or nobody. Two ways lead to an **invitation**.
-An administrator makes one, which gives a role and groups and may be good for several people. Or somebody without an account asks for one,
-where the setting wants an address: it is mailed there and good for one account within an hour. So whoever uses it has read the mail.
+Registration is open, by invitation, limited to some mail domains, or closed. An **invitation** has one of two origins. An administrator
+creates it, with a role and groups and possibly several uses. Or, where the setting requires an address, a visitor requests it: it is mailed
+there and valid for one account within an hour, so using it proves access to the mailbox.
 
 An invitation is worth nothing once its maker is no administrator any more, or is blocked; one that was asked for ends when the setting no longer
 welcomes its address.
 
-**A stranger is told nothing.** `AskToRegister` answers the same and leaves one event whatever comes of it: no account, limit or refusal of a mailbox
-shows. Whether a login is taken is judged after whether one may register at all.
+**No account enumeration.** `AskToRegister` always returns the same outcome and emits one event: it reveals no account, limit or opt-out.
+Permission to register is checked before whether the login is taken.
 """
 
 from __future__ import annotations

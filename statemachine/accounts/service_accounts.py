@@ -21,7 +21,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddServiceAccount) -> Outcome:
-    """Whoever may register, an administrator may make one."""
+    """An administrator may create one regardless of the registration policy."""
     accounts = tables.accounts
     actor_id = accounts.sessions[envelope.session_id].user_id
     if not is_administrator(tables, actor_id):
@@ -49,7 +49,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddS
     accounts.put_user(user)
     accounts.services[user.id] = ServiceAccount(user.id, command.description)
     position = context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
-    # The login is no person's name, and tells what the id was when the account is gone.
+    # The login is not a personal name, and explains the id after the account is deleted.
     audit.record(
         tables, context.index, position, actor_id, "service-added", user.id, f"{user.login} ({user.role})"
     )

@@ -203,7 +203,7 @@ def end_sessions_by(tables: Tables, context: ApplyContext, identity: LinkedIdent
 def noted(
     tables: Tables, context: ApplyContext, actor_id: str, what: str, subject: str, detail: str
 ) -> Outcome:
-    """The outcome of an act that stands in the audit."""
+    """The outcome of an audited action."""
     position = context.record(ActNoted(what, context.now_ms))
     audit.record(tables, context.index, position, actor_id, what, subject, detail)
     return Outcome("ok", context.index, position)

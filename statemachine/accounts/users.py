@@ -1,4 +1,4 @@
-"""The rules of sessions and of the birth of the cluster.
+"""The rules of sessions and of cluster bootstrap.
 
 Each rule looks first and changes afterwards; a refusal leaves the tables as they were. The one exception is
 meant: an old refresh token that comes back ends its session, because one of its two holders is a thief.
@@ -141,7 +141,7 @@ def is_deactivated(tables: Tables, user_id: str) -> bool:
 
 
 def make_room_for_session(tables: Tables, context: ApplyContext, user_id: str) -> None:
-    """End the oldest sessions of a user who has as many as one may."""
+    """End the oldest sessions of a user at the session limit."""
     open_ids = tables.accounts.sessions_by_user.get(user_id, [])
     while len(open_ids) >= MAX_SESSIONS_PER_USER:  # each takes itself off the list
         end_session(tables, context, tables.accounts.sessions[open_ids[0]], "displaced")
@@ -150,7 +150,7 @@ def make_room_for_session(tables: Tables, context: ApplyContext, user_id: str) -
 def begin_session(
     tables: Tables, context: ApplyContext, user: User, session_id: str, lifetime_ms: int
 ) -> Outcome:
-    """The session of a user who has been let in."""
+    """The session of an authenticated user."""
     now_ms = context.now_ms
     expires_at_ms = min(now_ms + lifetime_ms, session_end_ms(user, now_ms))
     session = Session(session_id, user.id, 0, now_ms, now_ms, expires_at_ms, context.revision)

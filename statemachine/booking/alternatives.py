@@ -1,5 +1,4 @@
-"""What to offer instead of a seat that is taken, found in the very apply that refused it, so it is free for
-certain.
+"""Alternatives to a taken seat. They are computed in the apply that refused it, so they are free at that point.
 
 Both searches are bounded: the same seat within a few days, where all candidates are weighed at once as one
 bitmap, and a limited number of its neighbours at the same time.
@@ -24,9 +23,8 @@ from deskraft.statemachine.store.occupancy import Occupancy, cells_between
 class Finder:
     """Finds alternatives over one occupancy.
 
-    A crowd after one seat asks the same question again and again while nothing changes, so the last answer is
-    kept until the question or anything that it rests on changes. That spares the work, and the memory of as
-    many equal answers. It cannot tell members apart: what is kept is what would be found.
+    Contention for one seat repeats the same query on unchanged state, so the last result is cached until the query or its inputs change.
+    That saves the work and the memory of equal results. Members cannot diverge: the cached result equals a recomputed one.
     """
 
     __slots__ = ("_answer", "_occupancy", "_question")
@@ -144,7 +142,5 @@ def _slot_starts(grid: DayGrid, slots: int, first: int) -> int:
 
 @lru_cache(maxsize=1024)
 def _comb(teeth: int, step: int) -> int:
-    """`teeth` set bits, `step` apart, the first at bit 0. A cache of a pure function: it cannot tell members
-    apart.
-    """
+    """`teeth` set bits, `step` apart, the first at bit 0. A cache of a pure function: members cannot diverge."""
     return int(((1 << (teeth * step)) - 1) // ((1 << step) - 1))

@@ -4,11 +4,11 @@ An administrator says where: in a space, for a group or a person there, or in a 
 **request**: a live booking of status `requested`. It holds its place as any other, so nobody can be given it meanwhile, counts against limits,
 and the waitlist stands behind it. What staff books, or moves there, is approved by that.
 
-**An answer.** The staff of the space approves or declines it, each once: whoever comes second is told. Without an answer it lapses by log time
-(`timers.py`), at its start at the latest, and is `declined` by nobody. What is declined is offered to the waitlist in the same entry; who gets it
-there makes a request again.
+**An answer.** The staff of the space approves or declines it, once: a later, contrary answer is refused. Without an answer it lapses by log
+time (`timers.py`), at its start at the latest, and is `declined` by nobody. What is declined is offered to the waitlist in the same entry;
+the resulting booking is a request again.
 
-Nobody is expected or reminded before it is approved. Whoever asked for a seat at which they sit already is there once it is.
+No check-in is expected and no reminder sent before approval. A user who requested the seat while at it is checked in on approval.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Several places in one request: all of them or none.
+"""Books several places atomically in one request.
 
-Each place is judged as if it were alone; then they are claimed one after the other, so that two of the same basket cannot overlap
-either. What is not to be had is told for each of them, with free places beside it that the rest of the basket does not want, or the
-limit that it goes beyond.
+Each place is validated on its own; then they are claimed in order, so that two in one basket cannot overlap either. Each failure is
+reported with free alternatives that the rest of the basket does not use, or with the limit that it exceeds.
 """
 
 from __future__ import annotations

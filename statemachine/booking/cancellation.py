@@ -1,4 +1,4 @@
-"""How a booking ends before its time, and what follows from it.
+"""Cancellation of a booking and its consequences.
 
 Whatever ends a booking goes through `cancel_and_free`: the cells become free, the history gets its line, the event is recorded, and
 those who wait are served, all in one place and one entry.
@@ -50,9 +50,7 @@ def cancel_booking(
 
 
 def booking_for(tables: Tables, user_id: str, booking_id: str) -> Booking | None:
-    """A booking that a user may see and change: one of their own, of whoever lets them book for them, or anybody's in a space whose staff they
-    are.
-    """
+    """A booking that a user may see and change: as its owner, as the owner's deputy, or as staff of its space."""
     booking = tables.bookings.by_id.get(booking_id)
     if booking is None or (
         booking.user_id != user_id
@@ -74,7 +72,7 @@ def why_not_found(tables: Tables, booking_id: str) -> Code:
 def cancel_and_free(
     tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
 ) -> Booking:
-    """Cancel a live booking and free its cells. Why a guest's is cancelled stands in its history alone, which is forgotten with them."""
+    """Cancel a live booking and free its cells. For a guest, the reason is stored only in the history, which is erased with the guest."""
     booking = _end(tables, context, before, "cancelled", by_user_id, reason)
     if before.user_id == GUEST:
         reason = ""

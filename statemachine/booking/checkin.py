@@ -1,6 +1,6 @@
-"""Saying that one is there, and giving the seats of those who are not to others.
+"""Check-in, and the release of no-shows' seats.
 
-Whoever comes can say so from EARLY_MS before the start, in every space, and its staff sees it.
+Users can check in from EARLY_MS before the start, in every space, and its staff sees it.
 
 Nobody has to until an administrator sets a grace. A booking that is made (or moved) while a grace is set is then *expected*: somebody
 has to check in until the grace is over, or it is released, by time in the log (`timers.py`), and its seat is

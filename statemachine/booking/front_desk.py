@@ -1,14 +1,13 @@
-"""The front desk: what the staff of a space does there for others.
+"""The front desk: actions of a space's staff on behalf of others.
 
-**Who.** An administrator names the spaces whose front desk somebody tends (`AccountStatus.staff_of`). It is looked up at the place of each
-command in the log, so whoever tends it no longer can do nothing more there; and it ends when the space is retired or the person blocked or erased.
+**Who.** An administrator assigns staff to spaces (`AccountStatus.staff_of`). The role is checked when each command is applied, so revoking
+it takes effect at once. It ends when the space is retired or the user is blocked or erased.
 
 **Deputies** of a person (`accounts/own_choices.py`) book for them in the same way, in every space; not for guests, and nothing that has begun.
 
-**For whom.** A booking is that person's: it counts against their limits, is in their history, and they may give it back. Who made it
-stands in its history and in the audit. Whoever comes in at twenty past ten gets the seat of ten o'clock: staff may book what has begun, and who
-gets that is there. Others can when they say that they are at the seat (`here`), for one that is booked from afar after its beginning may have
-somebody on it.
+**For whom.** The booking belongs to that person: it counts against their limits, is in their history, and they may cancel it. Its creator
+is recorded in its history and in the audit. Staff may book a slot that has begun (the 10:00 slot for a walk-in at 10:20), which checks the
+person in. Others may do so only at the seat (`here`), because a seat booked remotely after the start may be occupied.
 
 **Guests** have no account. Nothing counts for them but how far ahead and how long one may book. Their name is forgotten GUEST_KEPT_MS after
 the booking: it is then one of nobody, as those of erased accounts, and disks forget the name as they forget those.

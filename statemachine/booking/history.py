@@ -37,7 +37,7 @@ def note(
 
 
 def note_made(tables: Tables, booking: Booking, by_user_id: str) -> None:
-    """Write down who has made a booking for somebody else."""
+    """Record who made a booking on someone's behalf."""
     tables.bookings.add_step(_step(booking, booking.status, booking.created_at_ms, by_user_id, ""))
 
 

@@ -1,12 +1,12 @@
-"""Another seat or time for a booking, in one step.
+"""Moves a booking atomically to another seat or time.
 
 The booking keeps its id, its user and its history. Nobody can come between giving the old place up and getting the new one,
 because both happen in one command; when the new place is not to be had, the old one was never lost. Going back is moving back.
 
 **What has begun** stays where it is, but for staff, who may give somebody another seat for the same time: their own may be broken.
 
-**Approval** (`approval.py`) is judged as for a booking: what was approved may take another seat of its zone at that time; otherwise whoever moves to
-where staff has to approve makes a request again. What staff moves is approved by that.
+**Approval** (`approval.py`) is checked as for a new booking. An approved booking may move to another seat of its zone at the same time; any
+other move to a place that needs approval makes it a request again. A move by staff counts as approval.
 
 **What stays was accepted before.** Slots, hours and policies may have changed since the booking was made. Another seat at the same time
 is therefore judged by the seat alone, and a policy only by what the move adds (`policies.py`).
@@ -105,7 +105,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         tables.notifications.drop_reminder(booking.id)
         ask_staff(tables, context, booking, due_ms)
     else:
-        # Another seat at the same time: whoever is there stays checked in.
+        # Another seat at the same time keeps the check-in.
         if not (was_confirmed and stays_here):
             tables.check_ins.expect(booking)
         tables.notifications.remind(booking, context.now_ms)

@@ -1,4 +1,4 @@
-"""The rules of taking a place, which every way of booking shares.
+"""The placement rules that all ways of booking share.
 
 Whether a request fits the opening hours is judged against the grid that came with it, whose revision proves
 that it was made from the present rules. Whether the seat is free is judged by occupancy alone.
@@ -191,7 +191,7 @@ def look_after(tables: Tables, context: ApplyContext, booking: Booking) -> None:
 
 
 def tell_colleagues(tables: Tables, context: ApplyContext, booking: Booking) -> None:
-    """Whoever wants to hear where the user of a booking sits will."""
+    """Schedule notifications for the followers of the booking's user."""
     if booking.user_id in tables.accounts.followers:
         tables.notifications.gather("bookings", booking.user_id, context.index, context.now_ms)
 

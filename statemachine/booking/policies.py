@@ -1,5 +1,4 @@
-"""What users may take of a space: of which zones, how far ahead, how long, how many, how much in a day, a week and a month, with what pauses,
-and until when they may give it back.
+"""Booking policies of a space: zones, horizon, duration, counts, daily, weekly and monthly quotas, gaps, and the cancellation cutoff.
 
 Every limit is off until an administrator sets it, and administrators themselves are above all of them: they may break
 policy, and nobody may overlap. A change of policy never touches bookings that were accepted before it.
@@ -7,8 +6,7 @@ policy, and nobody may overlap. A change of policy never touches bookings that w
 Staff and deputies (`accounts/own_choices.py`) book within the limits of whom they book for. Until when a booking may be given back does not
 bind staff, for that protects the space which it stands for.
 
-A limit also leaves alone what a booking keeps when it is moved: it is asked about what the move adds. Who has more than is
-allowed by now may change places, and may not take more.
+On a move, limits apply only to what the move adds. A user who is already over a limit may change places but not take more.
 
 **Zones** may be for groups (`ZoneRules`): their members book there as anywhere, everybody else only what the members have left shortly before it
 begins. Staff of the space may at any time. A seat is in the zone where it stands now, and somebody in the groups that they are in now.
@@ -18,8 +16,8 @@ begins. Staff of the space may at any time. A seat is in the zone where it stand
 
 Limits count within their space, but for `one_seat_everywhere`: whoever sits in such a space sits in no other one meanwhile, in whichever they
 booked first. "That day" is the local day on which the booking begins, which is one window of the grid that came with the request; the grid also
-says which week and month that is. What was given back counts no more, even when it had begun; what waits to be approved (`approval.py`) counts.
-Horizons and cutoffs are elapsed time by the clock of the log.
+says which week and month that is. A cancelled booking does not count, even when it had begun; what waits to be approved (`approval.py`) counts.
+Horizons and cutoffs are elapsed time in log time.
 """
 
 from __future__ import annotations
@@ -285,8 +283,8 @@ def _too_much(
 def answer_due_ms(
     tables: Tables, actor_id: str, user_id: str, want: BookSeat, leaving: Booking | None = None
 ) -> int:
-    """Until when staff can approve a place that the actor takes for a user; 0: it has not to. That ends when the place begins, or when it is
-    over for whoever sits there already.
+    """The approval deadline of a place that the actor books for a user; 0: no approval is needed. Approval is possible until the booking
+    starts, or until it ends if the user is already at the seat.
 
     `leaving` is a booking that is given up for it: where that was confirmed for this time in this zone, the place was approved before.
     """

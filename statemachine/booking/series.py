@@ -1,7 +1,7 @@
-"""A place that is wanted again and again: its bookings are made in one entry, and can be given up together.
+"""Recurring bookings: created in one log entry, and cancellable together.
 
-Which days a rule names was found outside (`api/booking/recurrence.py`), with the grid of each; here each day is a wish like any
-other. Whoever asks chooses between all of them or none, and whatever is free, with an answer for each. The bookings are
+The rule was expanded into days outside (`api/booking/recurrence.py`), with the grid of each; here each day is a request like any
+other. The caller chooses between all of them or none, and whatever is free, with an answer for each. The bookings are
 ordinary ones: each can be moved or cancelled by itself, and the series only remembers which they were.
 
 **Together** they can be changed as well: each booking gets its new place if that is to be had and keeps the old one if not, with an answer for

@@ -1,9 +1,9 @@
-"""What happens by itself when its time has come.
+"""Fires the timers that are due.
 
-Time is in the log alone: nothing happens because a clock went on, but because an entry carries a stamp. The leader makes an
+Time comes only from the log: timers fire on an entry's timestamp, never on a local clock. The leader makes an
 empty entry when something is due and no other entry comes (`node/raft/core.py`), and `carry_out` does what is due at the stamp of *any*
-entry, before its commands: so it happens once, on every member at the same index, whoever leads. At most MAX_DUE_PER_ENTRY
-things are done in one entry; what is left is due still, and the leader makes another one.
+entry, before its commands: so it happens once, on every member at the same index, under any leader. At most MAX_DUE_PER_ENTRY
+timers fire in one entry; what is left is due still, and the leader makes another one.
 """
 
 from __future__ import annotations

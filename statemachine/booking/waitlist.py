@@ -1,18 +1,18 @@
-"""Waiting for a place that somebody has.
+"""The waitlist for taken seats.
 
 **No gap.** Whatever frees cells (cancelling, moving, releasing; a change of the space, by `waitlist_refit.py`) offers them to the line in
 the same entry, before anything else can be decided. Nobody can be quicker than the line, however fast their program is.
 
-**Order.** Who waited first is asked first; the order is that of the log, so every member promotes the same person. Somebody
-whose wish does not fit what became free, or whom a policy forbids the booking at that moment, keeps their place and is
-passed over; they are asked again when something of theirs ends that may have been in the way, such as another booking. What ends
-by time alone (a booking that is over counts no more, a day comes within the horizon, a seat is kept for a group no longer) has its moment, noted when
-a free place could not be given to them (`Postponed`), and `timers.py` asks them then: nobody else in the line is looked at.
-Who joins the line while the place is free gets it at once, unless somebody ahead of them may have it by now: what forbade it
-(a quota, a block) may be over. A place that stays free because none of those who wait for it may have it can be booked by anybody.
+**Order.** First come, first served; the order is that of the log, so every member promotes the same person. A user whose request does not
+fit what became free, or whom a policy forbids the booking at that moment, keeps their place and is skipped; they are checked again when
+something of theirs ends that may have been in the way, such as another booking. What ends by time alone (a booking that is over counts no
+more, a day comes within the horizon, a seat is kept for a group no longer) has its moment, noted when a free place could not be given to
+them (`Postponed`), and `timers.py` checks only them then. A user who joins while the place is free gets it at once, unless somebody ahead
+of them may have it by now: what forbade it (a quota, a block) may be over. A place that stays free because none of those who wait for it
+may have it can be booked by anybody.
 
-**An end.** Waiting ends when its time begins: by itself (`timers.py`). A wish that no longer fits the hours of its space is passed over, and
-its owner is shown that it is outdated (`waitlist_refit.py`).
+**Expiry.** An entry expires when its time begins (`timers.py`). One that no longer fits the space's hours is skipped, and shown to its
+owner as outdated (`waitlist_refit.py`).
 """
 
 from __future__ import annotations
@@ -117,7 +117,7 @@ def _fault_of(tables: Tables, context: ApplyContext, command: JoinWaitlist) -> C
     if space is not None and not want.seat_id:
         if not space.seats:
             return "unknown-seat"
-        want = _with_seat(want, space.seats[0].id)  # any of them tells whether the time is one
+        want = _with_seat(want, space.seats[0].id)  # any seat will do to validate the time
     fault = validate_placement(tables, context, want)
     if fault is not None:
         return fault
@@ -174,7 +174,7 @@ def forget_user(tables: Tables, context: ApplyContext, user_id: str) -> None:
 def offer(
     tables: Tables, context: ApplyContext, space_id: str, seat_id: str, start_cell: int, end_cell: int
 ) -> None:
-    """Cells of a seat have become free: whoever waits for some of them gets them, the first in the line first."""
+    """Give the freed cells of a seat to matching waitlist entries, in queue order."""
     around = tables.waitlist.around(space_id, start_cell, end_cell)
     for waiter in sorted(around, key=lambda each: each.place_in_line) if around else ():
         if (

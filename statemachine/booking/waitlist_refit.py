@@ -1,4 +1,4 @@
-"""What a change of a space means for those who wait in it: their wishes are fitted to it anew, in the entry of the change.
+"""Refits waitlist entries to a changed space, in the same log entry as the change.
 
 **Fit.** A wish is judged by the grid that came with it, whose revision proves that it was made from the present rules. A change
 that leaves the slots as they are (a name, a policy, a seat) takes the grids along to the new revision. One of zone, hours, slot

@@ -1,4 +1,4 @@
-"""What may be asked of the state machine: imperatives, as they stand in the log.
+"""The state machine's commands as stored in the log, named in the imperative.
 
 A log entry is a `Batch`: the leader's time stamp and the envelopes that were waiting. An `Envelope` wraps one
 command with what makes it happen once (`scope`, `key`, `fingerprint`), in time (`deadline_ms`), and on whose
@@ -143,7 +143,7 @@ class BookSeat(Record, frozen=True, tag=6):
 class BookFor(Record, frozen=True, tag=39):
     """Take a place with a note, for another user or for a guest by name; both empty: for the session's user.
 
-    `here`: whoever asks is at the seat, so it may have begun. A `subject` is for a booking of one's own.
+    `here`: the caller is at the seat, so the slot may have begun. A `subject` is for a booking of one's own.
     """
 
     user_id: str
@@ -181,8 +181,8 @@ class MoveBooking(Record, frozen=True, tag=31):
 
 
 class Consent(Record, frozen=True):
-    """What shall become of accepted bookings that a change touches. `token` names the list of them that its maker has
-    seen (empty: none); another list is refused.
+    """What to do with the accepted bookings that a change affects. `token` identifies the list that the caller saw (empty: none); if the
+    list differs, the change is refused.
     """
 
     token: str

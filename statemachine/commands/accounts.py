@@ -1,4 +1,4 @@
-"""What people ask of their own account, and administrators of other people's: commands 21 to 29 and 40 to 49 of the log.
+"""Account self-service and user administration: commands 21 to 29 and 40 to 49 of the log.
 
 Passwords were hashed and verified outside. A command that rests on a verification carries the hash that was
 verified, and is refused with `credentials-changed` when it is no longer the user's.
@@ -66,7 +66,7 @@ class PutGroup(Record, frozen=True, tag=44):
 
 
 class RemoveGroup(Record, frozen=True, tag=45):
-    """A group is no more; nobody is in it."""
+    """Delete a group and its memberships."""
 
     group_id: str
 
@@ -112,13 +112,13 @@ class Follow(Record, frozen=True, tag=79):
 
 
 class AddDevice(Record, frozen=True, tag=86):
-    """Let a browser tell the session's user what happens, or tell it anew where it is. `device` has no revision yet."""
+    """Register a browser for push notifications to the session's user, or update its address. `device` has no revision yet."""
 
     device: Device
 
 
 class RemoveDevice(Record, frozen=True, tag=87):
-    """Let it tell nothing more."""
+    """Unregister a browser from push notifications."""
 
     device_id: str
 
@@ -139,7 +139,7 @@ class NewPerson(Record, frozen=True):
 
 
 class ImportPeople(Record, frozen=True, tag=80):
-    """Give all of these people an account, or none of them. Whoever has one stays as they are."""
+    """Create accounts for these people atomically. Existing accounts are unchanged."""
 
     people: tuple[NewPerson, ...]
 

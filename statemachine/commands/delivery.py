@@ -1,4 +1,4 @@
-"""What is asked of the outbox: commands 60 to 79 of the log.
+"""The outbox: commands 60 to 79 of the log.
 
 `OpenSink` and `Settle` have no session: they are made by the member that leads, for the sinks of cluster.yml and for what its couriers have found
 out. Administrators make and tend webhooks and dead letters; everybody says what they want to hear.
@@ -140,7 +140,7 @@ class SetNotifications(Record, frozen=True, tag=70):
 
 
 class TellReports(Record, frozen=True, tag=83):
-    """The month before this one is over: whoever wants a report of it gets one. Made by the leader; harmless when repeated."""
+    """Send the previous month's report to its subscribers. Proposed by the leader; idempotent."""
 
     month: int
 
@@ -152,7 +152,7 @@ class ConfirmAddress(Record, frozen=True, tag=71):
 
 
 class DeclineAddress(Record, frozen=True, tag=73):
-    """Whoever reads a mailbox has not asked for the code that was mailed there for a user; the link was verified outside."""
+    """The recipient did not request the code that was mailed for a user; the node has verified the link."""
 
     user_id: str
     mailbox: str

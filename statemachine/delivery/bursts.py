@@ -1,10 +1,10 @@
-"""What is told some minutes after it has begun, so that a burst is one message: that a colleague has booked, and that bookings wait for approval.
+"""Batches notifications for some minutes, so that a burst becomes one message: colleagues' bookings and pending approvals.
 
-**Colleagues.** Who shows where they sit (`accounts/own_choices.py`) can be followed by those whom they show it to, and while they do. That is
-asked when it is told, and again when it is mailed. Nobody hears of bookings in a space where an administrator forbids names.
+**Colleagues.** A user can be followed by those to whom their seat is visible (`accounts/own_choices.py`), for as long as it is. That is
+checked when the event is emitted and again when it is mailed. Bookings in a space where an administrator hides names are never announced.
 
-**Requests** are told to the staff of their space that wants to hear of them. What was answered or given back by then is not counted, and nothing is
-told when nothing is left.
+**Requests** are announced to the space's staff who subscribe to them. Those decided or cancelled by then are not counted; if none remain,
+nothing is sent.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def tell(tables: Tables, context: ApplyContext, name: str) -> None:
-    """The time has come to tell of a burst."""
+    """Emit the notifications of a burst that is due."""
     burst = tables.notifications.end_burst(name)
     assert burst is not None, "who sets a timer has a row"
     if burst.kind == "bookings":

@@ -1,4 +1,4 @@
-"""The rule of mails in one's own words: administrators choose them, for all spaces or for one. There is one for each kind and language at most."""
+"""The rule of custom mail templates: administrators set them for all spaces or for one, at most one per kind and language."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What people want to hear of their bookings: where it goes, and what is for whom, by mail and in browsers.
+"""Booking notifications: user settings, and the recipients of each event by mail and push.
 
 **Consent.** Nothing is mailed to an address before somebody has shown the code that was mailed to it, so nobody can subscribe another person.
 The code is a keyed hash of user and address that a node makes and verifies (`node/delivery/address_confirmation.py`); the state keeps only that it
@@ -6,7 +6,7 @@ was shown. How many codes are mailed, and to whom none: `address_consent.py`.
 
 **Reports** of a month are for staff that has asked for them. The leader says when a month is over, as the log knows no calendar.
 
-**Colleagues and requests** are told together with what comes within some minutes: `bursts.py`.
+**Colleagues and requests** are batched for some minutes: `bursts.py`.
 
 **Reminders** are made by time in the log (`timers.py`), for those who asked for them only, so others cost no entries.
 
@@ -138,7 +138,7 @@ def confirm_address(
 
 
 def remind(tables: Tables, context: ApplyContext, booking_id: str) -> None:
-    """The time has come to tell somebody that their booking is about to begin."""
+    """Emit the due reminder that a booking is about to begin."""
     tables.notifications.drop_reminder(booking_id)
     booking = tables.bookings.by_id[booking_id]
     settings = tables.notifications.settings.get(booking.user_id)
@@ -152,7 +152,7 @@ def remind(tables: Tables, context: ApplyContext, booking_id: str) -> None:
 
 
 def tell_reports(tables: Tables, context: ApplyContext, _envelope: Envelope, command: TellReports) -> Outcome:
-    """Tell staff that a month is over. Whoever tends no front desk any more hears nothing."""
+    """Notify staff that a month has ended. Users who are no longer staff anywhere are skipped."""
     if not 0 < command.month <= MAX_MONTH:
         return context.refuse("malformed")
     position = len(context.events)
@@ -167,9 +167,9 @@ def tell_reports(tables: Tables, context: ApplyContext, _envelope: Envelope, com
 def addressee(tables: Tables, place: Place, event: Event) -> Notifications | None:
     """Whom an event is to be mailed to: their settings, or None.
 
-    `NotificationsSet` is for the address that it named, while that waits for its code, and an invitation for the one where it is to be read.
-    A booking that was got by waiting is told once: as a promotion to those who want to hear of these, else as a confirmation. What was
-    approved is told of besides.
+    `NotificationsSet` is for the address that it named, while that waits for its code, and an invitation for the one where it is to be
+    read. A booking from the waitlist is announced once: as a promotion to those who subscribe to promotions, else as a confirmation. An
+    approval is announced in addition.
     """
     if isinstance(event, NotificationsSet):
         settings = tables.notifications.settings.get(event.user_id)
@@ -223,8 +223,8 @@ def _may_still_hear(
 
 
 def devices_told(tables: Tables, place: Place, event: Event) -> tuple[Device, ...]:
-    """Which browsers tell the user of a booking about an event: of what others did to it, or time, and of a reminder. What one has done oneself, one
-    knows; and a booking that was got by waiting is told once, as that.
+    """The browsers to notify of a booking event: changes by others or by timers, and reminders. The user's own actions are not pushed; a
+    booking from the waitlist is announced once, as a promotion.
     """
     if type(event) not in _KINDS and not isinstance(event, BookingReminded):
         return ()

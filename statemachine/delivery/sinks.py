@@ -1,7 +1,7 @@
-"""The rules of the outbox: how far each sink has been told, what is held back for it, and what it did not take.
+"""The rules of the outbox: each sink's cursor, pending retries and dead letters.
 
-**Why it is state.** Whoever leads delivers; when the leader dies, the next one goes on from the cursors that the log gave it, so nothing
-that happened goes untold. It may tell the last few events again (at least once): each has a stable id, its place.
+**Why it is state.** The leader delivers; after a failover the next one resumes from the replicated cursors, so no event is lost. It may
+redeliver the last few events (at least once): each has a stable id, its position.
 
 **Invariants.**
 - Every event after a sink's cursor is still to be looked at; every event at or before it was delivered, was not wanted, is held back,
@@ -196,7 +196,7 @@ def _keep_letter(tables: Tables, letter: DeadLetter) -> int:
 def create_webhook(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: CreateWebhook
 ) -> Outcome:
-    """A new webhook, told from now on."""
+    """Create a webhook that receives events from now on."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not policies.is_administrator(tables, actor_id):
         return context.refuse("forbidden")

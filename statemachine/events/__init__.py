@@ -1,4 +1,4 @@
-"""What has happened, in the past tense: the source of live streams, of the outbox and of the audit.
+"""Events, named in the past tense: the source of live streams, the outbox and the audit log.
 
 Every change of the state that a command makes is exactly one event, and the place of the event in its entry
 is the `position` of the change, so `index.position` names both. What time alone does (a session or a key that
@@ -121,7 +121,7 @@ class BookingMoved(Record, frozen=True, tag="booking-moved"):
 
 
 class BookingCheckedIn(Record, frozen=True, tag="booking-checked-in"):
-    """Whoever booked is there."""
+    """The booking's holder checked in."""
 
     booking: Booking
     by_user_id: str
@@ -129,7 +129,7 @@ class BookingCheckedIn(Record, frozen=True, tag="booking-checked-in"):
 
 
 class BookingNoted(Record, frozen=True, tag="booking-noted"):
-    """Something else is written on a booking. What it is stands in the state alone."""
+    """The text on a booking changed. It is stored only in the state."""
 
     booking: Booking
     by_user_id: str
@@ -177,7 +177,7 @@ class CheckInSet(Record, frozen=True, tag="check-in-set"):
 
 
 class WaitingBegun(Record, frozen=True, tag="waiting-begun"):
-    """Somebody stands in the line for a place."""
+    """A user joined a waitlist."""
 
     waiter: WaitlistEntry
     at_ms: int

@@ -1,4 +1,4 @@
-"""What has happened to users besides their bookings; part of the vocabulary of `events.py`.
+"""User events other than bookings.
 
 None of these holds a name or a hash: events travel further than those may.
 """
@@ -66,7 +66,7 @@ class GroupSet(Record, frozen=True, tag="group-set"):
 
 
 class GroupRemoved(Record, frozen=True, tag="group-removed"):
-    """A group is no more; nobody is in it."""
+    """A group and its memberships were deleted."""
 
     group_id: str
     by_user_id: str
@@ -106,7 +106,7 @@ class ChoicesChanged(Record, frozen=True, tag="choices-changed"):
 
 
 class AccountErased(Record, frozen=True, tag="account-erased"):
-    """A user is forgotten. Whoever keeps copies finds by the id what to forget, too."""
+    """A user was erased. Consumers use the id to erase their own copies."""
 
     user_id: str
     at_ms: int

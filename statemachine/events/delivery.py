@@ -1,4 +1,4 @@
-"""What has happened to sinks and to what people want to hear; part of the vocabulary of `events.py`.
+"""Events about sinks and notification settings.
 
 A *settlement* of the outbox is no event: it would have to be delivered, and that be settled, for ever. What it brings is counted in the
 record of the sink.
@@ -49,7 +49,7 @@ class AddressConfirmed(Record, frozen=True, tag="address-confirmed"):
 
 
 class BookingReminded(Record, frozen=True, tag="booking-reminded"):
-    """A booking is about to begin, as long before as its user wants to be told."""
+    """A booking is about to begin; emitted at the lead time that its user chose."""
 
     booking: Booking
     at_ms: int

@@ -1,4 +1,4 @@
-"""When backups are made by themselves: the setting, and the commands 78 and 131 of the log that change it. The leader makes them."""
+"""The backup schedule, and the commands 78 and 131 of the log that change it. The leader takes the backups."""
 
 from __future__ import annotations
 

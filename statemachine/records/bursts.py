@@ -1,4 +1,4 @@
-"""What comes in bursts, and is told once: the record, and what is told. The rules are in `delivery/bursts.py`."""
+"""Batched notifications: the record and its events. The rules are in `delivery/bursts.py`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ BurstKind = Literal["bookings", "requests"]  # of a person; in a space
 
 
 class Burst(Record, frozen=True):
-    """Somebody has booked, or staff has something to approve in a space: whoever wants to hear of it does at `due_ms`, with what has come until then.
+    """Pending notice of a user's bookings or of a space's approval requests. Subscribers get all that has accumulated at `due_ms`.
 
     `since` is the index of the entry in which it began.
     """
@@ -25,7 +25,7 @@ class ColleagueBooked(Record, frozen=True, tag="colleague-booked"):
     """Somebody who shows a user where they sit has booked: the first of those places, and how many others there are."""
 
     booking: Booking
-    user_id: str  # who is told
+    user_id: str  # the recipient
     others: int
     at_ms: int
 

@@ -24,7 +24,7 @@ class CalendarFeed(Record, frozen=True, tag="calendar"):
 
 
 class OpenCalendar(Record, frozen=True, tag=50):
-    """Give the session's user a feed; one that they had for the same is no more. Names are for staff of the space."""
+    """Create a feed for the session's user, replacing any for the same target. Names are for staff of the space."""
 
     feed_id: str
     secret_hash: bytes
@@ -34,7 +34,7 @@ class OpenCalendar(Record, frozen=True, tag=50):
 
 
 class CloseCalendar(Record, frozen=True, tag=51):
-    """Take a feed of the session's user away. Harmless when there is none."""
+    """Revoke a feed of the session's user, if it exists."""
 
     feed_id: str
 

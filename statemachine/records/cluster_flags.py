@@ -1,4 +1,4 @@
-"""Facts about the whole cluster that are true or not, and the command 130 of the log."""
+"""Cluster-wide boolean flags, and the command 130 of the log."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where events are delivered to, what is held back there and what could not be delivered: records of the outbox.
+"""Records of the outbox: sinks, pending retries and dead letters.
 
 The rules are in `sinks.py`. Records never change; a change replaces the record.
 """
@@ -39,7 +39,7 @@ class Webhook(Record, frozen=True):
 
     `types` are types of CloudEvents that it wants, each whole or with all that begin with it and a dot (as
     `deskraft.booking`); none: all. `keys`: the newest first. `space_ids`: what happens in these spaces alone; none: everything.
-    A `chat` is told lines in its language instead of events.
+    A `chat` receives text lines in its language instead of events.
     """
 
     url: str

@@ -34,7 +34,7 @@ class AddKiosk(Record, frozen=True, tag=52):
 
 
 class RemoveKiosk(Record, frozen=True, tag=53):
-    """A screen shows nothing any more. Harmless when there is none."""
+    """Remove a kiosk, if it exists."""
 
     space_id: str
     kiosk_id: str

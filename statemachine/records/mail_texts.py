@@ -1,4 +1,4 @@
-"""Mails in an administrator's own words: the record, the command 84 of the log, and its event."""
+"""Custom mail templates: the record, the command 84 of the log, and its event."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class MailText(Record, frozen=True):
 
 
 class PutMailText(Record, frozen=True, tag=84):
-    """Say it in these words from now on; both empty: in the usual ones. A node has checked what stands in braces."""
+    """Set a mail template; both texts empty restores the default. A node has validated the placeholders."""
 
     text: MailText
 

@@ -1,4 +1,4 @@
-"""What people want to hear of their bookings: the records. The rules are in `notifications.py`."""
+"""Records of notification settings. The rules are in `delivery/notifications.py`."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ MoreKind = Literal["colleagues", "requests"]
 class Notifications(Record, frozen=True, tag="notifications"):
     """What a user wants to hear. Nothing is mailed to an address before it is `confirmed`, but the code that confirms it.
 
-    `remind_minutes` before the start of a booking there is a reminder (0: none). `asked` codes were asked for since
-    `asked_since_ms`. `report_month`: the first month that was not over when a report was told last, for whoever wants one each month (0: none).
+    `remind_minutes` before the start of a booking there is a reminder (0: none). `asked` codes were asked for since `asked_since_ms`.
+    `report_month`: the first month that was not over when the last report was sent, for subscribers to monthly reports (0: none).
     `trusted_from_ms`: from when on a forgotten password can be reset by a mail to the address.
     """
 

@@ -26,7 +26,7 @@ class ResetAsked(Record, frozen=True, tag="reset-asked"):
 
 
 class AddressReplaced(Record, frozen=True, tag="address-replaced"):
-    """Mails for a user go elsewhere, or nowhere: whoever reads the address before is told. It stands in no record any more, so it stands here."""
+    """A user's address was changed or removed, and the previous one is notified. The event carries it because no record does any more."""
 
     user_id: str
     address: str

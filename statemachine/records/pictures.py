@@ -1,4 +1,4 @@
-"""A picture behind the plan of a floor: the record, the commands 54 and 55 of the log, and their event.
+"""A floor plan image: the record, the commands 54 and 55 of the log, and their event.
 
 The log and the snapshots hold the picture itself, so every member has it. A node has taken out of it before whatever is not needed to see it.
 """
@@ -38,7 +38,7 @@ class PutPicture(Record, frozen=True, tag=54):
 
 
 class RemovePicture(Record, frozen=True, tag=55):
-    """Take it away. Harmless when there is none."""
+    """Remove the picture, if any."""
 
     space_id: str
     floor: str

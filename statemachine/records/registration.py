@@ -1,4 +1,4 @@
-"""Who may make an account: the setting, the invitations, and the commands 100 to 103 and 202 of the log that are about them. The rules:
+"""Registration: the setting, the invitations, and the commands 100 to 103 and 202 of the log. The rules:
 `accounts/registration.py`.
 """
 
@@ -13,7 +13,7 @@ Registration = Literal["open", "invitation", "domain", "closed"]
 
 
 class RegistrationRule(Record, frozen=True):
-    """Who may make an account: anybody, who was invited, who reads mail at one of the `domains`, or nobody.
+    """Who may register: anybody, invited people, owners of an address at one of the `domains`, or nobody.
 
     `by_mail`: also where anybody may, they show first that they read mail at some address.
     Each off at 0: `per_network` accounts a day from one network, a proof of work of `proof_bits`, erasure after `lapse_days` without use.

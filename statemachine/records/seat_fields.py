@@ -1,7 +1,7 @@
-"""What a space tells of its seats in words of its own: that a desk can be raised, how large the screen is, on which side it stands.
+"""Custom seat fields of a space, such as adjustable height, screen size or side of the room.
 
-A space has `SeatField`s, its seats have `FieldValue`s of them, and whoever looks for a seat names `Condition`s. A seat without a value
-meets no condition on that field, so a value that is taken away never makes a seat fit.
+A space has `SeatField`s, its seats have `FieldValue`s of them, and a search has `Condition`s. A seat without a value
+meets no condition on that field, so a value that is removed never makes a seat fit.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Relation = Literal["is", "at-least", "at-most"]
 
 
 class SeatField(Record, frozen=True):
-    """Something that can be told of the seats of a space. `unit` is that of a number, `options` are what a choice can be."""
+    """A custom seat field of a space. `unit` applies to a number, `options` to a choice."""
 
     id: str
     name: str

@@ -1,4 +1,4 @@
-"""The records of a space as its administrators shape it: hours, dated exceptions, policies, and what is known of each seat.
+"""The records of a space's configuration: hours, dated exceptions, policies and seat details.
 
 They stand beside `records.Space`, not in it: a space that no administrator has changed since the cluster was born has
 none of them, and books by the shortest way.
@@ -131,7 +131,7 @@ class SpaceRules(Record, frozen=True, tag="space-rules"):
     day_parts: tuple[DayPart, ...] = ()
     seat_fields: tuple[SeatField, ...] = ()  # in the order in which they are shown
     anonymous: bool = False
-    keep_history_months: int = 0  # after its end it is forgotten whose a booking was; 0: never
+    keep_history_months: int = 0  # a booking is anonymised this long after it ends; 0: never
 
 
 class Outage(Record, frozen=True):

@@ -1,4 +1,4 @@
-"""The record of somebody who waits for a place."""
+"""The record of a waitlist entry."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class Postponed(Record, frozen=True):
 
 
 def rivals(one: WaitlistEntry, other: WaitlistEntry) -> bool:
-    """Whether one free place could serve either of the two, for all that is known without a look at the seats: their attributes may differ."""
+    """Whether the two could compete for one free place, judged without the seats: their attributes may differ."""
     seats = (one.want.seat_id, other.want.seat_id)
     return (
         one.want.space_id == other.want.space_id

@@ -1,4 +1,4 @@
-"""A frozen state, its encoding, and the strict way back.
+"""A frozen state, its encoding and its strict decoding.
 
 **Freezing** copies no rows (`frozen_view.py`). Encoding goes on in small pieces while the living state moves ahead.
 

@@ -1,4 +1,4 @@
-"""The frames that a snapshot is a run of: `length (4 bytes, big-endian) | chain (16) | body`.
+"""A snapshot is a sequence of frames: `length (4 bytes, big-endian) | chain (16) | body`.
 
 `chain` is a hash of the body and the chain before it, and it is compared before the body is decoded: a flipped bit, a lost,
 doubled, moved or foreign frame is found before anything is made of it. Frames carry their own length, so a reader may cut the

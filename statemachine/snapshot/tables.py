@@ -1,8 +1,8 @@
-"""The tables of the state: one entry for each, and whatever walks, writes, counts, compares or loads tables goes by these.
+"""The registry of state tables. All code that walks, writes, counts, compares or loads tables uses it.
 
 An entry says what its rows are, how they are frozen (`frozen_view.py`), and how a row enters empty tables: through the method that the
 rules use, after a check of what the rules promise (no key twice, no row without its owner).
-Entries stand in the order of a snapshot: a row comes behind all that it needs.
+Entries are in snapshot order: a row follows its dependencies.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""People: who they are, what is special about them, what they hold open. No rules here."""
+"""Users, their account status and their open sessions and feeds. No rules here."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ class AccountStore:
 
     def put_group(self, group: Group) -> None:
         """Add a group, or replace the record under the same id."""
-        self._changes.note(SPACES)  # which tell whom their zones are for
+        self._changes.note(SPACES)  # they show whom their zones are for
         self.groups[group.id] = group
 
     def drop_group(self, group_id: str) -> None:
@@ -207,9 +207,7 @@ class AccountStore:
             heappush(self.session_ends, (session.expires_at_ms, session.id))
 
     def drop_session(self, session: Session) -> None:
-        """Forget a session; its place in the heap is passed over when it comes up, or swept out with many
-        others.
-        """
+        """Delete a session. Its heap entry is removed lazily: skipped when popped, or in a bulk sweep."""
         self._keep_sessions(session.user_id)
         del self.sessions[session.id]
         self._sso.drop_session(session.id)
@@ -277,7 +275,7 @@ class AccountStore:
         self.calendars_by_hash[feed.secret_hash] = feed
 
     def drop_calendar(self, user_id: str, feed_id: str) -> bool:
-        """Take a calendar feed of a user away; False when there is none."""
+        """Remove a user's calendar feed; False if there is none."""
         mine = self.calendars.get(user_id, {})
         feed = mine.pop(feed_id, None)
         if feed is None:

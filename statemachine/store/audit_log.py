@@ -1,4 +1,4 @@
-"""The table of administrative acts: see `accounts/audit.py`, which says what enters it and what is forgotten."""
+"""The audit table. `accounts/audit.py` decides what is recorded and evicted."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class AuditLog:
         self.count = record.number
 
     def forget_one(self) -> None:
-        """Forget the oldest record of whoever has most; of several, of the one whose oldest is older."""
+        """Evict the oldest record of the actor with the most; on a tie, the oldest among those actors' records."""
         actor, numbers = max(self._by_actor.items(), key=lambda held: (len(held[1]), -held[1][0]))
         del self._records[numbers.popleft()]
         if not numbers:

@@ -1,4 +1,4 @@
-"""Bookings: each by its user, its user's day, its seat and its series; their histories, and what was written on them."""
+"""Bookings, indexed by user, user and day, seat and series; with their histories and notes."""
 
 from __future__ import annotations
 
@@ -126,7 +126,7 @@ class BookingStore:
         others = days.get(day, ())
         ids = (*others, booking.id)
         bookings = self.by_id
-        # By their starts, which differ on one seat: an order that does not depend on when who was moved here.
+        # Sorted by start, which is unique per seat, so the order does not depend on the order of moves.
         in_order = not others or bookings[others[-1]].start_cell < booking.start_cell
         days[intern_number(day)] = (
             ids if in_order else tuple(sorted(ids, key=lambda each: bookings[each].start_cell))
@@ -188,7 +188,7 @@ class BookingStore:
         return taken
 
     def erase(self, booking: Booking) -> None:
-        """Replace a booking by the same one of nobody, and forget its history and what was written on it, which may tell of whom it was."""
+        """Anonymise a booking, and delete its history and notes, which could identify its owner."""
         assert booking.user_id == ERASED
         before = self.by_id[booking.id]
         if before.status in LIVE:

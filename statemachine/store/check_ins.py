@@ -1,4 +1,4 @@
-"""Who has to check in, and until when. No rules here."""
+"""Pending check-ins and their deadlines. No rules here."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""The rows of a table as they were at one index, without a copy of them.
+"""A copy-on-write view of a table's rows at one index.
 
 **How.** Records never change, so what a view has to protect itself against is records being replaced or dropped. Of the large tables
 only the lists of pages are copied (`paged_list.py`): the ids of users and bookings are kept in the order in which they came;
 remembered outcomes are queues of the records themselves. Tables of few rows are listed. Before a user, a booking or the
-sessions of a user change, the tables hand every living view what it was (a *pre-image*, `pre_images.py`), and the view keeps the first it is
-given. A row of the view is its pre-image, or, where there is none, the row of the living table. No dictionary that changes is ever walked.
+sessions of a user change, the tables hand every live view what it was (a *pre-image*, `pre_images.py`), and the view keeps the first it is
+given. A row of the view is its pre-image, or, where there is none, the row of the live table. No dictionary that changes is ever walked.
 
 **Order.** It follows from the state alone, so equal states have equal snapshots. Sessions stand by their users, oldest first.
 
@@ -64,7 +64,7 @@ def pairs(rows: dict[str, int]) -> FrozenTable[tuple[str, int]]:
 
 
 def nested(rows: Mapping[Any, Mapping[Any, Row]]) -> FrozenTable[Row]:
-    """A table of few rows that stand in several dictionaries."""
+    """A small table whose rows are spread over several dictionaries."""
     return listed(chain.from_iterable(each.values() for each in rows.values()))
 
 

@@ -1,5 +1,4 @@
-"""The table of remembered outcomes: what makes a command that comes twice happen once. When to remember is decided by
-`State._decide`, for how long by `commands.KEEP_CLIENT_KEY_MS`."""
+"""Cached outcomes, which make repeated commands idempotent. `State._decide` chooses what is cached, `commands.KEEP_CLIENT_KEY_MS` for how long."""
 
 from __future__ import annotations
 
@@ -25,7 +24,7 @@ class IdempotencyStore:
         """How many more keys of clients may be remembered for a scope; 0 or less: none.
 
         A scope may have a share of what is free in all (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet
-        Switches", 1998). So the share of those who take most shrinks first, and there is always something left for who comes new.
+        Switches", 1998). So the share of those who take most shrinks first, and there is always something left for a new scope.
         """
         used = len(self.keys_by_scope.get(scope, ()))
         free = MAX_CLIENT_KEYS - len(self.client_keys)

@@ -1,4 +1,4 @@
-"""Which entry of the log last changed what people look at: so a node knows whether an answer that it has kept is still right.
+"""The log index of the last change to each view, by which a node validates cached responses.
 
 **Names.** A space on a UTC day (`day_name`), for its live bookings. A user, for their bookings and what is written on them. SPACES, for spaces and
 their seats, rules and pictures, and what groups are called. Two things of the same name do no harm: each counts as changed when the other is.
@@ -15,7 +15,7 @@ SPACES = "spaces"
 
 
 class LastChanges:
-    """The last changes. `index` is that of the entry being applied, set by whoever applies."""
+    """The last changes. `index` is that of the entry being applied, set by the applier."""
 
     __slots__ = ("_floor", "_limit", "_old", "_turned", "_young", "index")
 

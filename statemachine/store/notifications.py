@@ -1,4 +1,4 @@
-"""What people want to hear of, whom a reminder is due to, what will be told soon, and who may be mailed a code. No rules here."""
+"""Notification settings, due reminders, pending bursts and confirmation code limits. No rules here."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class NotificationStore:
             self.approvers[settings.user_id] = None
 
     def note_report(self, user_id: str, month: int) -> None:
-        """A user was told a report. That is no change of what they want: their place in the order stays."""
+        """Record that a user was sent a report. That is not a settings change: their position in the order stays."""
         self.settings[user_id] = replace(self.settings[user_id], report_month=month)
 
     def drop_settings(self, user_id: str) -> None:
@@ -56,18 +56,18 @@ class NotificationStore:
         self.approvers.pop(user_id, None)
 
     def gather(self, kind: BurstKind, of_id: str, index: int, now_ms: int) -> None:
-        """Tell of what happens from this entry on, in a while."""
+        """Collect events from this entry on, for a later notification."""
         if burst_name(kind, of_id) not in self.bursts:
             self.put_burst(Burst(kind, of_id, index, now_ms + BURST_MS))
 
     def put_burst(self, burst: Burst) -> None:
-        """Tell of it when its time has come."""
+        """Store a burst and schedule its notification."""
         name = burst_name(burst.kind, burst.of_id)
         self.bursts[name] = burst
         self._timers.set(BURST_DUE + name, burst.due_ms)
 
     def end_burst(self, name: str) -> Burst | None:
-        """Forget what was to be told, if there is anything."""
+        """Drop the pending burst, if any."""
         self._timers.cancel(BURST_DUE + name)
         return self.bursts.pop(name, None)
 

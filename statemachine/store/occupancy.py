@@ -1,4 +1,4 @@
-"""Which cells of which seat are taken: the one judge of overlap.
+"""Which cells of each seat are taken: the sole authority on overlap.
 
 For each seat and UTC day there is one integer of 288 bits; bit `i` is the cell `day * 288 + i`. It knows
 nothing of grids, zones or opening hours, so it stays right when those change. It is derived from the live
@@ -23,7 +23,7 @@ SeatDays = dict[int, int]  # UTC day -> bitmap of its taken cells
 
 
 class Occupancy:
-    """Bitmaps of all seats of all spaces. `changes` counts how often anything here has changed; `recent` tells what they were."""
+    """Bitmaps of all seats of all spaces. `changes` counts the modifications; `recent` records them."""
 
     __slots__ = ("_order", "_outages", "_spaces", "changes", "recent")
 
@@ -107,7 +107,7 @@ class Occupancy:
         self._clear(days, start_cell, end_cell)
 
     def drop_archived(self, booking: Booking) -> None:
-        """Forget the cells of a booking that leaves for the archive. They were not given back, so `recent` is not told."""
+        """Clear the cells of a booking that moves to the archive. They were not released, so `recent` is not updated."""
         self._clear(self._spaces[booking.space_id][booking.seat_id], booking.start_cell, booking.end_cell)
 
     def _clear(self, days: SeatDays, start_cell: int, end_cell: int) -> None:

@@ -1,4 +1,4 @@
-"""The outbox: sinks, what is held back for each, and what could not be delivered. No rules here."""
+"""The outbox: sinks, their pending retries and dead letters. No rules here."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""A sequence that grows at its end and shrinks at its beginning, and that can be looked at as it was.
+"""A FIFO sequence with point-in-time views.
 
 The large tables keep the order of their rows in one. A view of it is taken in time that grows with the number
 of *pages*, a thousandth of the number of items, and stays as it was: full pages never change, and the view
 notes how far the last one had been filled and where the first began.
 
-An item may also be **forgotten** before its turn. It stays where it is and is passed over, which costs nothing but the
-memory of it until its page goes; views that were taken before still show it.
+An item may also be **forgotten** out of order. It stays in place and is skipped, costing only its memory until its page is dropped; earlier
+views still show it.
 
 Full pages are tuples, because a tuple of what the garbage collector does not follow is not followed either: a
 million ids or records cost a collection nothing.
@@ -35,7 +35,7 @@ class Pages(Generic[T]):
         self._full: deque[tuple[T, ...]] = deque()
         self._tail: list[T] = []  # appended to until it is full, and never changed otherwise
         self._skip = 0  # items of the first page that have been taken
-        self._gone: set[int] = set()  # identities of items that are forgotten and still stand in a page
+        self._gone: set[int] = set()  # identities of forgotten items that are still in a page
 
     def __len__(self) -> int:
         return len(self._full) * PAGE_ITEMS + len(self._tail) - self._skip - len(self._gone)
@@ -72,11 +72,11 @@ class Pages(Generic[T]):
     def drop_first(self) -> None:
         """Take the oldest item away. A page goes when all of it has been taken."""
         if self._gone:
-            self.first()  # passes over those that are forgotten
+            self.first()  # skips forgotten items
         self._drop_oldest()
 
     def forget(self, item: T) -> None:
-        """Pass over an item from now on: this very object, which stands in the sequence once and is in nobody's way."""
+        """Skip an item from now on. It is matched by identity and must occur once in the sequence."""
         self._gone.add(id(item))
 
     def compact(self) -> None:

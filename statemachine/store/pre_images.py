@@ -1,4 +1,4 @@
-"""What a frozen view has to be told: every user, session and booking as it was, before it changes.
+"""Pre-images for frozen views: each user, session and booking as it was before a change.
 
 Whatever replaces or drops one of these first hands the old record to the views that have been taken and still live
 (`frozen_view.py`, which also says in what order rows are walked). Rows that are added need no such care.

@@ -1,4 +1,4 @@
-"""What was taken and given back lately, seat by seat: enough to say how a seat's day stood a while ago.
+"""Recent claims and releases per seat: enough to reconstruct a seat's day as it was shortly before.
 
 **Why.** "It was free when I was refused" can be answered only by looking at the seat as it was then. Replaying the log to
 that place would take as long as the log is; undoing what has happened since takes as long as little has.
@@ -21,7 +21,7 @@ RECENT_CHANGES = 65_536  # of bitmaps; older ones are forgotten, and `floor` ris
 
 
 class OccupancyHistory:
-    """The last changes. `index` is that of the entry being applied, set by whoever applies."""
+    """The last changes. `index` is that of the entry being applied, set by the applier."""
 
     __slots__ = ("_changes", "_limit", "floor", "index")
 

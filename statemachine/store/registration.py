@@ -1,4 +1,4 @@
-"""Who may make an account, and who is invited. No rules here."""
+"""The registration policy and invitations. No rules here."""
 
 from __future__ import annotations
 

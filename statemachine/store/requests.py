@@ -1,4 +1,4 @@
-"""Which bookings staff has to approve, and until when. No rules here."""
+"""Pending approvals and their deadlines. No rules here."""
 
 from __future__ import annotations
 

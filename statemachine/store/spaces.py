@@ -48,7 +48,7 @@ class SpaceStore:
         self.kiosks_by_hash[kiosk.secret_hash] = kiosk
 
     def drop_kiosk(self, space_id: str, kiosk_id: str) -> Kiosk | None:
-        """Take a screen of a space away, and return it; None when there is none."""
+        """Remove and return a space's kiosk; None if there is none."""
         there = self.kiosks.get(space_id, {})
         kiosk = there.pop(kiosk_id, None)
         if kiosk is None:
@@ -74,5 +74,5 @@ class SpaceStore:
         return True
 
     def details_of(self, space_id: str, seat_id: str) -> SeatDetails | None:
-        """What an administrator has told of a seat, or None."""
+        """The configured details of a seat, or None."""
         return self.seat_details.get(seat_name(space_id, seat_id))

@@ -1,4 +1,4 @@
-"""Identity providers, and who came in by them. No rules here."""
+"""Identity providers and their users. No rules here."""
 
 from __future__ import annotations
 

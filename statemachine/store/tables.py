@@ -4,8 +4,8 @@
 alone; every change to both goes through a method of a store, and `restore` calls the same methods, so a restored state
 cannot have indexes that a living one would not.
 
-A table and its indexes stand in the store of their subject, a module each. What concerns several stores is done here. Whom a change has
-to be shown to before it is made: `pre_images.py`.
+Each table and its indexes are in the store module of their subject. Operations that span stores are here. `pre_images.py` notifies frozen
+views before a change.
 """
 
 from __future__ import annotations
@@ -102,7 +102,7 @@ class Tables:
         self.outbox.forget_user(user_id)
 
     def find_erasing(self) -> None:
-        """Who is being erased follows from who is erased and has bookings; the order is that of the erasures."""
+        """Derive the erasures in progress from the erased users who still have bookings, in erasure order."""
         users = self.accounts.users
         erased = [user for user_id in self.bookings.by_user if not (user := users[user_id]).login_key]
         for user in sorted(erased, key=lambda user: [int(part) for part in user.revision.split(".")]):

@@ -1,4 +1,4 @@
-"""When something happens by itself, and to whom: `booking/timers.py` carries it out."""
+"""Timer deadlines and their subjects. `booking/timers.py` fires them."""
 
 from __future__ import annotations
 

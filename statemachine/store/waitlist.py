@@ -1,4 +1,4 @@
-"""Who waits for a place. No rules here."""
+"""Waitlist entries. No rules here."""
 
 from __future__ import annotations
 

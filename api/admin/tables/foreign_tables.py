@@ -1,4 +1,4 @@
-"""Tables that are imported: from CSV to rows with our names for the columns. Pure; what is wrong is told with its line.
+"""Parses imported CSV into rows with canonical column names. Pure; errors carry their line number.
 
 Besides Deskraft's own tables (`table_exports.py`), those are understood that two other systems export in English. Their columns are, in the
 versions that were read:
@@ -7,7 +7,7 @@ versions that were read:
   forms of dates of `lang/en_us.php` and `en_gb.php`. American dates have no year there: it follows from the weekday and from "Created".
 - MRBS: the report of `web/report.php`, with the headings of `web/lang/lang.en`. Dates are written out, as "09:00 - Monday 14 December 2026".
 
-A column that nobody asks for is passed over: others have many of which Deskraft knows nothing.
+Unknown columns are ignored: other systems export many that Deskraft does not use.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ NEEDED: Mapping[What, tuple[str, ...]] = {
     "bookings": ("seat", "starts", "ends"),
     "closures": ("first",),
 }
-MAX_VALUE_CHARACTERS = 100  # of a cell that is told
+MAX_VALUE_CHARACTERS = 100  # of a cell quoted in an error
 _DELIMITERS = ",;\t"
 _WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _YEARS_AHEAD = 6  # in which a date falls on each weekday at least once but for the 29th of February
@@ -109,7 +109,7 @@ class LineError(ValueError):
 
 
 def read_table(text: str, what: What) -> list[Row]:
-    """The rows of a table. Raises `LineError` when it is none, or has too many."""
+    """The rows of a table. Raises `LineError` if it is malformed or has too many."""
     lines = io.StringIO(text.removeprefix("\ufeff"), newline="").readlines()
     above, delimiter, heading = _heading(lines, what)
     names = _places(heading, what)

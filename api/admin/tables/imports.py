@@ -1,7 +1,7 @@
-"""Importing tables of people, seats and bookings: rows become one command, which the log carries out whole or not at all.
+"""Imports tables of people, seats and bookings. The rows become one command, applied atomically.
 
-Where a row is to go (which space, seat, person, instant) is found here and found again when a space has changed meanwhile, as for a single
-booking. What cannot be is told with its line. `?dry_run=true` asks the judges of the log (`statemachine.imports`) and changes nothing.
+Each row's space, seat, user and instant are resolved here, and again if a space changes meanwhile, as for a single booking. Errors carry
+their line number. `?dry_run=true` runs the state machine's validation (`statemachine.imports`) and changes nothing.
 """
 
 from __future__ import annotations
@@ -206,7 +206,7 @@ def _seats(state: State, rows: list[Row], space_id: str | None) -> Made:
 
 
 def _details(state: State, space: Space, row: Row) -> SeatDetails:
-    """A seat as the row has it; what the table does not tell stays as it is."""
+    """The seat that a row describes; fields missing from the table are unchanged."""
     name = row.get("seat")
     seat_id = _seat_id(state, space, name) or "-".join(re.findall(r"[A-Za-z0-9._]+", name))[:32].strip("-._")
     if not _SEAT_ID.fullmatch(seat_id):
@@ -322,7 +322,7 @@ def _cell(space: Space, row: Row, column: str, moment: datetime | None) -> int:
 
 
 def _whose(state: State, row: Row) -> tuple[str, str]:
-    """The user or the guest. Who is named by another system and has no account here under that login is a guest."""
+    """The user or the guest. A person from another system with no account under that login becomes a guest."""
     login = row.get("login")
     who = row.get("who")
     for text in (login, who, who.partition(" (")[0]):

@@ -1,4 +1,4 @@
-"""The commands with which everything begins and ends: register, log in, who am I, log out."""
+"""Authentication commands: `register`, `login`, `whoami`, `logout`."""
 
 from __future__ import annotations
 

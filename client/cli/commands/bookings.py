@@ -1,4 +1,4 @@
-"""The commands for more than one plain booking: several places at once, another place, a series, the history of one."""
+"""Commands for baskets, moves, series and the history of a booking."""
 
 from __future__ import annotations
 

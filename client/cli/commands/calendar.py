@@ -1,4 +1,4 @@
-"""`deskraft calendar`: secret addresses at which calendar programs read bookings, and a booking as a file for them."""
+"""`deskraft calendar`: secret feed URLs for calendar apps, and a booking as a file."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What people choose for themselves: `deskraft favourites` and `deskraft deputies`; and days off: `deskraft away`."""
+"""User preferences: `deskraft favourites` and `deskraft deputies`; and days off: `deskraft away`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`deskraft events`: what has happened, and what happens, on a terminal or line by line for programs."""
+"""`deskraft events`: past and live events, for a terminal or one per line for programs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`deskraft notifications`: what one is told by mail, and where."""
+"""`deskraft notifications`: email notification settings."""
 
 from __future__ import annotations
 

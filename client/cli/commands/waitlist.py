@@ -1,4 +1,4 @@
-"""`deskraft waitlist …`, `deskraft checkin`, `deskraft note`, and how long the seats of those who do not come are kept: `deskraft grace`."""
+"""`deskraft waitlist …`, `deskraft checkin`, `deskraft note`, and the no-show grace period: `deskraft grace`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Those who carry an event to a sink: one courier for each kind of sink.
+"""Event transports, one for each kind of sink.
 
 A courier makes **one attempt** and says how it ended; everything else is the runner's (`node/delivery/outbox.py`): which
 event, in which order, when again, how many at a time, the time limit (`DELIVERY_SECONDS`, after which the attempt is cancelled and

@@ -1,4 +1,4 @@
-"""Which couriers a node has: those that cluster.yml gives what they need, made in one place."""
+"""Builds the transports that cluster.yml configures for this node."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The courier of mails: who is told of an event, and the mail that tells them.
+"""The mail transport: finds the recipient of an event and sends the mail.
 
 Whom an event is for is a rule of the state machine (`notifications.addressee`): confirmed addresses of those who want to hear of that
 kind of event, and for a new address the code that confirms it. `mail_content` says it in words, `mime` makes it a mail, `smtp` sends it.
@@ -7,9 +7,9 @@ Here they meet.
 The standard library takes some seven milliseconds to write a mail, which is long for the event loop of the node that leads; so that is done in a
 thread, over records that nobody changes.
 
-A mail is made anew for each attempt, from the event and from what spaces and seats are called then. Its `Message-ID` is made of the event's
-place and time, so a repeat, after a failover or a lost answer, can be told from a second mail. (The place alone would come again in a
-cluster that is started over under the same name.)
+A mail is rebuilt for each attempt, from the event and from the current names of spaces and seats. Its `Message-ID` is made of the event's
+position and time, so a repeat, after a failover or a lost answer, can be distinguished from a second mail. (The position alone would recur
+in a cluster that is started over under the same name.)
 """
 
 from __future__ import annotations
@@ -87,11 +87,11 @@ class MailTransport:
         self._server = MailServer(smtp, self._sender.addr_spec)
 
     def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
-        """Whether somebody is to be told."""
+        """Whether the event has a recipient."""
         return addressee(state, place, event) is not None
 
     async def deliver(self, delivery: Delivery) -> Result:
-        """Make one attempt. What nobody is to be told (any more) is done."""
+        """Make one attempt. An event that has no recipient (any more) counts as delivered."""
         settings = addressee(delivery.state, delivery.place, delivery.event)
         if settings is None:
             return Delivered()

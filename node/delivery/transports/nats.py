@@ -181,8 +181,8 @@ class NatsTransport:
     def _refuse_plain(self, client: Client) -> None:
         """Raise _AwayError when TLS was asked for and the server does not offer it.
 
-        nats-py takes its word for it: whoever stands in between could take TLS away and be given the password. It asks for the password after
-        the server's greeting, so that is the moment to look; there is no public way to do it.
+        nats-py takes its word for it: a man in the middle could strip TLS and obtain the password. It asks for the password after
+        the server's greeting, so that is the moment to check; there is no public way to do it.
         """
         if self._needs_tls and not client._server_info.get("tls_required"):
             raise _AwayError("cannot connect: the server offers no TLS, and tls:// asks for it")

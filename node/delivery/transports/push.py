@@ -1,8 +1,8 @@
-"""The courier of notifications in browsers (Web Push): on each device that somebody has added, what others did to their bookings, and reminders.
+"""The Web Push transport: sends reminders, and changes by others to a user's bookings, to each of the user's devices.
 
-The services of the browsers' makers pass a message on without being able to read it. They may be away one by one, so no failure is the
-whole sink's. When one device has failed, all of the person's devices are told again; the message's `tag` puts it in the place of the first.
-A device that is gone (404, 410) is passed over, until its user removes it or the page adds it anew.
+Push services relay a message without being able to read it. They fail independently, so no failure affects the whole sink. If one device
+fails, the message is resent to all of the user's devices; its `tag` makes it replace the first copy. A device that is gone (404, 410) is
+skipped until its user removes it or the page registers it again.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ GONE = frozenset({404, 410})
 
 
 class PushTransport:
-    """See `transports.SinkTransport`. `contact` is the address of the page, which operators of push services are told."""
+    """See `transports.SinkTransport`. `contact` is the page's URL, sent to the push services for their operators."""
 
     def __init__(self, keys: PushKeys, contact: str, poster: WebhookPoster) -> None:
         self._keys = keys
@@ -35,11 +35,11 @@ class PushTransport:
         self._poster = poster
 
     def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
-        """Whether a device is to be told."""
+        """Whether any device is to be notified."""
         return bool(devices_told(state, place, event))
 
     async def deliver(self, delivery: Delivery) -> Result:
-        """Tell all devices at once."""
+        """Notify all devices concurrently."""
         devices = devices_told(delivery.state, delivery.place, delivery.event)
         messages = [(device, self._message(delivery, device)) for device in devices]
         sent = await asyncio.gather(
@@ -53,7 +53,7 @@ class PushTransport:
         return Retry(failed) if failed else Delivered()
 
     async def _send(self, device: Device, message: bytes, now_ms: int, state: State) -> str:
-        """Why a device could not be told; "": it was, or is gone."""
+        """Why delivery to a device failed; "" if it succeeded or the device is gone."""
         try:
             signed = self._keys.authorization(
                 device.kid, device.endpoint, self._contact, now_ms / 1000, state

@@ -1,4 +1,4 @@
-"""Messages to browsers (Web Push): encrypted for one of them (RFC 8291), and signed so that the browser's maker knows who sends (VAPID, RFC 8292).
+"""Web Push messages: encrypted for one browser (RFC 8291), and signed to identify the sender to the push service (VAPID, RFC 8292).
 
 The keys that sign are made from the members' secret, and kept as data keys. A browser subscribes to one of them, so each device remembers which.
 """

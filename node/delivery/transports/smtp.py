@@ -1,4 +1,4 @@
-"""One mail to one address over SMTP (RFC 5321), and what its end means for the outbox.
+"""Sends one mail to one address over SMTP (RFC 5321) and classifies the result for the outbox.
 
 How the connection is protected is the operator's explicit choice (`smtp.security`) and never what a server offers: with `starttls` a server
 that does not offer it gets nothing, for an attacker in between could have taken the offer away (RFC 3207, 6). Certificates and names are

@@ -1,4 +1,4 @@
-"""Where a webhook may be sent: the address in its URL, and the address that a name turns out to have.
+"""SSRF protection for webhooks: checks the address in the URL and the addresses that its host resolves to.
 
 An administrator of the coworking gives a URL, and a node inside the operator's network asks it. Without a rule that is a way to
 make the node speak to its own machine, to its neighbours or to a cloud's metadata service: server-side request forgery (OWASP
@@ -95,7 +95,7 @@ _REFUSED_V6 = tuple(
 
 
 class BadUrlError(ValueError):
-    """This URL cannot be a webhook's; the message says why in words for whoever gave it."""
+    """The URL is not allowed for a webhook; the message explains why to the user."""
 
 
 class RefusedAddressError(OSError):
@@ -115,8 +115,8 @@ class Target:
 class AllowedHosts:
     """What the operator allows: names of hosts, and addresses and networks, each on every port or on one.
 
-    A name is allowed wherever it leads. An address or a network is allowed whoever leads there; it is judged, like every
-    address, when it is connected to.
+    An allowed name may resolve to any address. An allowed address or network may be reached by any name; like every address, it is checked
+    on connect.
     """
 
     names: frozenset[tuple[str, int | None]]
@@ -242,7 +242,7 @@ def refuse_literal(target: Target, allowed: AllowedHosts) -> None:
 
 
 async def refuse_entry(target: Target, allowed: AllowedHosts, resolver: AbstractResolver) -> None:
-    """What is said at once to whoever enters a URL: raise BadUrlError when every address that it has now is refused.
+    """Early validation of an entered URL: raise BadUrlError if all addresses that it currently resolves to are refused.
 
     A kindness, not the guard: the guard is `AllowedHosts.strict_socket`. A name that has no address today may have one tomorrow.
     """

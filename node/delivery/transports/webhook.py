@@ -1,14 +1,14 @@
-"""Webhooks by the rules of Standard Webhooks 1.0: one signed POST for each event, and what an answer means.
+"""The webhook transport (Standard Webhooks 1.0): sends one signed POST per event and classifies the response.
 
 - 2xx is success, whatever the body says. 410 means that nobody wants this any more: the endpoint is disabled. Anything else is a
-  failure that is tried again, a redirect too: it is never followed, because the one who answers must not choose who is asked next.
+  failure that is retried, a redirect too: it is never followed, because the receiver must not choose the next target.
 - `webhook-id` is the event's id, the same on every attempt, so a receiver drops what it has seen. `webhook-timestamp` is the time
   of the attempt. The signature covers both and the very bytes that are sent.
 - A chat gets a line of text in the form that it takes (`chat_messages.py`), and only about what there is one for.
 - The body is otherwise a CloudEvent in structured mode (CloudEvents HTTP binding 1.0, section 3.2).
-- The receiver cannot cost more than one attempt: total time, headers and body of an answer are bounded, nothing is unpacked, no
+- The receiver cannot cost more than one attempt: total time, headers and body of an answer are bounded, nothing is decompressed, no
   cookie is kept, and nothing of the body is kept or shown.
-- Addresses are judged at the moment of connecting (addresses.py). There are two pools of connections: one that connects to the public
+- Addresses are checked on connect (`ssrf_guard.py`). There are two pools of connections: one that connects to the public
   internet only, and one for the hosts that the operator allows by name.
 """
 
@@ -169,7 +169,7 @@ class WebhookPoster:
 
 
 class WebhookTransport:
-    """Tells webhooks what they want to hear."""
+    """Delivers to webhooks the events that they subscribe to."""
 
     def __init__(self, keys: SigningKeys, poster: WebhookPoster) -> None:
         self._keys = keys
@@ -237,7 +237,7 @@ def _is_of(kind: str, wanted: Sequence[str]) -> bool:
 
 
 async def _throw_body_away(response: aiohttp.ClientResponse) -> None:
-    """Read a short body to its end, which keeps the connection; cut a long or slow one off. The status has decided already."""
+    """Drain a short body, so that the connection can be reused; abort a long or slow one. The status has already decided the result."""
     left = MAX_BODY_BYTES
     try:
         async with asyncio.timeout(BODY_SECONDS):

@@ -1,4 +1,4 @@
-"""The secrets that webhooks are signed with by the rules of Standard Webhooks 1.0.
+"""Webhook signing secrets (Standard Webhooks 1.0).
 
 No secret of an endpoint is stored anywhere. It is made from the members' shared secret (node/config/keyring.py), the endpoint's id
 and a *key name* that the replicated state keeps: the id of a line of the secret file and a random salt, `kid.salt`. So every

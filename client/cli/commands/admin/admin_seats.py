@@ -1,4 +1,4 @@
-"""The administrators' part of the `deskraft` command for the seats of a space: `deskraft space seat …`."""
+"""`deskraft space seat …`: seat administration."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Commands that keep and prove: `deskraft cluster backup` and `receipt`, `deskraft taken`; and the words of `verify`.
+"""`deskraft cluster backup` and `receipt`, `deskraft taken`, and the output of `verify`.
 
 `verify` and `restore` also read files of members, which the client cannot: they are commands of `offline`.
 """

@@ -1,4 +1,4 @@
-"""The operators' part of the `deskraft` command: looking at the cluster, and changing who belongs to it.
+"""`deskraft cluster …`: status and membership changes, for operators.
 
 Changes are asked of any node and carried out by the leader, one at a time. A refusal says what to do next. Two of them only mean
 "not yet" and are waited for: another change that is under way (a moment), and a learner that has not caught up (`promote --wait`).
@@ -108,13 +108,13 @@ def _picture(views: list[render.NodeView]) -> Group:
     silent = [Text(failure, style="dim") for failure in render.failures(views)]
     notes = [Text(f"WARNING: {warning}", style="bold red") for warning in render.warnings(views)]
     answers = [view.answer for view in views if view.answer is not None]
-    answers.sort(key=lambda seen: seen.role != "leader")  # who leads has met everybody
+    answers.sort(key=lambda seen: seen.role != "leader")  # the leader has met all peers
     programs = map(Text, render.versions(answers[0]) if answers else [])
     return Group(render.nodes_table(views), *programs, *silent, *notes)
 
 
 async def _views(client: Client) -> list[render.NodeView]:
-    """Every server asked at once, and then those that only their answers told of. Raises NoNodeAnswers."""
+    """Query all known servers concurrently, then those discovered from their responses. Raises NoNodeAnswers."""
     views: dict[str, render.NodeView] = {}
     while left := [server for server in client.servers if server not in views]:
         for view in await asyncio.gather(*(_view(client, server) for server in left)):

@@ -1,4 +1,4 @@
-"""`deskraft cluster doctor` finds what is wrong and says what to do; `deskraft cluster support` packs what somebody needs who helps."""
+"""`deskraft cluster doctor` diagnoses problems and suggests fixes; `deskraft cluster support` writes a support bundle."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ LOG_BYTES = 4 << 20  # of the end of each log
 LOOKED_AT = (
     "addresses, clocks, secrets, versions, certificates, disks, speed, files, memory, backups, time zones"
 )
-# Whoever writes a configuration, or into a log, may have put a secret there.
+# Configuration files and logs may contain secrets.
 _SECRETS = re.compile(
     r"(?P<before>\b(?:Bearer|Basic) +|//[^/\s:@]+:|(?:password|passwd|secret|token|cookie)(?!_env|_file)\w*[\"']? *[=:] *[\"']?)[^\s\"'@&,;}]+"
     r"|(?:AGE-SECRET-KEY-|eyJ|\bdk_)\S+|backup-key .*",

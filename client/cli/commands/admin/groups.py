@@ -1,4 +1,4 @@
-"""The administrators' part of the `deskraft` command for groups of people: `deskraft group …`. Zones are given to them by `deskraft space zone`."""
+"""`deskraft group …`: group administration. `deskraft space zone` assigns zones to groups."""
 
 from __future__ import annotations
 

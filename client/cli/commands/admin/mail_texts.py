@@ -1,4 +1,4 @@
-"""`deskraft mail-text …`: mails in an administrator's own words."""
+"""`deskraft mail-text …`: custom mail templates."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`deskraft service …`: accounts of programs."""
+"""`deskraft service …`: service accounts."""
 
 from __future__ import annotations
 

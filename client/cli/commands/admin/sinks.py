@@ -1,4 +1,4 @@
-"""`deskraft sink …`: where events are delivered to, how far each has come, and what it did not take, for administrators."""
+"""`deskraft sink …`: event sinks, their progress and their dead letters, for administrators."""
 
 from __future__ import annotations
 

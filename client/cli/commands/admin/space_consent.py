@@ -1,7 +1,7 @@
-"""What all changes of spaces and seats on the command line share: what becomes of accepted bookings, and how it is told.
+"""Shared by commands that change spaces and seats: handling and display of affected bookings.
 
-A change that touches accepted bookings is refused with the list of them, unless `--if-affected keep` or `cancel` says what shall
-become of them. With that word the list is looked at first and shown, and the change is made only if it is still the same then.
+A change that touches accepted bookings is refused with the list of them, unless `--if-affected keep` or `cancel` says what to do with them.
+With that option the list is first fetched and shown, and the change is made only if it is still the same then.
 """
 
 from __future__ import annotations

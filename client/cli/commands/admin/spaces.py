@@ -1,4 +1,4 @@
-"""The administrators' part of the `deskraft` command for spaces: `deskraft space …`. Seats are in `admin_seats.py`."""
+"""`deskraft space …`: space administration. Seats are in `admin_seats.py`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`deskraft webhook …`: where events are delivered to, for administrators."""
+"""`deskraft webhook …`: webhook administration."""
 
 from __future__ import annotations
 
