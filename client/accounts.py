@@ -294,7 +294,7 @@ class People:
         return await self._client.send("POST", _INVITATIONS, body, Invitation, key=key)
 
     async def withdraw_invitation(self, invitation_id: str, *, key: str | None = None) -> None:
-        """Let nobody use an invitation any more. Raises Refused: "invitation-not-found"."""
+        """Withdraw an invitation. Raises Refused: "invitation-not-found"."""
         await self._client.tell("DELETE", f"{_INVITATIONS}/{quote(invitation_id, safe='')}", None, key=key)
 
     async def audit_page(self, *, limit: int = 50, subject: str = "", cursor: str = "") -> AuditPage:

@@ -51,7 +51,7 @@ KINDS: dict[str, Kind] = {
     "not-found": Kind(404, "Not found"),
     "method-not-allowed": Kind(405, "This address does not allow that method"),
     "request-timeout": Kind(408, "The request did not arrive in time"),
-    "not-applied-yet": Kind(409, "This node has not come that far yet", "Try again later.", retry=True),
+    "not-applied-yet": Kind(409, "This node has not applied that entry yet", "Try again later.", retry=True),
     "forgotten": Kind(410, "That is too long ago", "This node remembers only the recent past."),
     "revision-changed": Kind(412, "It has changed", "`If-Match` names an older revision. Read it again."),
     "body-too-large": Kind(413, "The body is too large"),
@@ -60,7 +60,7 @@ KINDS: dict[str, Kind] = {
         "This node does not know that host name",
         "Use `public_url` of cluster.yml, or an address of a member.",
     ),
-    "https-only": Kind(421, "This node is asked by HTTPS alone", "Begin its address with https://"),
+    "https-only": Kind(421, "This node accepts only HTTPS", "Begin its address with https://"),
     "unsupported-media-type": Kind(415, "The body must be application/json"),
     "expectation-failed": Kind(417, "The expectation cannot be met"),
     "invalid-body": Kind(422, "The body is not valid"),
@@ -72,7 +72,7 @@ KINDS: dict[str, Kind] = {
     ),
     "report-too-large": Kind(422, "The report would be too large"),
     "nonexistent-time": Kind(422, "This local time does not exist on that day"),
-    "ambiguous-time": Kind(422, "This local time comes twice on that day"),
+    "ambiguous-time": Kind(422, "This local time occurs twice on that day"),
     "space-needed": Kind(422, "Name the space", "More than one space has this seat."),
     "too-many-attempts": Kind(429, "Too many failed attempts", retry=True),
     "overloaded": Kind(
@@ -100,7 +100,7 @@ KINDS: dict[str, Kind] = {
     ),
     "no-push": Kind(
         409,
-        "Browsers cannot notify anybody here",
+        "Browser notifications are not available here",
         "They subscribe to one address by HTTPS: set `public_url` in cluster.yml.",
     ),
     "no-backup-key": Kind(
@@ -118,8 +118,8 @@ KINDS: dict[str, Kind] = {
     "would-lose-quorum": Kind(409, "Without this member there would be no majority"),
     "member-exists": Kind(409, "There is already a member with this ID"),
     "address-taken": Kind(409, "Another member has this address"),
-    "too-many-members": Kind(409, "The cluster has as many members as it can"),
-    "too-many-voters": Kind(409, "The cluster has as many voters as it can"),
+    "too-many-members": Kind(409, "No more members can be added"),
+    "too-many-voters": Kind(409, "No more voters can be added"),
     "member-alive": Kind(409, "The member is running with its data"),
     "not-a-voter": Kind(409, "A learner cannot lead"),
     "change-refused": Kind(409, "The change is refused"),
@@ -192,7 +192,9 @@ KINDS: dict[str, Kind] = {
     "provider-unavailable": Kind(
         503, "The identity provider does not answer", "Try again later.", retry=True
     ),
-    "not-in-scope": Kind(403, "The access token is not for this", "Make one with the scope that is needed."),
+    "not-in-scope": Kind(
+        403, "The access token does not allow this", "Make one with the scope that is needed."
+    ),
     "too-many-tokens": Kind(409, "No more access tokens can be made", "Revoke one first."),
     "token-not-found": Kind(404, "You have no such access token"),
     "registration-closed": Kind(403, "Nobody can register here", "Ask an administrator for an account."),
@@ -303,7 +305,9 @@ KINDS: dict[str, Kind] = {
     "booking-completed": Kind(409, "The booking is over", "A completed booking cannot be cancelled."),
     "booking-requested": Kind(409, "The booking is not approved yet", "Staff has to approve it first."),
     "not-requested": Kind(
-        409, "Nothing waits for an answer", "The request was answered or cancelled, or it has lapsed."
+        409,
+        "The booking is not waiting for approval",
+        "The request was answered or cancelled, or it has lapsed.",
     ),
     "too-early-to-check-in": Kind(
         409, "It is too early to check in", "You can check in from 15 minutes before the start."
@@ -333,11 +337,11 @@ KINDS: dict[str, Kind] = {
     "person-blocked": Kind(409, "This person is blocked", "An administrator has to unblock them first."),
     "session-not-found": Kind(404, "You have no such session"),
     "unknown-group": Kind(422, "There is no such group"),
-    "group-exists": Kind(409, "There is a group of this id"),
+    "group-exists": Kind(409, "There is already a group with this ID"),
     "group-in-use": Kind(
         409, "A space keeps seats for this group", "Give its zones to other groups, or to everybody, first."
     ),
-    "too-many-groups": Kind(409, "That are too many groups", "There can be `limit` of them."),
+    "too-many-groups": Kind(409, "There are too many groups", "There can be `limit` of them."),
     "group-full": Kind(409, "The group is full", "It takes `limit` people."),
     "sink-not-found": Kind(404, "There is no such sink"),
     "not-a-webhook": Kind(409, "This sink is not a webhook", "cluster.yml says how it is reached."),

@@ -92,11 +92,11 @@ def deputies(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
 
 
 @click.command()
-@click.option("--add", multiple=True, metavar="LOGIN", help="Tell you when this person books.")
-@click.option("--remove", multiple=True, metavar="LOGIN", help="No longer tell you.")
+@click.option("--add", multiple=True, metavar="LOGIN", help="Get notified when this person books.")
+@click.option("--remove", multiple=True, metavar="LOGIN", help="Stop following this person.")
 @context.writing
 def colleagues(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
-    """Show or change whose bookings you are told of.
+    """Show or change whose bookings you follow.
 
     They have to let you see where they sit ("deskraft visibility"), and can see that you are told. For emails, add "colleagues" to what you
     get: deskraft notifications set --only.

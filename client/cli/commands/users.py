@@ -317,7 +317,7 @@ def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None)
 @click.option("--lift", is_flag=True, help="WHO can have a seat at any time again.")
 @context.writing
 def bar(who: str, begins: str | None, ends: str | None, lift: bool) -> None:
-    """Let WHO have no seat for a time.
+    """Bar WHO from having a seat for a time.
 
     It counts in all spaces. Bookings that they have stay.
 

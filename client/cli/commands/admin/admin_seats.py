@@ -119,7 +119,7 @@ def set_seat(
     floor: str | None,
     turn: int | None,
 ) -> None:
-    """Change what is known of a seat, such as its label or place.
+    """Change a seat's details, such as its label or position.
 
     New attributes replace the old ones; fields that you do not name stay.
 

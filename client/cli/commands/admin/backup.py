@@ -77,7 +77,7 @@ def _backup_to_output() -> None:
 @click.option("--off", is_flag=True, help="Make none by themselves any more.")
 @context.writing
 def backups(every: str | None, keep: int | None, folder: str | None, off: bool) -> None:
-    """Show or set when backups are made by themselves.
+    """Show or set the backup schedule.
 
     Whichever node leads writes them into that folder of its machine, encrypted for the recovery key, reads each of them
     back, and removes the oldest. A folder that all nodes see, such as a network disk, keeps them together.

@@ -416,7 +416,7 @@ def transfer(member_id: str | None) -> None:
 )
 @context.writing
 def upgrade(_what: str | None, held: bool | None) -> None:
-    """Show or hold the version that the cluster works by.
+    """Show or hold the cluster's version.
 
     It rises by itself when every member runs a program that knows the next one; from then on older programs cannot come back.
     Hold it for as long as you may want to go back.
@@ -441,7 +441,7 @@ def upgrade(_what: str | None, held: bool | None) -> None:
 @click.option("--node", "node_id", metavar="ID", type=completion.MEMBER, help="This member alone.")
 @context.writing
 def reload(node_id: str | None) -> None:
-    """Take up changed settings and secrets without a restart.
+    """Reload settings and secrets without a restart.
 
     Every member reads its cluster.yml and its secret file again, and says what it has taken up and what needs a
     restart. A file with a mistake changes nothing.

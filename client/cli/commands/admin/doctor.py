@@ -87,7 +87,7 @@ def _lines(examined: Examined, found: list[Finding]) -> Iterator[str]:
 @click.option("--force", is_flag=True, help="Replace FILE if it exists.")
 @context.everywhere
 def support(path: Path | None, config_path: Path | None, logs: tuple[Path, ...], force: bool) -> None:
-    """Pack what somebody needs to know who helps you.
+    """Write a support bundle.
 
     What the doctor finds, and what each node says of itself, of the cluster and of its work, in one archive. There
     are no bookings, no people and no secrets in it. Logs can have addresses and ids of people, so they are added

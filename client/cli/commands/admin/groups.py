@@ -65,7 +65,7 @@ def show(group_id: str) -> None:
 @click.argument("name")
 @context.writing
 def create(group_id: str, name: str) -> None:
-    """Make a group. GROUP is its id for ever, NAME is what people read.
+    """Make a group. GROUP is its permanent ID, NAME its display name.
 
     \b
     Example:
@@ -94,7 +94,7 @@ def rename(group_id: str, name: str) -> None:
 @click.argument("group_id", metavar="GROUP", type=completion.GROUP)
 @context.writing
 def remove(group_id: str) -> None:
-    """Remove GROUP; nobody is in it any more.
+    """Remove GROUP and its memberships.
 
     \b
     Example:

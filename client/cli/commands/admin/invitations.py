@@ -132,7 +132,7 @@ def add(days: int, uses: int, groups: tuple[str, ...], admin: bool, address: str
 @invitation.command("list")
 @context.everywhere
 def list_invitations() -> None:
-    """Show the invitations that work.
+    """Show the valid invitations.
 
     \b
     Example:
@@ -151,7 +151,7 @@ def list_invitations() -> None:
 @click.argument("invitation_id", metavar="ID")
 @context.writing
 def withdraw(invitation_id: str) -> None:
-    """Let nobody use an invitation any more.
+    """Withdraw an invitation.
 
     \b
     Example:

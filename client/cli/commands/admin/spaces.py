@@ -554,7 +554,7 @@ def field(
 def picture(
     space_id: str, file: Path | None, floor: str, units: int | None, save: Path | None, remove: bool
 ) -> None:
-    """Lay a picture behind the plan of a floor.
+    """Set the background picture of a floor plan.
 
     FILE is a PNG, JPEG or WebP of at most 192 KiB; the web page makes larger ones smaller, and takes SVG. The upper left corner is the place 0 0.
 

@@ -38,7 +38,7 @@ _DESCRIPTION = click.option("--description", help="A note for people.")
 @webhook.command("list")
 @context.everywhere
 def list_webhooks() -> None:
-    """List the webhooks, and how far each has come.
+    """List the webhooks and their progress.
 
     \b
     Example:
