@@ -5,6 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 
+from scripts.tools.chaos import scaled
 from scripts.tools.chaos.faults import Struck
 from scripts.tools.chaos.judge import HEALED_SECONDS, honest, in_quiet
 from scripts.tools.chaos.people import Call
@@ -53,6 +54,6 @@ def test_a_machine_that_is_too_busy_is_known_by_its_quiet_moments() -> None:
 def test_a_member_can_have_room_for_fewer_keys() -> None:
     """The module is run as it would be alone, in the same process."""
     program = "from deskraft.statemachine.store.idempotency import IdempotencyStore; print(IdempotencyStore().keys_left(''))"
-    command = [sys.executable, "-m", "scripts.tools.chaos.fewer_keys", "160", sys.executable, "-m", "timeit"]
+    command = [*scaled.command({scaled.KEYS: 160}), sys.executable, "-m", "timeit"]
     ended = subprocess.run([*command, "-n1", "-r1", program], capture_output=True, text=True, check=True)
     assert ended.stdout.startswith("10\n")

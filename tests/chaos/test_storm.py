@@ -49,6 +49,20 @@ def test_an_identity_provider_that_is_slow_down_or_lies(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.nightly
+def test_bookings_settle_while_the_archive_is_damaged(tmp_path: Path) -> None:
+    faults = ("damaged-archive", "damaged-index", "replace")
+    plan = Plan(
+        seconds=60.0,
+        faults=faults,
+        seed=seed_of_run(),
+        overlapping=False,
+        operations_per_second=60.0,
+        settle_seconds=30.0,
+    )
+    _storm(plan, tmp_path)
+
+
 def _storm(plan: Plan, tmp_path: Path) -> None:
     outcome = asyncio.run(run(plan, tmp_path))
     print(line(outcome))

@@ -8,6 +8,7 @@ person on
 4. **Members**: equal digests at the end; no traceback in a log; no member that ended by itself; descriptors and memory as before the storm.
 5. **Answers**: no 5xx but the two that the contract has.
 6. **Abuse**: while somebody means harm, at least 99.9 % of what the others ask is served.
+7. **Files**, when bookings settle: offline `verify` finds no fault in any member, nor between them.
 """
 
 from __future__ import annotations
@@ -16,9 +17,10 @@ import asyncio
 import os
 import random
 import statistics
+import time
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import accumulate
 from pathlib import Path
@@ -26,17 +28,21 @@ from typing import Any
 
 import aiohttp
 
+from deskraft.node.storage.verify import examine_directories
 from scripts.tools.chaos.faults import Struck
+from scripts.tools.chaos.faults.archive import archive_metrics
 from scripts.tools.chaos.faults.field import ABUSES, Return
-from scripts.tools.chaos.people import ATTEMPT_SECONDS, Call, Storm
+from scripts.tools.chaos.people import ATTEMPT_SECONDS, Call, Keyed, Storm
 from scripts.tools.chaos.speaking import RawPerson
 from scripts.tools.checkers.history import Listed, Operation, ReadUser
 from scripts.tools.checkers.linearizability import check_history
 from scripts.tools.checkers.sessions import check_sessions
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 from scripts.tools.cluster.raw import PASSWORD
+from scripts.tools.small_limits import limited
 
 KEYS_ASKED_AGAIN = 200
+KEY_MARGIN_SECONDS = 10.0  # before its end a key is not asked any more: the write would be carried out again
 MORE_DESCRIPTORS = 64  # than before the storm: connections that idle
 READY_AGAIN_SECONDS = 60.0  # after an hour's storm there is much to read
 MORE_MEMORY_BYTES = 192 << 20  # than when it has just begun anew from its disk; 45 MiB after an hour
@@ -70,20 +76,62 @@ class Verdict:
 
 def footing(node: NodeProcess) -> Footing:
     """Descriptors and resident memory of a running member, as Linux counts them."""
-    folder = Path("/proc") / str(node.pid)
-    pages = int((folder / "statm").read_text().split()[1])
-    return Footing(len(os.listdir(folder / "fd")), pages * os.sysconf("SC_PAGE_SIZE"))
+    return Footing(len(os.listdir(f"/proc/{node.pid}/fd")), resident_bytes(node))
 
 
-async def last_lists(
+def resident_bytes(node: NodeProcess) -> int:
+    """0 when it has ended this moment."""
+    try:
+        return int(Path(f"/proc/{node.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+    except (FileNotFoundError, ProcessLookupError):
+        return 0
+
+
+async def keys_again(
     cluster: ProcessCluster, storm: Storm, session: aiohttp.ClientSession, rng: random.Random
-) -> list[str]:
-    """Ask every node for every person's bookings, and every node for what became of some keys. What is wrong, in words."""
+) -> tuple[list[str], int]:
+    """Repeat some writes whose keys are still remembered. What is wrong, in words, and how many were asked."""
+
+    def is_kept(row: Keyed) -> bool:
+        return time.monotonic() - row.sent_at < storm.settle_seconds - KEY_MARGIN_SECONDS
+
+    wrong, asked = [], 0
+    urls = {node.id: node.url for node in cluster}
+    kept = list(filter(is_kept, storm.diary.keys))
+    by_user: dict[str, list[Keyed]] = {}
+    for row in rng.sample(kept, min(KEYS_ASKED_AGAIN, len(kept))):
+        by_user.setdefault(row.user_id, []).append(row)
+    for user_id, rows in by_user.items():
+        person, login = Auditor(storm, session, urls, user_id), storm.diary.passwords[user_id]
+        if not await person.come(login):
+            wrong.append(f"{login} cannot log in any more")
+            continue
+        for row in filter(is_kept, rows):
+            asked += 1
+            told = await person.again(rng.choice(sorted(urls)), row.path, row.body, row.key)
+            if told != row.status:
+                wrong.append(f"key {row.key} of {login} was answered {row.status}, and now {told}")
+    return wrong, asked
+
+
+async def judge_archive(
+    cluster: ProcessCluster, limits: Mapping[str, int]
+) -> tuple[list[str], dict[str, int]]:
+    """End the members and verify their files offline. What is wrong, and how many bookings there are."""
+    rows = max([(await archive_metrics(cluster, node)).get("rows", 0) for node in cluster])
+    cluster.kill_all()
+    with limited(limits):
+        examined = examine_directories([node.data_dir for node in cluster])
+    wrong = [f"verify of {each.node_id}: {fault}" for each in examined for fault in each.faults]
+    if not rows:
+        wrong.append("no booking has reached the archive")
+    return wrong, {"bookings": examined[0].bookings, "archived": rows}
+
+
+async def last_lists(cluster: ProcessCluster, storm: Storm, session: aiohttp.ClientSession) -> list[str]:
+    """Ask every node for every person's bookings. What is wrong, in words."""
     wrong: list[str] = []
     diary = storm.diary
-    by_user: dict[str, list[tuple[str, str, str, dict[str, object], str]]] = {}
-    for row in rng.sample(diary.keys, min(KEYS_ASKED_AGAIN, len(diary.keys))):
-        by_user.setdefault(row[0], []).append(row)
     held: dict[str, Counter[tuple[str, int]]] = {node.id: Counter() for node in cluster}
     urls = {node.id: node.url for node in cluster}
 
@@ -98,10 +146,6 @@ async def last_lists(
                 wrong.append(f"{node.id} does not answer the last list of {login}")
                 continue
             held[node.id].update((line.seat, line.start) for line in lines if line.status == "confirmed")
-        for _, key, path, body, status in by_user.get(user_id, ()):
-            told = await person.again(rng.choice(sorted(urls)), path, body, key)
-            if told != status:
-                wrong.append(f"key {key} of {login} was answered {status}, and now {told}")
 
     waiting = sorted(diary.passwords.items())
     for batch in _batches(waiting):

@@ -25,7 +25,7 @@ SEATS = ("S1", "S2", "S3", "S4")
 HOURS = 24
 CELL_SECONDS = 300
 SLOT_CELLS = 12
-FIRST_DAY = date(2027, 1, 4)
+FIRST_DAY = datetime.now(UTC).date() + timedelta(days=10)
 DAY_SECONDS = 15.0  # after so long people want another day
 OPERATIONS_PER_PERSON = 400  # then somebody new comes
 BEHIND_SECONDS = 1.0  # so much of the pace is made up for, no more: an outage is not followed by a flood
@@ -57,6 +57,17 @@ class Call(NamedTuple):
     write: bool
 
 
+class Keyed(NamedTuple):
+    """A write that was answered, and when its idempotency key was first sent."""
+
+    user_id: str
+    key: str
+    path: str
+    body: dict[str, Any]
+    status: str
+    sent_at: float
+
+
 @dataclass
 class Diary:
     """Everything that was seen. Times are seconds of the monotonic clock of this process."""
@@ -67,8 +78,9 @@ class Diary:
         default_factory=Counter
     )  # second -> requests, those to nodes that are down too
     passwords: dict[str, str] = field(default_factory=dict)  # user id -> login
-    keys: list[tuple[str, str, str, dict[str, Any], str]] = field(default_factory=list)
+    keys: list[Keyed] = field(default_factory=list)
     strange: list[str] = field(default_factory=list)  # answers that no document allows
+    looks_back: int = 0  # at accounts whose cancelled bookings have settled
 
     def begin(self, process: str, ask: Ask, floor: int = 0) -> int:
         """An operation is asked; its number."""
@@ -109,6 +121,7 @@ class Storm:
         self.seed = seed
         self.pause_seconds = pause_seconds
         self.began = time.monotonic()
+        self.settle_seconds = math.inf  # until a cancelled booking may be archived, and a key is forgotten
         self.stopping = asyncio.Event()
         self.up: Callable[[str], bool] = lambda _node: True
         self.short_of_room: Callable[[], bool] = lambda: False  # whether the disks are, or were a moment ago

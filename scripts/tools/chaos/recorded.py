@@ -25,7 +25,7 @@ _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
 HOUR_SECONDS = 3600
 KEPT = (
     "faults", "requests", "raw_requests", "raw_answered", "library_calls", "library_answered", "events", "webhook_deliveries",
-    "asked_per_second", "after_kill_of_leader", "after_silence_of_leader", "after_handing_over",
+    "asked_per_second", "after_kill_of_leader", "after_silence_of_leader", "after_handing_over", "memory_mib",
 )  # fmt: skip
 
 
@@ -43,6 +43,8 @@ def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
         "seed": plan["seed"],
         "overlapping": plan["overlapping"],
         "operations": result["checked"]["operations"],
+        "settle_seconds": plan["settle_seconds"],
+        "archived": result["checked"].get("archived", 0),
         **{name: result[name] for name in KEPT},
     }
     with path.open("a", encoding="utf-8") as out:
@@ -89,6 +91,10 @@ def _hour() -> str:
         f"| calls of the client library: answered | ≥ 99.99 % | {row['library_answered']:.4%} of {row['library_calls']:,} |",
         f"| violations | 0 | {': '.join([str(row['violations']), *row.get('violated', ())])} |",
     ]
+    if row.get("settle_seconds"):
+        held = ", ".join(str(at_end) for _, at_end, _ in row["memory_mib"].values())
+        how = f"{row['archived']:,} bookings archived, and keys forgotten, after {row['settle_seconds'] / 60:g} minutes"
+        lines.append(f"| memory of each member at the end; {how} | ≤ 250 MiB | {held} MiB |")
     for key, what in (
         ("after_kill_of_leader", "the leader was killed"),
         ("after_silence_of_leader", "the leader fell silent"),

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -25,6 +26,7 @@ from scripts.tools.chaos.people import (
     ATTEMPT_SECONDS,
     SPACE,
     Call,
+    Keyed,
     Made,
     No,
     Person,
@@ -39,6 +41,8 @@ STAMP_AHEAD_SECONDS = 3.0  # what estimates of other members' clocks may be wron
 SETTLE_SECONDS = 20.0
 GROWING = ("register", "book")  # what may be refused while the disks are nearly full
 SENDS_FLOOR = 0.25  # of the raw reads; linearizable reads need none, and it would hide a stale one
+LOOKS_BACK = 0.05  # of what raw people do, once they have an account that is old enough
+TOKEN_SECONDS = 600.0  # for which that of an earlier account is used: less than it lives
 
 
 def _line(booking: dict[str, Any]) -> Listed:
@@ -55,6 +59,16 @@ def _place(revision: str) -> tuple[int, int]:
     return int(index), int(position)
 
 
+@dataclass(frozen=True)
+class Account:
+    """Who a person was when they cancelled a booking."""
+
+    user_id: str
+    token: str
+    cancelled: str
+    moment: float
+
+
 class RawPerson(Person):
     """One request at a time, to a node by chance."""
 
@@ -63,6 +77,28 @@ class RawPerson(Person):
         self._session = session
         self._urls = urls
         self._token = ""
+        self._earlier: deque[Account] = deque()
+
+    async def _one(self) -> None:
+        now = time.monotonic()
+        while self._earlier and now - self._earlier[0].moment > TOKEN_SECONDS:
+            self._earlier.popleft()
+        settled = [each for each in self._earlier if now - each.moment > self.storm.settle_seconds]
+        if settled and self.rng.random() < LOOKS_BACK:
+            await self._look_back(self.rng.choice(settled))
+        else:
+            await super()._one()
+
+    async def _look_back(self, account: Account) -> None:
+        """Read a history that lies partly in the archive, and cancel once more what has settled."""
+        own = self.user_id, self._token
+        self.user_id, self._token = account.user_id, account.token
+        await self._list()
+        said = await self._write("cancel again", f"/api/v1/bookings/{account.cancelled}/cancel", {})
+        if said is not None and (said.status, said.body["status"]) != (200, "cancelled"):
+            self.storm.diary.strange.append(f"cancelling {account.cancelled} again: {said.body}")
+        self.storm.diary.looks_back += 1
+        self.user_id, self._token = own
 
     async def introduce(self, login: str) -> None:
         self.live.clear()
@@ -106,7 +142,10 @@ class RawPerson(Person):
             self.storm.diary.strange.append(f"log time is {ahead_seconds:.1f} s ahead: {booking}")
 
     async def cancel(self, booking: str) -> Made | No | None:
-        return self._made(await self._write("cancel", f"/api/v1/bookings/{booking}/cancel", {}))
+        made = self._made(await self._write("cancel", f"/api/v1/bookings/{booking}/cancel", {}))
+        if isinstance(made, Made) and not (self._earlier and self._earlier[-1].user_id == self.user_id):
+            self._earlier.append(Account(self.user_id, self._token, booking, time.monotonic()))
+        return made
 
     def _made(self, said: Said | None) -> Made | No | None:
         if said is None:
@@ -151,14 +190,16 @@ class RawPerson(Person):
     async def _write(self, kind: str, path: str, body: dict[str, Any]) -> Said | None:
         """With one key on one node after the other, until it is known what became of it."""
         key = f"{self.name}-{self.rng.getrandbits(64):x}"
-        give_up_at = time.monotonic() + SETTLE_SECONDS
+        sent_at = time.monotonic()
         for node in self._turns():
             said = await self._ask(kind, node, "POST", path, body, key)
             if said is not None and said.status < 500 and said.status not in (401, 429):
                 if kind in ("book", "cancel"):
-                    self.storm.diary.keys.append((self.user_id, key, path, body, str(said.status)))
+                    self.storm.diary.keys.append(
+                        Keyed(self.user_id, key, path, body, str(said.status), sent_at)
+                    )
                 return said
-            if time.monotonic() > give_up_at or self.storm.stopping.is_set():
+            if time.monotonic() > sent_at + SETTLE_SECONDS or self.storm.stopping.is_set():
                 return None
             await asyncio.sleep(self.rng.uniform(0.01, 0.05))
         return None

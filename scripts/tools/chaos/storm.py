@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 
 import aiohttp
 
-from scripts.tools.chaos import judge, recorded, records, targets
+from scripts.tools.chaos import judge, recorded, records, scaled, targets
 from scripts.tools.chaos.faults import FAULTS, GROUPS, ONE_MEMBER, Field, Struck, named, possible, stage_for
 from scripts.tools.chaos.faults.stage import Stage, keep_mounts_to_ourselves
 from scripts.tools.chaos.hearing import CATCH_UP_SECONDS, Receiver, hearing
@@ -50,6 +50,7 @@ LONG_SECONDS, LONG_SNAPSHOT_ENTRIES = (
 PROGRESS_SECONDS = 10.0
 SETTLE_SECONDS = 30.0
 WRITING_SHARE = 0.6  # of what people do, and a little more
+SETTLE_MINUTES = (0.5, 5.0)  # keys must outlive the retries of people, and their tokens the settling
 SPARE_KEYS = 6000  # a sixteenth of what is left must be enough for one of our people
 
 
@@ -78,6 +79,7 @@ class Plan:
     network: str = NETWORKS[0]
     warm_seconds: float = 3.0  # without faults, before and after them
     catch_up_seconds: float = CATCH_UP_SECONDS  # for readers and receivers, after the storm
+    settle_seconds: float = 0.0  # until bookings are archived and keys forgotten; 0: as in the product
 
 
 @dataclass
@@ -162,16 +164,21 @@ async def _report_progress(storm: Storm, at: Field, until: float) -> None:
         gc.freeze()
         left = max(0.0, until - time.monotonic())
         faults = len(at.struck)
-        print(f"  {len(storm.diary.calls)} requests, {faults} faults, {left:.0f} s left", flush=True)
+        held = "/".join(str(judge.resident_bytes(node) >> 20) if node.alive else "-" for node in at.cluster)
+        print(
+            f"  {len(storm.diary.calls)} requests, {faults} faults, {held} MiB, {left:.0f} s left", flush=True
+        )
 
 
-def _with_fewer_keys(plan: Plan) -> tuple[str, ...]:
-    """Members remember no more keys than people need, and some: so a flood of them has an end to reach."""
-    if "key-flood" not in plan.faults:
-        return ()
-    writes = (plan.seconds + SETTLE_SECONDS) * plan.operations_per_second * WRITING_SHARE
-    count = SPARE_KEYS + int(writes)
-    return sys.executable, "-m", "scripts.tools.chaos.fewer_keys", str(count)
+def _limits(plan: Plan) -> dict[str, int]:
+    """Those that are smaller than in the product."""
+    limits = {}
+    if plan.settle_seconds:
+        limits[scaled.ARCHIVE_AFTER_MS] = limits[scaled.KEY_LIFE_MS] = int(plan.settle_seconds * 1000)
+    if "key-flood" in plan.faults:  # no more keys than people need, and some: so a flood has an end to reach
+        seconds = (plan.settle_seconds or plan.seconds) + SETTLE_SECONDS
+        limits[scaled.KEYS] = SPARE_KEYS + int(seconds * plan.operations_per_second * WRITING_SHARE)
+    return limits
 
 
 @asynccontextmanager
@@ -180,7 +187,7 @@ async def _cluster_of(
 ) -> AsyncIterator[tuple[ProcessCluster, Network]]:
     """Members that run, and the network between them and before them."""
     often = SNAPSHOT_ENTRIES if plan.seconds <= LONG_SECONDS else LONG_SNAPSHOT_ENTRIES
-    under = (*stage.under, *_with_fewer_keys(plan))
+    under = (*stage.under, *scaled.command(_limits(plan)))
     extra = {"snapshot_every_entries": often, "outbox": {"webhook_allow": [receiver.address]}}
     start = functools.partial(
         running_cluster, folder, plan.members, spaces=[SPACE_RULES], extra=extra, environment_of=stage.environment_of
@@ -197,9 +204,10 @@ async def _cluster_of(
 
 async def run(plan: Plan, folder: Path) -> Outcome:
     """The whole storm."""
-    plan = replace(plan, faults=possible(plan.faults, plan.network))
+    plan = replace(plan, faults=possible(plan.faults, plan.network, settles=bool(plan.settle_seconds)))
     assert plan.faults, "this machine allows none of these faults"
     storm = Storm(Diary(), plan.seed, plan.people / plan.operations_per_second)
+    storm.settle_seconds = plan.settle_seconds or math.inf
     rng = random.Random(f"storm {plan.seed}")
     receiver = Receiver("127.0.0.1" if plan.network == "proxies" else HERE, free_ports(1)[0], folder)
     connector = aiohttp.TCPConnector(limit=0)
@@ -238,17 +246,22 @@ async def run(plan: Plan, folder: Path) -> Outcome:
                 if isinstance(person, LibraryPerson):
                     await person.close()
             print("  the storm is over; judging", flush=True)
+            calls = list(storm.diary.calls)
+            wrong, keys = await judge.keys_again(cluster, storm, session, rng)
             await heard.catch_up(plan.catch_up_seconds)
-        wrong: list[str] = storm.diary.strange + at.wrong
+        wrong += storm.diary.strange + at.wrong
         try:
             await cluster.wait_until_equal(SETTLE_SECONDS)
         except (AssertionError, TimeoutError) as error:
             wrong.append(f"the members do not agree after the storm: {error}")
-        calls = list(storm.diary.calls)
-        wrong += await judge.last_lists(cluster, storm, session, rng)
+        wrong += await judge.last_lists(cluster, storm, session)
         wrong += heard.judge(storm.diary.operations)
         wrong_of_members, held = await judge.judge_members(cluster, before)
         wrong += wrong_of_members
+        wrong_of_files, archive = (
+            await judge.judge_archive(cluster, _limits(plan)) if plan.settle_seconds else ([], {})
+        )
+        wrong += wrong_of_files
         honest = judge.honest(calls, at.struck)
         complaints = [served.complaint(kind) for kind, served in honest.items() if not served.enough]
         begun = [call for call in calls if call.began >= until - plan.seconds]  # not when all came at once
@@ -261,6 +274,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             )
         verdict = judge.judge_history(storm.diary.operations)
         verdict.violations += wrong
+        verdict.checked |= {"keys": keys, "looks_back": storm.diary.looks_back, **archive}
         storm.diary.calls = calls
     figures = _figures(calls, at.struck) | heard.figures() | _pace(plan, storm.diary, until)
     figures["memory_mib"] = held
@@ -346,6 +360,10 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument(
         "--rate", type=float, default=300.0, metavar="N", help="operations a second (default 300)"
     )
+    parser.add_argument(
+        "--settle-minutes", type=float, default=0.0, metavar="M",
+        help="archive bookings and forget idempotency keys after M minutes, not days; adds the faults of the archive",
+    )  # fmt: skip
     parser.add_argument("--people", type=int, default=16, metavar="N", help="clients (default 16)")
     parser.add_argument(
         "--report", type=Path, default=Path("build/chaos"), metavar="DIR",
@@ -361,7 +379,11 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument(
         "--judge", type=Path, metavar="FILE", help="judge a history.jsonl again, and nothing else"
     )
-    return parser.parse_args(argv)
+    given = parser.parse_args(argv)
+    least, most = SETTLE_MINUTES
+    if given.settle_minutes and not least <= given.settle_minutes <= min(most, given.minutes / 2):
+        parser.error(f"--settle-minutes must be from {least:g} to {most:g}, and at most half of --minutes")
+    return given
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -391,14 +413,14 @@ def main(argv: Sequence[str] | None = None) -> int:
             print(f"scripts/chaos: {why}", file=sys.stderr)
             return 2
         live_apart()
-    chosen = possible(chosen, given.network)
+    chosen = possible(chosen, given.network, settles=bool(given.settle_minutes))
     if not chosen:
         print("scripts/chaos: this machine allows none of these faults", file=sys.stderr)
         return 2
     seed = secrets.randbelow(1 << 31) if given.seed is None else given.seed
     plan = Plan(
         given.minutes * 60, given.nodes, chosen, seed, given.every, not given.one_at_a_time, given.people, given.rate,
-        network=given.network,
+        network=given.network, settle_seconds=given.settle_minutes * 60,
     )  # fmt: skip
     print(
         f"seed {seed}: {plan.members} members, {given.minutes:g} minutes, network of {plan.network}, faults {', '.join(chosen)}",
@@ -424,6 +446,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     write_report(given.report, outcome, line(outcome))
     for violation in outcome.verdict.violations[:5]:
         print(violation)
+    print(f"MiB before, at the end, and after a restart: {outcome.figures['memory_mib']}")
     print(f"report: {given.report / 'report.html'}")
     print(line(outcome))
     return 0 if outcome.verdict.ok else 1

@@ -208,7 +208,8 @@ async def run(plan: Plan, folder: Path, wheel: Path) -> Outcome:
             await person.close()
         calls = [call for call in storm.diary.calls if call.began >= began]
         await cluster.wait_until_equal()
-        wrong = await judge.last_lists(cluster, storm, session, random.Random(plan.seed))
+        wrong = await judge.last_lists(cluster, storm, session)
+        wrong += (await judge.keys_again(cluster, storm, session, random.Random(plan.seed)))[0]
         cluster.assert_no_traceback()
     verdict = judge.judge_history(storm.diary.operations)
     verdict.violations += [*storm.diary.strange, *wrong]

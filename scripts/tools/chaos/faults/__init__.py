@@ -10,6 +10,7 @@ from pathlib import Path
 from scripts.tools.chaos.faults import (
     absence,
     abuse,
+    archive,
     clocks,
     crowds,
     damage,
@@ -43,6 +44,7 @@ class Kind:
     beside: bool = True  # may strike while another lasts
     missing: Callable[[], str] = lambda: ""  # why this machine does not allow it; "" when it does
     network: str = ""  # the only one that can do it; "": each can
+    archive: bool = False  # needs bookings that settle
 
 
 FAULTS: dict[str, Kind] = {
@@ -78,6 +80,8 @@ FAULTS: dict[str, Kind] = {
     "torn-tail": Kind(damage.torn_tail),
     "damaged-journal": Kind(damage.damaged_journal, beside=False),
     "damaged-snapshot": Kind(damage.damaged_snapshot, beside=False),
+    "damaged-archive": Kind(archive.damaged_archive, beside=False, archive=True),
+    "damaged-index": Kind(archive.damaged_index, beside=False, archive=True),
     "connections": Kind(descriptors.connections, missing=missing_files),
     "no-descriptors": Kind(descriptors.no_descriptors, missing=missing_files),
     "log-in-burst": Kind(abuse.log_in_burst, beside=False, network="proxies"),
@@ -92,6 +96,7 @@ GROUPS = {  # names for several
     "clock": ("skew",),
     "disk": ("disk-full", "disks-full", "disk-error", "disk-slow", "disk-hang"),
     "damage": ("torn-tail", "damaged-journal", "damaged-snapshot"),
+    "archive": ("damaged-archive", "damaged-index"),
     "descriptors": ("connections", "no-descriptors"),
     "abuse": ABUSES,
 }
@@ -110,13 +115,15 @@ def named(words: str) -> tuple[str, ...]:
     )
 
 
-def possible(names: tuple[str, ...], network: str = "proxies") -> tuple[str, ...]:
+def possible(names: tuple[str, ...], network: str = "proxies", *, settles: bool = False) -> tuple[str, ...]:
     """Those that this machine and this kind of network allow; each of the others is said, once, and why."""
     found = []
     for name in names:
         kind = FAULTS[name]
         if kind.network not in ("", network):
             print(f"without {name}: it needs --network {kind.network}", flush=True)
+        elif kind.archive and not settles:
+            print(f"without {name}: it needs --settle-minutes", flush=True)
         elif why := kind.missing():
             print(f"without {name}: {why}", flush=True)
         else:

@@ -106,7 +106,7 @@ async def hash_flood(at: Field, seconds: float) -> None:
 
 async def key_flood(at: Field, seconds: float) -> None:
     """A few accounts write under ever new keys, as many as the cluster takes. Members remember few in such a storm
-    (`scripts.tools.chaos.fewer_keys`).
+    (`scripts.tools.chaos.scaled`).
     """
     nodes = list(at.cluster)
 
