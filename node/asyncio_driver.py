@@ -35,6 +35,7 @@ from deskraft.node.raft.membership import Configuration, Introduction, Verdict
 from deskraft.node.raft.messages import Message
 from deskraft.node.raft.program import OTHER_RULES, Program
 from deskraft.node.runtime.garbage_collector import settle
+from deskraft.node.runtime.heap import trim_heap
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.loading import Loaded, Progress, load, on_daemon_thread
 from deskraft.node.storage.snapshot_files import SnapshotHead
@@ -175,6 +176,7 @@ class Driver:
             lambda: load(config, node_id, data_dir, progress, program.versions), Loaded.close
         )
         settle()
+        trim_heap()  # the whole journal was in memory
         try:
             driver = cls(owner, config, node_id, secret, loaded, program, certificate)
         except (StorageError, OSError):

@@ -51,6 +51,7 @@ from deskraft.node.errors import FailStopError, StorageError
 from deskraft.node.member import Member
 from deskraft.node.runtime import logs
 from deskraft.node.runtime.garbage_collector import Collector
+from deskraft.node.runtime.heap import trimmed_heap
 from deskraft.node.runtime.uncaught_exceptions import fail_on_uncaught, raise_from_task
 from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.storage.loading import Progress
@@ -132,7 +133,7 @@ async def serve(
         "event=starting node=%s program=%s rules=%d-%d python=%s times=UTC",
         node_id, PROGRAM.name, PROGRAM.versions[0], PROGRAM.versions[-1], platform.python_version(),
     )  # fmt: skip
-    with Collector() as collector:
+    with trimmed_heap(), Collector() as collector:
         return await _open_and_serve(
             config, node_id, data_dir, secret, certificates, couriers, collector, watchdog, password, tracing
         )
