@@ -64,6 +64,7 @@ from deskraft.statemachine.records.waitlist import Postponed, WaitlistEntry
 from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
 from deskraft.statemachine.store.audit_log import AuditRecord
+from deskraft.statemachine.store.bookings import intern_fields
 from deskraft.statemachine.store.frozen_view import (
     FrozenTable,
     listed,
@@ -328,6 +329,8 @@ def _load_event(tables: Tables, row: FeedRow) -> None:
         and (known := tables.bookings.by_id.get(booking.id)) == booking
     ):
         event = replace(event, booking=known)
+    elif booking is not None:  # changed or archived since
+        intern_fields(booking)
     require(tables.feed.load((index, position, event)), "a feed out of order")
 
 

@@ -59,7 +59,7 @@ class BookingStore:
 
     def add(self, booking: Booking) -> None:
         """Add a booking. The caller has claimed the cells of a live one."""
-        _intern(booking)
+        intern_fields(booking)
         booking_id = booking.id
         user_id = booking.user_id
         self.by_id[booking_id] = booking
@@ -342,7 +342,7 @@ def _days(booking: Booking) -> range:
     return range(booking.start_cell // CELLS_PER_DAY, (booking.end_cell - 1) // CELLS_PER_DAY + 1)
 
 
-def _intern(booking: Booking) -> None:
+def intern_fields(booking: Booking) -> None:
     """Replace fields by equal values that other bookings share. In place, because the event and the outcome hold the same record."""
     force_setattr(booking, "space_id", intern_text(booking.space_id))
     force_setattr(booking, "seat_id", intern_text(booking.seat_id))
