@@ -1,0 +1,228 @@
+"""The upkeep of a member's archive: a disk that is full or fails, files that are not what they should be, and transfers that are cut."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import cast
+
+import pytest
+
+from deskraft.node.archive import segments
+from deskraft.node.archive.keeper import PATROL_SECONDS, ArchiveKeeper
+from deskraft.node.pipeline import Pipeline
+from deskraft.node.raft.core import Core
+from deskraft.node.raft.messages import ArchiveChunk, ArchiveWant, Message
+from deskraft.node.sequences import OnThread, Sequence
+from deskraft.node.storage.disk_space import Room
+from deskraft.statemachine.archive.rows import decode_facts
+from deskraft.statemachine.archive.settling import erase_archived
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS, SEATS, World
+from scripts.tools.simulator.disk import ROOMY_BYTES, SimDisk
+from scripts.tools.small_limits import limited
+
+FIRST, LAST = segments.name_of(0), segments.name_of(1)
+CHUNK_BYTES = 50
+
+
+@pytest.fixture(autouse=True)
+def small() -> Iterator[None]:
+    with limited(
+        {
+            "deskraft.statemachine.limits.ARCHIVE_SEGMENT_ROWS": 4,
+            "deskraft.node.archive.transfer.MIN_ARCHIVE_CHUNK_BYTES": CHUNK_BYTES,
+            "deskraft.node.archive.transfer.MAX_ARCHIVE_CHUNK_BYTES": CHUNK_BYTES,
+        }
+    ):
+        yield
+
+
+class Member:
+    """The host of a keeper, in virtual time. A row is pending for each of `ids`. What would stop a member is raised."""
+
+    def __init__(self, ids: str = "abcdef", **peers: Member) -> None:
+        self.world, self.disk, self.now = World(), SimDisk(random.Random(0)), 0.0
+        self.world.do(RaiseVersion(2))
+        self.archive = self.world.state.archive
+        self.peers = peers
+        self.lines: list[str] = []
+        self.sent: list[Message] = []
+        self.received: list[int] = []  # offsets
+        self.cut_at = -1  # the chunk at this offset is lost
+        self._running: list[Sequence] = []
+        self.room = Room(self.disk, 1 << 10, lambda: self.now, self.alarm)
+        core = cast(
+            "Core", SimpleNamespace(state=self.world.state, linked=peers, reachable=bool, applied_index=0)
+        )
+        self.keeper = ArchiveKeeper(self, self.disk, self.room, lambda: core, self._send, lambda: self.now)
+        self.pipeline = cast("Pipeline", SimpleNamespace(archive=self.keeper, core=core))
+        for name, seat in zip(ids, SEATS, strict=False):
+            self.world.booked(name, seat)
+        self.world.now_ms += 9 * DAY_MS
+        self.world.batch()
+
+    def run(self, sequence: Sequence) -> None:
+        self._running.append(sequence)
+
+    def note(self, message: str) -> None:
+        self.lines.append(message)
+
+    def alarm(self, message: str) -> None:
+        self.lines.append(message)
+
+    def _send(self, peer_id: str, message: Message) -> None:
+        if not isinstance(message, ArchiveWant):
+            self.sent.append(message)
+        elif message.offset_bytes != self.cut_at:
+            peer = self.peers[peer_id]
+            Pipeline._dispatch(peer.pipeline, "asker", message)
+            peer.work()
+            chunk = peer.sent.pop()
+            assert isinstance(chunk, ArchiveChunk)
+            self.received.append(chunk.offset_bytes)
+            self.keeper.fetcher.on_chunk(peer_id, chunk)
+
+    def work(self) -> None:
+        self._running = [each for each in self._running if _until_a_pause(each)]
+
+    def wait(self, seconds: float = 3 * PATROL_SECONDS) -> None:
+        for _ in range(int(seconds * 2)):
+            self.now += 0.5
+            self.room.note(self.room.measure())
+            self.keeper.tick(self.world.now_ms)
+            self.work()
+
+    def store(self) -> Member:
+        """As before a snapshot."""
+
+        def sequence() -> Sequence:
+            yield from self.keeper.store(self.archive.view(), self.archive.mark.rows)
+
+        self.run(sequence())
+        self.work()
+        self.archive.release(self.keeper.stored)
+        return self
+
+    def put(self, name: str, data: bytes) -> None:
+        self.disk.create(name).write(data, 0)
+
+
+def _until_a_pause(sequence: Sequence) -> bool:
+    """False when it has ended."""
+    try:
+        work = next(sequence)
+        while isinstance(work, OnThread):
+            try:
+                result = work.task()
+            except (OSError, segments.DamagedSegmentError) as error:
+                work = sequence.throw(error)
+            else:
+                work = sequence.send(result)
+    except StopIteration:
+        return False
+    return True
+
+
+def test_rows_wait_in_memory_until_there_is_room() -> None:
+    member = Member()
+    member.disk.free_for_now_bytes = 5_000
+    member.wait()
+    assert "the archive waits" in member.keeper.obstacle() and member.keeper.obstacle() in member.lines
+    assert (member.disk.names(), member.archive.pending_rows) == ([], 6)
+    member.disk.free_for_now_bytes = ROOMY_BYTES
+    member.wait()
+    assert (member.keeper.obstacle(), member.disk.names(), member.archive.pending_rows) == ("", [FIRST], 2)
+
+
+def test_nothing_is_fetched_until_there_is_room() -> None:
+    peer = Member().store()
+    member = Member("", peer=peer)
+    member.disk.full = True
+    member.keeper.want(peer.archive.view(), "peer")
+    member.wait()
+    assert not member.received
+    member.disk.full = False
+    member.wait()
+    assert member.disk.image() == peer.disk.image()
+
+
+@pytest.mark.parametrize(("fault", "error"), [("full", "No space"), ("failing", "Input/output")])
+def test_a_failed_write_stops_the_member_and_spares_the_old_file(fault: str, error: str) -> None:
+    member = Member("abc")
+    member.disk.restore(before := Member("ab").store().disk.image())
+    setattr(member.disk, fault, True)
+    with pytest.raises(OSError, match=error):
+        member.store()
+    member.disk.crash(machine=True)
+    assert (member.keeper.stored, member.disk.peek(FIRST)) == (0, before[FIRST])
+
+
+@pytest.mark.parametrize(
+    "why", ["is missing", "does not begin like", "of another cluster", "an older copy", "cannot be read"]
+)
+def test_a_bad_file_is_named_and_repaired(why: str) -> None:
+    member = Member(peer=Member().store()).store()
+    sound = member.disk.image()
+    if why == "is missing":
+        member.disk.remove(LAST)
+    elif why == "cannot be read":
+        member.disk.unreadable = True
+    else:
+        ids = {"of another cluster": "uvwxyz", "an older copy": "abcde"}.get(why)
+        member.put(LAST, Member(ids).store().disk.peek(LAST) if ids else b"garbage")
+    member.wait()
+    alarm, note = member.lines
+    assert alarm.startswith(LAST) and why in alarm
+    assert (note, member.disk.image()) == (f"{LAST} is sound again", sound)
+
+
+def test_bad_files_of_peers_are_refused_until_an_operator_brings_one() -> None:
+    member = Member(
+        foreign=Member("uvwxyz").store(), behind=Member("abcde").store(), empty=Member("")
+    ).store()
+    sound = member.disk.peek(LAST)
+    member.disk.remove(LAST)
+    member.wait()
+    assert len({line for line in member.lines if "was refused" in line}) == 2
+    assert (list(member.keeper.damaged), member.disk.names()) == ([1], [FIRST])
+    member.put(LAST, sound)
+    member.wait()
+    assert not member.keeper.damaged
+
+
+def test_a_damaged_last_file_holds_up_snapshots_until_it_is_repaired() -> None:
+    member = Member().store()
+    row = segments.load(member.disk, member.archive.view(), 0)[0]
+    member.archive.append(row, decode_facts(row.facts))
+    member.disk.remove(LAST)
+    assert (member.store().keeper.stored, member.keeper.obstacle()) == (6, f"{LAST} is missing")
+    member.peers["peer"] = Member()  # which has these rows in memory only
+    member.wait()
+    assert (member.keeper.obstacle(), member.store().keeper.stored) == ("", 7)
+
+
+@pytest.mark.parametrize("grows", [False, True])
+def test_a_cut_transfer_resumes_within_a_segment_unless_that_has_changed(grows: bool) -> None:
+    peer = Member("abc").store()
+    member = Member("", peer=peer)
+    member.cut_at = 2 * CHUNK_BYTES
+    member.keeper.want(peer.archive.view(), "peer")
+    member.wait()
+    assert (member.received, member.keeper.stored) == ([0, CHUNK_BYTES], 0)
+    member.cut_at = -1
+    member.peers["peer"] = Member("abcd" if grows else "abc").store()
+    member.wait()
+    assert member.received.count(0) == 1 + grows
+    assert member.disk.image() == peer.disk.image()
+
+
+def test_a_copy_from_before_an_erasure_is_redacted_again() -> None:
+    member = Member()
+    erase_archived(member.world.state, "ann")
+    redacted = member.store().disk.image()
+    member.disk.restore(Member().store().disk.image())
+    assert member.disk.image() != redacted
+    member.wait()
+    assert member.disk.image() == redacted
