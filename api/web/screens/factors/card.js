@@ -103,7 +103,7 @@ async function enrol(kind, own, onAdded) {
     send: say("join.next"),
     content: [
       labelled(say("factors.name"), name),
-      own.password_needed && labelled(say("account.password"), password.field),
+      own.password_needed && labelled(say("factors.password"), password.field),
       !own.items.length && el("p", { class: "quiet", text: say("factors.first") }),
     ],
     work: async () => {
@@ -127,7 +127,7 @@ function scan(title, setup, add) {
     content: [
       el("p", { text: say("factors.scan") }),
       el("a", { href: setup.qr.link }, qrCode({ ...setup.qr, link: say("factors.open") })),
-      el("p", {}, el("code", { text: setup.secret.match(/.{4}/g).join(" ") })),
+      el("p", { class: "factor-secret" }, el("code", { text: setup.secret.match(/.{4}/g).join(" ") })),
       labelled(say("factors.appCode"), code),
     ],
     work: () => add(setup, { code: code.value }),
@@ -151,7 +151,7 @@ function showCodes({ recovery_codes: codes }) {
       el("p", { text: say("factors.codesHint") }),
       el(
         "ul",
-        {},
+        { class: "factor-secret" },
         codes.map((text) => el("li", {}, el("code", { text }))),
       ),
     ),

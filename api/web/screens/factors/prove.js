@@ -2,7 +2,7 @@
 
 import { ask, factors } from "../../lib/api.js";
 import { labelled } from "../../lib/components.js";
-import { el } from "../../lib/dom.js";
+import { byId, clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { BROWSER, Dismissed, signIn } from "../../lib/session.js";
 import { busy, dialog, problemText } from "../../lib/ui.js";
@@ -27,9 +27,11 @@ export const codeInput = (more = {}) =>
 /** A dialog that stays until `send` has taken a code or a passkey. Resolves with false when it is closed before. */
 async function prove(hint, readOptions, send) {
   const { totp, passkey } = await readOptions();
+  const usable = passkey && worksHere(passkey.rpId);
+  clear(byId("toasts")); // they would move into the dialog
   const code = codeInput();
   const notice = el("p", { class: "problem", role: "alert" });
-  const submit = el("button", { type: "submit", class: totp ? "main" : "", text: say("factors.confirm") });
+  const submit = el("button", { type: "submit", class: usable ? "" : "main", text: say("factors.confirm") });
   const attempt = (button, proof) =>
     busy(button, async () => {
       notice.textContent = "";
@@ -42,7 +44,6 @@ async function prove(hint, readOptions, send) {
         code.select();
       }
     });
-  const usable = passkey && worksHere(passkey.rpId);
   const byPasskey = el("button", { type: "button", class: "main", text: say("app.passkey") });
   // A new challenge each time: the dialog may have been open for long.
   byPasskey.addEventListener("click", () =>
