@@ -21,6 +21,13 @@ def test_no_proof_counts_twice(broken: bool, monkeypatch: pytest.MonkeyPatch) ->
     assert bool(alone.product.complaints(alone.state)) == broken
 
 
+def test_a_policy_that_binds_nobody_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(factor_checks, "must_enrol", lambda *_: False)
+    alone = Alone(1, second_factors=True, front_desk=True)
+    alone.run(10.0)
+    assert any("without a factor" in each for each in alone.product.complaints(alone.state))
+
+
 @pytest.mark.nightly
 @pytest.mark.parametrize("seed", range(3))
 def test_nor_in_a_cluster_with_faults(seed: int) -> None:

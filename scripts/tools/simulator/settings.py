@@ -39,6 +39,7 @@ FRONT_DESK_SHARE = 0.5  # of the worlds with the whole product; the others stay 
 PROGRAMS_SHARE = 0.25  # of the worlds with the whole product: those with service accounts
 QUOTAS_SHARE = 0.5  # the same
 VISITORS_SHARE = 0.3  # of the worlds from FIRST_VISITORS_SEED on
+FACTORS_SHARE = 0.4  # of those with the whole product among them
 FIRST_VISITORS_SEED = 6_000_000  # lower seeds are in the corpus, and keep their worlds
 ARCHIVES_SHARE = 0.4  # of the worlds; the others stay as they were
 PRODUCT_SHARE = 0.5  # of the seeds, those in whose worlds the whole product is used
@@ -76,7 +77,7 @@ class Settings:
     visitors_every_seconds: float | None = None  # how often something of single sign-on happens
     programs: bool = False  # and service accounts
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
-    second_factors: bool = False  # its regulars have some: see `factors`
+    second_factors: bool = False  # its people have some, at times by a policy: see `factors`
     few_voters: bool = False  # operators go below three voters; then one wrong clock may be a majority
     sinks: bool = False  # events are told to sinks that fail, hang and recover: see `outbox`
     limits: Limits = PATIENCE  # of what may wait for a disk
@@ -134,6 +135,8 @@ class Settings:
             visitors_every_seconds=0.5
             if seed >= FIRST_VISITORS_SEED and stream(seed, "visitors drawn").random() < VISITORS_SHARE
             else None,
+            second_factors=seed >= FIRST_VISITORS_SEED
+            and stream(seed, "factors drawn").random() < FACTORS_SHARE,
             programs=stream(seed, "programs drawn").random() < PROGRAMS_SHARE,
             quotas=stream(seed, "quotas drawn").random() < QUOTAS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,

@@ -3,26 +3,40 @@
 from __future__ import annotations
 
 import random
+from collections import Counter
+from collections.abc import Iterator
 
 from msgspec.structs import replace
 
 from deskraft.statemachine.commands import OpenSession
+from deskraft.statemachine.events.accounts import RoleChanged, StaffChanged
 from deskraft.statemachine.limits import RECOVERY_CODES
 from deskraft.statemachine.records import FactorProof
 from deskraft.statemachine.records.factors import (
     AddFactor,
     Factor,
+    FactorsChanged,
     Passkey,
     PasskeyLogIn,
     RemoveFactor,
     RenewRecoveryCodes,
+    RequiredOf,
+    RequireFactors,
     ResetFactors,
     StepUp,
     UserFactors,
 )
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.clients import Operation
-from scripts.tools.simulator.workloads.people import Chosen
+from scripts.tools.simulator.workloads.people import DEPUTY, HEAD, Chosen
+
+POLICIES: tuple[RequiredOf, ...] = (
+    "nobody",
+    "admins",
+    "staff",
+)  # not "everybody": plain clients cannot enrol
+WITHOUT_FACTOR = ("log-in", "add-factor", "change-password", "log-out-everywhere", "erase")
+WITHOUT_SESSION = ("add-data-key", "rewrap", "renew-key")  # what nodes do by themselves
 
 
 def with_proof(chosen: Chosen, state: State, dice: random.Random) -> Chosen:
@@ -41,14 +55,16 @@ def with_proof(chosen: Chosen, state: State, dice: random.Random) -> Chosen:
 
 
 def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
-    """What a regular does about their factors, or somebody else about those of the first regular."""
-    if user_id not in regulars:
+    """What somebody does about factors. The head adds none: that would end the sessions of other workloads."""
+    if user_id == HEAD:
         return "reset-factors", ResetFactors(regulars[0])
     own, roll = state.accounts.factors.get(user_id), dice.random()
     hashes = tuple(f"{name}.{number}".encode() for number in range(RECOVERY_CODES))
     if own is None or roll < 0.1:
         kinds = Factor(name, name, b"seed", None), Factor(name, name, b"", Passkey(b"id", b"key", 0))
         return "add-factor", AddFactor(dice.choice(kinds), hashes)
+    if user_id == DEPUTY and roll > 0.5:
+        return "factor-policy", RequireFactors(dice.choice(POLICIES))
     if roll < 0.25:
         return "remove-factor", RemoveFactor(dice.choice(own.factors).id)
     if roll < 0.35:
@@ -72,3 +88,33 @@ def complaints(operations: list[Operation]) -> list[str]:
     ]
     proofs = [each for each in accepted if each is not None]
     return [f"{each} was accepted twice" for each in dict.fromkeys(proofs) if proofs.count(each) > 1]
+
+
+def policy_complaints(operations: list[Operation], state: State) -> Iterator[str]:
+    """Nobody changed anything without a factor that the policy wanted at that place of the log."""
+    policies = {
+        (each.index, each.position): each.detail
+        for each in state.audit.newer(0)
+        if each.what == "factors-required"
+    }
+    askers: dict[
+        tuple[int, int], list[Operation]
+    ] = {}  # who changes nothing is told the place of the next change
+    for each in operations:
+        if each.outcome is not None and each.outcome.ok and each.kind not in WITHOUT_FACTOR + WITHOUT_SESSION:
+            askers.setdefault((each.outcome.index, each.outcome.position), []).append(each)
+    policy, roles, is_staff, held = "nobody", {HEAD: "admin"}, dict[str, bool](), Counter[str]()
+    for index, position, event in state.feed.after((0, 0), len(state.feed)):
+        for each in askers.get((index, position), ()) if policy != "nobody" else ():
+            wanted = roles.get(each.user) == "admin" or (policy == "staff" and is_staff.get(each.user))
+            if wanted and not held[each.user]:
+                yield f"{each.user} did {each.kind} at {index}.{position} without a factor"
+        policy = policies.get((index, position), policy)
+        if isinstance(event, RoleChanged):
+            roles[event.user_id] = event.role
+        elif isinstance(event, StaffChanged):
+            is_staff[event.user_id] = bool(event.staff_of)
+        elif isinstance(event, FactorsChanged):
+            held[event.user_id] += {"added": 1, "removed": -1, "reset": -held[event.user_id]}.get(
+                event.what, 0
+            )

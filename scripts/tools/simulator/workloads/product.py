@@ -219,4 +219,5 @@ class Product:
             *complaints(self.acts, state, bookings),
             *token_complaints(self.acts, state),
             *factors.complaints([act.operation for act in self.acts]),
+            *factors.policy_complaints([act.operation for act in self.acts], state),
         ]
