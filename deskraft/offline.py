@@ -1,4 +1,4 @@
-"""The commands that read and make files of members: `deskraft init`, `deskraft cluster verify`, `restore`, `recover` and `certs`.
+"""The commands that read and make files of members: `deskraft init`, `deskraft cluster verify`, `restore`, `recover`, `recovery-code` and `certs`.
 
 They belong to the server's rooms, since they replay with the code that runs; `console` puts them into the client's group.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -419,5 +420,40 @@ def _agreed(config: Config, survivor: Survivor) -> bool:
     return click.confirm(question, err=True)
 
 
-CLUSTER_COMMANDS = (verify, restore, recover, certs)
+@click.command("recovery-code")
+@click.argument("login")
+@click.option("--secret-file", required=True, type=click.Path(path_type=Path), help="The members' secret.")
+@context.everywhere
+def recovery_code(login: str, secret_file: Path) -> None:
+    """Let in an administrator who lost all factors.
+
+    Prints a code that is typed after the password, instead of a recovery code. No node is asked, so
+    LOGIN is not looked up.
+
+    \b
+    Example:
+      deskraft cluster recovery-code admin --secret-file /etc/deskraft/secret
+    """
+    from deskraft.api.auth.login_names import canonical_login
+    from deskraft.api.core.problems import Refusal
+    from deskraft.api.factors import operator_codes
+    from deskraft.node.config.keyring import Keyring, SecretError
+
+    try:
+        code = operator_codes.make(
+            Keyring.load(secret_file), canonical_login(login)[1], int(time.time() * 1000)
+        )
+    except SecretError as error:
+        context.fail(str(error))
+    except Refusal:
+        context.fail(f"{login!r} is not a login")
+    context.show(
+        {"code": code},
+        code,
+        hint=f"It works once, for {operator_codes.VALID_MS // 60_000} minutes, if {login} is an administrator. "
+        "Log in with it, then at once run: deskraft factor codes",
+    )
+
+
+CLUSTER_COMMANDS = (verify, restore, recover, recovery_code, certs)
 COMMANDS: dict[str, click.Command] = {"init": init}

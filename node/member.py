@@ -30,6 +30,7 @@ from deskraft.node.replica import (
     OverloadedError,
     Statistics,
     UnavailableError,
+    node_key,
 )
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.backup import BackupHead
@@ -253,7 +254,7 @@ class Member:
         plain = Envelope(
             request_id,
             scope,
-            f"node:{request_id:x}" if key is None else key,
+            node_key(request_id) if key is None else key,
             fingerprint,
             KEEP_NODE_KEY_MS if key is None else KEEP_CLIENT_KEY_MS,
             self._driver.core.now_ms() + int(timeout_seconds * 1000) + DEADLINE_SLACK_MS,

@@ -211,3 +211,8 @@ class Replica(Protocol):
     def statistics(self) -> Statistics:
         """Counters and gauges now."""
         ...
+
+
+def node_key(request_id: int) -> str:
+    """The idempotency key of a request that has none. It has no fingerprint, so no client may name it: their keys are printable."""
+    return f"node\t{request_id:x}"

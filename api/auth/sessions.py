@@ -145,7 +145,8 @@ async def _log_in(context: RequestContext, body: SignInBody, login_key: str, att
     outcome = await context.execute(
         command, scope=f"login:{login_key}", key=context.idempotency_key(), body=body, session_id=""
     )
-    if outcome.code == "factor-needed":
+    # A success that is remembered from before the first factor may be the session that added it.
+    if outcome.code == "factor-needed" or (outcome.ok and user.id in services.replica.state.accounts.factors):
         attempt.succeeded()
         raise factor_needed(services, user.id, command)
     return outcome

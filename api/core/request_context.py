@@ -33,6 +33,7 @@ from deskraft.api.security.origins import origin_of
 from deskraft.api.services import Services
 from deskraft.node.archive.turns import CALLER
 from deskraft.statemachine.accounts.factor_checks import must_enrol, must_step_up
+from deskraft.statemachine.accounts.factors import is_sensitive
 from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.outcomes import Outcome
@@ -302,6 +303,9 @@ class RequestContext:
         """Have the command carried out once; refusals that mean "not now" for every call are raised."""
         if self._identity is not None:
             self._refuse_replaced(self._identity)
+            state = self.services.replica.state
+            if key is not None and scope in state.accounts.factors and is_sensitive(state, scope, command):
+                await self._refuse_stale_repetition(self._identity, key)
         self.stage = "writing"
         outcome = await self._execute(command, scope, key, body, session_id)
         self.stage = "written" if outcome.ok else "waiting"
@@ -328,6 +332,14 @@ class RequestContext:
         if not outcome.ok:
             raise Refusal(outcome.code)
         return outcome
+
+    async def _refuse_stale_repetition(self, identity: Identity, key: str) -> None:
+        """The log repeats an answer without looking at the session, and that of a sensitive command may show a secret. Raises `Refusal`."""
+        state = await self.read_state()
+        if state.outcome_of(identity.user_id, key) is not None:
+            user = self.user_of(state, identity)
+            if must_step_up(state, user.id, identity.session_id, self.services.replica.now_ms()):
+                raise Refusal("step-up-needed")
 
     def _refuse_replaced(self, identity: Identity) -> None:
         """The log knows of sessions and not of tokens: whether a refresh has ended this one is judged here. Raises `Refusal`."""

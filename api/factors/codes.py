@@ -10,6 +10,7 @@ import secrets
 
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
+from deskraft.api.factors import operator_codes
 from deskraft.api.keys.upkeep import encrypted
 from deskraft.node.config import data_keys
 from deskraft.node.config.derived_secrets import hash_of
@@ -54,9 +55,15 @@ async def sealed_seed(context: RequestContext, user_id: str, seed: bytes) -> byt
 
 def proof_of(context: RequestContext, own: UserFactors, code: str) -> FactorProof:
     """What a typed code claims; a wrong one of six digits names no factor. Raises `Refusal`."""
+    services = context.services
+    user = services.replica.state.accounts.users[own.user_id]
+    made_ms = operator_codes.made_at_ms(
+        services.secret, user.login_key, _plain(code), services.replica.now_ms()
+    )
+    if made_ms is not None and user.role == "admin":
+        return FactorProof("operator-code", counter=made_ms)
     if not re.fullmatch("[0-9]{6}", _plain(code)):
         return FactorProof("recovery-code", code_hash=recovery_hash(code))
-    services = context.services
     seeds = {
         each.id: data_keys.decrypt(services.secret, services.replica.state, each.seed, f"totp {own.user_id}")
         for each in own.factors

@@ -19,7 +19,7 @@ from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.factors import codes, passkeys
-from deskraft.api.factors.pending import PendingLogIn
+from deskraft.api.factors.pending import PENDING_MS, PendingLogIn
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.sso import tickets
 from deskraft.statemachine.accounts.factor_checks import is_valid, next_code_ms
@@ -121,7 +121,7 @@ def _options(context: RequestContext, own: UserFactors | None, session_id: str) 
 
 def _pending(context: RequestContext, ticket: str) -> PendingLogIn:
     pending = tickets.read(context.services, ticket, PendingLogIn)
-    if pending is None or pending.user_id not in context.services.replica.state.accounts.factors:
+    if pending is None or not pending.holds(context.services.replica.state):
         raise Refusal("ticket-ended")
     return pending
 
@@ -158,6 +158,10 @@ async def _open_session(context: RequestContext, body: FactorLogInBody) -> Sessi
         if outcome.code != "wrong-factor":  # the rule has recorded that
             context.note_failure("log-in-failed", user.id, outcome.code)
         raise Refusal(outcome.code)
+    if outcome.result.created_at_ms + PENDING_MS <= context.services.replica.now_ms():
+        raise Refusal(
+            "ticket-ended"
+        )  # a key is remembered for a day; a recorded request must not work so long
     return outcome.result
 
 

@@ -145,12 +145,16 @@ async def _with_recovery_codes(
     context: RequestContext, body: Body, factor: Factor | None = None
 ) -> web.Response:
     """Add a factor, or without one renew the codes. Answers with those of this request's codes that the log has taken."""
+    state, user_id = await context.read_state(), context.identity().user_id
+    before = state.accounts.factors.get(user_id)
     made = {codes.recovery_hash(each): each for each in codes.recovery_codes(context)}
+    if before and not made.keys().isdisjoint(before.recovery_hashes) and not is_repeated(context, user_id):
+        raise Refusal("key-reused")  # the log has forgotten the key, and the new codes would be the old ones
     hashes = tuple(made)[:RECOVERY_CODES]
     outcome = await context.carry_out(
         RenewRecoveryCodes(hashes) if factor is None else AddFactor(factor, hashes), body
     )
-    own = context.services.replica.state.accounts.factors.get(context.identity().user_id)
+    own = context.services.replica.state.accounts.factors.get(user_id)
     taken = [made[each] for each in own.recovery_hashes if each in made] if own else []
     return json_answer(RecoveryCodesView(taken), outcome.index)
 

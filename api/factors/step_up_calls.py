@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-# No command stands for these, so the node judges them. Access tokens pass: making one needed a step-up, and backups run unattended.
+# The node judges these. Access tokens pass: making one needed a step-up, and backups run unattended.
 JUDGED_BY_NODE = frozenset({
     "GET /api/v1/cluster/backup",
     "GET /api/v1/admin/export",
@@ -14,14 +14,19 @@ JUDGED_BY_NODE = frozenset({
     "POST /api/v1/cluster/members/{id}/replace",
     "DELETE /api/v1/cluster/members/{id}",
     "POST /api/v1/me/factor-setup",
+    "POST /api/v1/admin/webhooks",  # an export that outlives the session
+    "PATCH /api/v1/admin/webhooks/{webhook_id}",
 })  # fmt: skip
 
-# The calls of `statemachine.accounts.factors.NEED_STEP_UP`, for the OpenAPI document. Access tokens do not pass.
+# The calls of `statemachine.accounts.factors.is_sensitive`, for the OpenAPI document. Access tokens do not pass.
 JUDGED_BY_LOG = frozenset({
     "POST /api/v1/me/factors",
     "DELETE /api/v1/me/factors/{factor_id}",
     "POST /api/v1/me/recovery-codes",
     "POST /api/v1/me/tokens",
+    "PUT /api/v1/me/notifications",
+    "DELETE /api/v1/me/identities/{provider}",
+    "DELETE /api/v1/admin/service-accounts/{user_id}",
     "POST /api/v1/admin/service-accounts",
     "POST /api/v1/admin/service-accounts/{user_id}/tokens",
     "PUT /api/v1/admin/factor-policy",
@@ -36,6 +41,8 @@ JUDGED_BY_LOG = frozenset({
     "POST /api/v1/admin/keys/rotate",
     "POST /api/v1/admin/webhooks/{webhook_id}/rotate",
     "PUT /api/v1/admin/sso/providers/{provider}",
+    "DELETE /api/v1/admin/sso/providers/{provider}",
+    "DELETE /api/v1/admin/sso/providers/{provider}/users/{user_id}",
     "PUT /api/v1/admin/sso/break-glass",
     "POST /api/v1/admin/sso/applicants/{applicant_id}/approve",
     "DELETE /api/v1/admin/sso/applicants/{applicant_id}",

@@ -64,6 +64,8 @@ def is_valid(own: UserFactors, proof: FactorProof) -> bool:
     """Whether the proof is of one of these factors, and was not used before."""
     if proof.method == "recovery-code":
         return proof.code_hash in own.recovery_hashes
+    if proof.method == "operator-code":
+        return max(own.operator_code_ms, own.factors[0].created_at_ms) < proof.counter < MAX_COUNTER
     return any(
         (each.id, each.kind) == (proof.factor_id, proof.method)
         and each.next_counter <= proof.counter < MAX_COUNTER
@@ -94,6 +96,9 @@ def admit(
         own = replace(
             own, recovery_hashes=tuple(each for each in own.recovery_hashes if each != proof.code_hash)
         )
+        context.record(FactorsChanged(user_id, "recovery-code-used", user_id, now_ms))
+    elif proof.method == "operator-code":
+        own = replace(own, operator_code_ms=proof.counter)
         context.record(FactorsChanged(user_id, "recovery-code-used", user_id, now_ms))
     else:
         own = replace(

@@ -7,9 +7,9 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts import administration, audit, factor_checks, users
 from deskraft.statemachine.accounts.sso import noted
 from deskraft.statemachine.booking.policies import is_administrator
-from deskraft.statemachine.commands import Envelope
+from deskraft.statemachine.commands import Command, Envelope
 from deskraft.statemachine.commands.accounts import ResetPassword, SetRole, SetStaff
-from deskraft.statemachine.commands.delivery import RotateWebhook
+from deskraft.statemachine.commands.delivery import RotateWebhook, SetNotifications
 from deskraft.statemachine.limits import (
     MAX_ENROLLED_USERS,
     MAX_FACTORS_PER_USER,
@@ -19,7 +19,7 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.records import NO_PASSWORD
-from deskraft.statemachine.records.access_tokens import AddServiceAccount, MakeToken
+from deskraft.statemachine.records.access_tokens import AddServiceAccount, MakeToken, RemoveServiceAccount
 from deskraft.statemachine.records.backups import ScheduleBackups
 from deskraft.statemachine.records.factors import (
     AddFactor,
@@ -35,7 +35,13 @@ from deskraft.statemachine.records.factors import (
 )
 from deskraft.statemachine.records.key_ring import RotateSigningKey
 from deskraft.statemachine.records.registration import DeleteAccount, Invite
-from deskraft.statemachine.records.sso import AnswerApplicant, PutProvider, SetBreakGlass
+from deskraft.statemachine.records.sso import (
+    AnswerApplicant,
+    PutProvider,
+    RemoveProvider,
+    SetBreakGlass,
+    UnlinkIdentity,
+)
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 BEFORE_ENROLMENT = administration.WITH_ONE_TIME_PASSWORD | {AddFactor}
@@ -43,7 +49,16 @@ NEED_STEP_UP = frozenset({
     AddFactor, RemoveFactor, RenewRecoveryCodes, ResetFactors, RequireFactors, MakeToken, AddServiceAccount,
     DeleteAccount, SetRole, SetStaff, ResetPassword, RotateSigningKey, RotateWebhook, ScheduleBackups,
     PutProvider, SetBreakGlass, AnswerApplicant,  # these make administrators, or give accounts away
+    RemoveProvider, UnlinkIdentity, RemoveServiceAccount,  # these lock out for good
 })  # fmt: skip
+
+
+def is_sensitive(tables: Tables, user_id: str, command: Command) -> bool:
+    """Whether the command needs a step-up."""
+    if isinstance(command, SetNotifications):  # the address gets the warnings, and can reset the password
+        before = tables.notifications.settings.get(user_id)
+        return command.address != ("" if before is None else before.address)
+    return type(command) in NEED_STEP_UP or (isinstance(command, Invite) and command.role == "admin")
 
 
 def why_not(tables: Tables, envelope: Envelope) -> Code | None:
@@ -51,7 +66,7 @@ def why_not(tables: Tables, envelope: Envelope) -> Code | None:
     command, user_id = envelope.command, envelope.scope
     if factor_checks.must_enrol(tables, user_id):
         return None if type(command) in BEFORE_ENROLMENT else "factor-setup-needed"
-    sensitive = type(command) in NEED_STEP_UP or (isinstance(command, Invite) and command.role == "admin")
+    sensitive = is_sensitive(tables, user_id, command)
     if sensitive and tables.accounts.factor_policy and user_id in tables.accounts.services:
         return "step-up-needed"  # else its token alone could make an administrator
     if sensitive and factor_checks.must_step_up(tables, user_id, envelope.session_id, tables.now_ms):

@@ -132,9 +132,12 @@ class Group(Record, frozen=True):
 
 
 class FactorProof(Record, frozen=True):
-    """What a node has verified of a second factor. `counter` is the time step of a code, or the log index at which a challenge was made."""
+    """What a node has verified of a second factor.
 
-    method: Literal["totp", "passkey", "recovery-code"]
+    `counter` is the time step of an app's code, the log index at which a challenge was made, or when an operator made a code, in ms.
+    """
+
+    method: Literal["totp", "passkey", "recovery-code", "operator-code"]
     factor_id: str = ""
     counter: int = 0
     sign_count: int = 0

@@ -49,6 +49,7 @@ class UserFactors(Record, frozen=True):
     failures: int = 0
     failed_at_ms: int = 0
     fresh: tuple[tuple[str, int], ...] = ()
+    operator_code_ms: int = 0  # when the last one that was used had been made
 
 
 class FactorsChanged(Record, frozen=True, tag="factors-changed"):

@@ -30,7 +30,7 @@ from deskraft.node.raft.membership import (
     Role,
     changed,
 )
-from deskraft.node.replica import ChangeRefusedError, ChangeResult, Statistics, UnavailableError
+from deskraft.node.replica import ChangeRefusedError, ChangeResult, Statistics, UnavailableError, node_key
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.transport.certificates import Certificate
@@ -144,7 +144,7 @@ class FakeReplica:
         envelope = Envelope(
             request_id,
             scope,
-            key or f"node-{request_id}",
+            key or node_key(request_id),
             fingerprint,
             KEEP_CLIENT_KEY_MS if key else KEEP_NODE_KEY_MS,
             self.now_ms() + int(timeout_seconds * 1000),

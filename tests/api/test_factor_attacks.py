@@ -1,0 +1,199 @@
+"""Ways round a second factor by idempotency keys and old tickets, and the operator's way back."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import logging
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from click.testing import CliRunner
+from yarl import URL
+
+from deskraft.api.app import SERVICES
+from deskraft.api.core.openapi_examples import BODIES
+from deskraft.api.factors import operator_codes
+from deskraft.console import main
+from deskraft.node.config.keyring import Keyring
+from scripts.tools.model.derived import differences
+from tests.api import test_passkeys as passkeys
+from tests.api.conftest import PASSWORD, SECRET_LINE, Node, expect_problem
+from tests.api.identity_provider import Visitor, identity_provider
+from tests.api.test_factors import AUTH, ME, USERS, administrator, enrol, log_in, next_code, ticket_of, told
+
+pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
+
+
+async def test_a_key_read_from_the_log_fetches_no_session(node: Node) -> None:
+    device, forger = await passkeys.enrol(node, await node.user()), passkeys.Authenticator()
+    forger.user = device.user
+    assert await passkeys.log_in(node, device.get(await passkeys.challenge(node))) == 200
+    body = {"passkey": forger.get(await passkeys.challenge(node))}
+    keys = [each.key for each in node.replica.state.idempotency.outcomes.values()]
+    assert {(await node.post(f"{AUTH}/factor", body, Idempotency_Key=key)).status for key in keys} == {422}
+
+
+async def test_a_log_in_from_before_the_enrolment_is_not_answered_again(node: Node) -> None:
+    await node.register("alice")
+    body = {"login": "alice", "password": PASSWORD}
+    await enrol(
+        node, (await told(await node.post(f"{AUTH}/login", body, Idempotency_Key="1")))["access_token"]
+    )
+    await expect_problem(await node.post(f"{AUTH}/login", body, Idempotency_Key="1"), 403, "factor-needed")
+
+
+async def test_a_recorded_log_in_by_passkey_is_answered_for_five_minutes(node: Node) -> None:
+    device = await passkeys.enrol(node, await node.user())
+    body = {"passkey": device.get(await passkeys.challenge(node))}
+    for status in (200, 200, 403):
+        assert (await node.post(f"{AUTH}/factor", body, Idempotency_Key="1")).status == status
+        node.replica.advance(150)
+
+
+@pytest.mark.parametrize("path", [f"{ME}/recovery-codes", f"{ME}/tokens", USERS + "/{}/reset-password"])
+async def test_a_secret_is_shown_again_only_after_a_step_up(node: Node, path: str) -> None:
+    alice, path = await enrol(node, await administrator(node)), path.format(await node.register("bob"))
+    body = {"name": "job", "scopes": ["admin:backup"]} if path.endswith("tokens") else {}
+    first = await told(await node.post(path, body, alice.token, Idempotency_Key="1"))
+    node.replica.advance(300)
+    await expect_problem(await node.post(path, body, alice.token, Idempotency_Key="1"), 403, "step-up-needed")
+    assert (await node.post(f"{AUTH}/step-up", {"code": next_code(node, alice.secret)}, alice.token)).ok
+    assert await told(await node.post(path, body, alice.token, Idempotency_Key="1")) == first
+    assert (await node.post(f"{AUTH}/logout", {}, alice.token)).ok
+    assert (await node.post(path, body, alice.token, Idempotency_Key="1")).status == 401
+
+
+async def test_a_forgotten_key_does_not_renew_codes_to_the_same_ones(node: Node) -> None:
+    alice, state, path = await enrol(node, await node.user()), node.replica.state, f"{ME}/recovery-codes"
+    assert (await node.post(path, {}, alice.token, Idempotency_Key="1")).ok
+    state.idempotency.forget(list(state.accounts.factors))  # as after a day
+    await expect_problem(await node.post(path, {}, alice.token, Idempotency_Key="1"), 422, "key-reused")
+
+
+async def test_of_the_notifications_only_the_address_needs_a_step_up(node: Node) -> None:
+    alice, path = await enrol(node, await node.user()), f"{ME}/notifications"
+    body = BODIES["NotificationsBody"]
+    await told(await node.put(path, body, alice.token))
+    node.replica.advance(300)
+    await told(await node.put(path, body | {"language": "ru"}, alice.token))
+    for other in ("thief@example.org", None):
+        await expect_problem(
+            await node.put(path, body | {"address": other}, alice.token), 403, "step-up-needed"
+        )
+
+
+async def test_this_was_not_me_ends_a_log_in_that_waits(node: Node) -> None:
+    alice = await enrol(node, await node.user())
+    body = {"ticket": await ticket_of(node), "code": next_code(node, alice.secret)}
+    number = (await told(await node.get(f"{ME}/security-log", alice.token)))["items"][0]["number"]
+    assert (await node.post(f"{ME}/security-log/{number}/not-me", {}, alice.token)).ok
+    await expect_problem(await node.post(f"{AUTH}/factor", body), 403, "ticket-ended")
+    assert (await log_in(node, body["code"])).ok
+
+
+async def test_old_claims_in_a_ticket_reactivate_nobody(node: Node) -> None:
+    async def ticket() -> str:
+        return URL((await visitor.go(await visitor.begin())).removeprefix("/#")).query["ticket"]
+
+    async with identity_provider(node) as idp:
+        await idp.configure(required_group="staff")
+        visitor, idp.claims["groups"] = Visitor(node), ["staff"]
+        await visitor.log_in()
+        ada = await enrol(node, (await visitor.me())["token"], "")
+        body = {"ticket": await ticket(), "code": ada.recovery[0]}
+        idp.claims["groups"] = []
+        assert await visitor.log_in() == "sso-not-allowed"
+        await expect_problem(await node.post(f"{AUTH}/factor", body), 403, "ticket-ended")
+        idp.claims["groups"] = ["staff"]
+        assert (await node.post(f"{AUTH}/factor", body | {"ticket": await ticket()})).ok
+
+
+async def test_nonsense_is_refused_and_no_secret_is_logged(
+    node: Node, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level(logging.DEBUG, "deskraft")
+    alice = await enrol(node, await node.user())
+    ticket, state = await ticket_of(node), node.replica.state
+    assert (
+        await node.post(f"{AUTH}/factor", {"ticket": ticket, "code": alice.recovery[0]}, Idempotency_Key="1")
+    ).ok
+    values = ("1e999", "9" * 400, '"\\ud800"', "[" * 900 + "]" * 900, "[" * 9000 + "]" * 9000)
+    for field in (*(f'"passkey":{{"id":{each}}}' for each in values), '"code":"١٢٣٤٥٦"', '"code":"\\u0000"'):
+        for key in "12":
+            headers = {"Content-Type": "application/json", "Idempotency-Key": key}
+            answer = await node.client.post(
+                f"{AUTH}/factor", data=f'{{"ticket":"{ticket}",{field}}}', headers=headers
+            )
+            assert 400 <= answer.status < 500, field[:30]
+    await node.client.app[SERVICES].failures.flush()
+    written = f"{caplog.text} {node.replica.commands} {list(state.feed.after((0, 0), len(state.feed)))}"
+    assert not any(each in written for each in (alice.secret, ticket, *alice.recovery))
+    assert (await node.delete(f"{USERS}/{next(iter(state.accounts.factors))}", await node.admin())).ok
+    await expect_problem(await node.post(f"{AUTH}/factor/options", {"ticket": ticket}), 403, "ticket-ended")
+    assert differences(state) == []
+
+
+async def test_the_operator_lets_an_administrator_in_once(
+    node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await enrol(node, await administrator(node))
+    node.replica.advance(3600)
+    now_ms, secret, file = node.replica.now_ms(), Keyring([SECRET_LINE]), tmp_path / "secret"
+    for wrong in (
+        operator_codes.make(Keyring([SECRET_LINE + "x"]), "alice", now_ms),
+        operator_codes.make(secret, "admin", now_ms),
+        *(
+            operator_codes.make(secret, "alice", now_ms + sign * (operator_codes.VALID_MS + 1))
+            for sign in (1, -1)
+        ),
+    ):
+        await expect_problem(await log_in(node, wrong), 422, "wrong-factor")
+    monkeypatch.setattr("deskraft.offline.time", SimpleNamespace(time=lambda: now_ms / 1000))
+    words = ["cluster", "recovery-code", "Alice", "--secret-file", str(file), "--json"]
+    assert "it is missing" in CliRunner().invoke(main, words).output
+    file.touch(0o600)
+    file.write_text(SECRET_LINE)
+    code = json.loads(CliRunner().invoke(main, words).stdout)["code"]
+    await expect_problem(await node.post(f"{AUTH}/factor", {"code": code}), 422, "wrong-factor")
+    token = (await told(await log_in(node, code)))["access_token"]
+    await expect_problem(await log_in(node, code), 422, "wrong-factor")
+    assert ("factor-accepted", "operator-code") in {
+        (each.what, each.detail) for each in node.replica.state.security.records.values()
+    }
+    (lost,) = (await told(await node.get(f"{ME}/factors", token)))["items"]
+    assert (await node.delete(f"{ME}/factors/{lost['id']}", token)).ok
+    await enrol(node, token)
+    await expect_problem(await log_in(node, code), 422, "wrong-factor")
+
+
+async def test_and_nobody_else(node: Node) -> None:
+    await enrol(node, await node.user())
+    code = operator_codes.make(Keyring([SECRET_LINE]), "alice", node.replica.now_ms() + 1)
+    await expect_problem(await log_in(node, code), 422, "wrong-factor")
+
+
+async def test_single_sign_on_at_the_command_line_asks_for_the_code(
+    node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    loop, visitor = asyncio.get_running_loop(), Visitor(node)
+    environment = {"DESKRAFT_SERVER": str(visitor.origin), "XDG_CONFIG_HOME": str(tmp_path)}
+
+    async def browse(url: str) -> None:
+        while url:
+            url = (await visitor.ask("GET", url)).headers.get("Location", "")
+
+    monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
+    monkeypatch.setattr("webbrowser.open", lambda url: asyncio.run_coroutine_threadsafe(browse(url), loop))
+    async with identity_provider(node):
+        await visitor.log_in()
+        ada = await enrol(node, (await visitor.me())["token"], "")
+        for typed, said in (
+            ("", "DESKRAFT_CODE"),
+            ("x", "not accepted"),
+            (next_code(node, ada.secret), "Logged in as ada"),
+        ):
+            result = await asyncio.to_thread(CliRunner().invoke, main, ["login", "--sso"], typed, environment)
+            assert said in result.output
+    assert len(node.replica.state.sso.sessions) == 2
