@@ -30,6 +30,16 @@ def test_the_spread_leaves_nothing_out() -> None:
     assert {fault.kind for plan in plans for fault in plan} == set(FAULTS)
 
 
+def test_the_corpus_has_archives_with_and_without_erasure_on_both_sizes() -> None:
+    worlds = [job.settings() for job in JOBS]
+    assert {(each.members, each.forgets_soon) for each in worlds if each.archives} == {
+        (3, False),
+        (3, True),
+        (5, False),
+        (5, True),
+    }
+
+
 def test_a_finding_becomes_a_member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Once, before the spread, and read back as the same world."""
     copy = tmp_path / "corpus.txt"

@@ -5,6 +5,7 @@ What is taken away is in `worlds`, `rules`, `promised`, `told`, `directed` and `
 
 from __future__ import annotations
 
+from scripts.tools.planted_defects.planted_archive import ARCHIVE
 from scripts.tools.planted_defects.planted_engine import ENGINE
 from scripts.tools.planted_defects.planted_outbox import OUTBOX
 from scripts.tools.planted_defects.planted_own import OWN
@@ -17,6 +18,7 @@ SECTIONS: dict[str, list[Control]] = {
     "The rules and the design": RULES,
     "The promises of the product": PRODUCT,
     "The promises of the outbox": OUTBOX,
+    "The archive": ARCHIVE,
     "Our own, brought back": OWN,
 }
 CONTROLS: dict[str, Control] = {

@@ -1,0 +1,194 @@
+"""What the archive promises, each broken in worlds where bookings settle within seconds."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import msgspec
+import pytest
+
+from deskraft.node.archive import segments
+from deskraft.node.archive.keeper import ArchiveKeeper, Outcome
+from deskraft.node.storage.disk import Disk
+from deskraft.node.storage.snapshot_files import SnapshotReceiver
+from deskraft.statemachine.archive import settling
+from deskraft.statemachine.archive.rows import ArchiveView, Facts, Row, segment_of
+from deskraft.statemachine.records import Booking
+from deskraft.statemachine.store.bookings import BookingStore
+from scripts.tools.planted_defects.registry import Control, InWorld
+from scripts.tools.simulator.member import SimNode
+from scripts.tools.simulator.settings import Settings
+
+LOST = r"archive-\d+\.arc is (missing|damaged|an older copy)"
+ODD_ROW = 3
+
+
+def settling_soon() -> Settings:
+    """Few people, who cancel much."""
+    return Settings(
+        archives=True,
+        faults=("snapshot",),
+        users=2,
+        operation_every_seconds=0.05,
+        fault_seconds=12.0,
+        calm_seconds=6.0,
+        snapshot_every=30,
+    )
+
+
+def power_cuts() -> Settings:
+    """The same, and all machines stop now and then."""
+    return replace(settling_soon(), faults=("snapshot", "crash_all"))
+
+
+def installations() -> Settings:
+    """Members fall behind, and are sent snapshots."""
+    return replace(settling_soon(), faults=("install",))
+
+
+def erasures() -> Settings:
+    """Disks have to forget within seconds."""
+    return replace(settling_soon(), forgets_soon=True, calm_seconds=12.0)
+
+
+def do_not_sync(patch: pytest.MonkeyPatch) -> None:
+    """The name of a segment is durable, and its content is not."""
+
+    def write(disk: Disk, segment: int, data: bytes) -> None:
+        disk.create("archive.part").write(data, 0)
+        disk.rename("archive.part", segments.name_of(segment))
+        disk.sync_directory()
+
+    patch.setattr(segments, "write", write)
+
+
+def do_not_store(patch: pytest.MonkeyPatch) -> None:
+    """Only full segments are written."""
+    sound = ArchiveKeeper.store
+
+    def store(self: ArchiveKeeper, view: ArchiveView, rows: int) -> Outcome:
+        return sound(self, view, view.span(segment_of(rows)).start)
+
+    patch.setattr(ArchiveKeeper, "store", store)
+
+
+def do_not_fetch(patch: pytest.MonkeyPatch) -> None:
+    """A fetched snapshot is published whatever rows are here."""
+    sound = SnapshotReceiver.publish
+    patch.setattr(SnapshotReceiver, "publish", lambda self, versions, _rows: sound(self, versions, 1 << 60))
+
+
+def append_twice(patch: pytest.MonkeyPatch) -> None:
+    """On all members alike, so their digests agree."""
+    sound = settling._append
+    patch.setattr(settling, "_append", lambda *terms: [sound(*terms) for _ in range(2)])
+
+
+def do_not_append(patch: pytest.MonkeyPatch) -> None:
+    """The same."""
+    patch.setattr(settling, "_append", lambda *_: None)
+
+
+def keep_in_the_state(patch: pytest.MonkeyPatch) -> None:
+    """An archived booking is still found by its id."""
+    sound = BookingStore.remove
+
+    def remove(self: BookingStore, booking: Booking, at: int) -> None:
+        sound(self, booking, at)
+        self.by_id[booking.id] = booking
+
+    patch.setattr(BookingStore, "remove", remove)
+
+
+def change_one_row(node: SimNode) -> None:
+    """On one member one row has another owner."""
+    assert node.core is not None
+    archive = node.core.state.archive
+    sound = archive.append
+
+    def append(row: Row, facts: Facts) -> None:
+        is_odd = node.node_id == "n2" and archive.mark.rows == ODD_ROW
+        sound(msgspec.structs.replace(row, owner="somebody") if is_odd else row, facts)
+
+    archive.append = append  # type: ignore[method-assign]  # the defect
+
+
+def do_not_redact(patch: pytest.MonkeyPatch) -> None:
+    """Reads are redacted, and files stay as they are."""
+    patch.setattr(segments, "redact", lambda *_: None)
+
+
+ARCHIVE = [
+    Control(
+        "rows-not-synced",
+        "durability",
+        "a snapshot counts rows that a power cut takes away",
+        "`segments.write` syncs before it renames",
+        "it does not sync",
+        InWorld(power_cuts, patch=do_not_sync),
+        LOST,
+    ),
+    Control(
+        "published-before-stored",
+        "durability",
+        "a snapshot counts rows that are only in memory",
+        "`ArchiveKeeper.store` comes before the snapshot",
+        "only full segments are written",
+        InWorld(power_cuts, patch=do_not_store),
+        LOST,
+    ),
+    Control(
+        "installed-before-fetched",
+        "durability",
+        "a member installs a snapshot without its archive",
+        "`SnapshotReceiver.publish` waits for the rows",
+        "it does not",
+        InWorld(installations, patch=do_not_fetch),
+        LOST,
+    ),
+    Control(
+        "settled-twice",
+        "the seam",
+        "a booking has two rows",
+        "`settling._settle` appends one row",
+        "it appends two",
+        InWorld(settling_soon, patch=append_twice),
+        "shows a booking twice",
+    ),
+    Control(
+        "on-both-sides",
+        "the seam",
+        "a booking is in the state and in the archive",
+        "`BookingStore.remove`, in the same entry",
+        "it stays in `by_id`",
+        InWorld(settling_soon, patch=keep_in_the_state),
+        "shows a booking twice",
+    ),
+    Control(
+        "on-neither-side",
+        "the seam",
+        "a booking leaves the state and never reaches the archive",
+        "`settling._settle` appends one row",
+        "it appends none",
+        InWorld(settling_soon, patch=do_not_append),
+        "acknowledged .* is missing",
+    ),
+    Control(
+        "one-row-differs",
+        "equal members",
+        "one member's archive differs in one row",
+        "the rolling hash is part of the digest",
+        "one member archives another owner",
+        InWorld(settling_soon, mutate=change_one_row),
+        "another digest",
+    ),
+    Control(
+        "not-redacted",
+        "erasure",
+        "files keep the rows of an erased account",
+        "`segments.redact`, before a disk counts as having forgotten",
+        "it does nothing",
+        InWorld(erasures, patch=do_not_redact),
+        "remembers who was erased",
+    ),
+]
