@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
@@ -201,6 +202,12 @@ def request_seconds() -> float:
 @pytest.fixture
 async def node(replica: FakeReplica, request_seconds: float) -> AsyncIterator[Node]:
     await give_birth(replica)
+    async with serving(replica, request_seconds) as made:
+        yield made
+
+
+@asynccontextmanager
+async def serving(replica: FakeReplica, request_seconds: float) -> AsyncIterator[Node]:
     app = build_app(
         replica,
         SECRET,
@@ -210,7 +217,9 @@ async def node(replica: FakeReplica, request_seconds: float) -> AsyncIterator[No
         budget_seconds=request_seconds * 2 / 3,
         request_seconds=request_seconds,
     )
-    async with TestClient(_Server(app, replica)) as client:
-        yield Node(client, replica)
-    if "archive" in vars(replica) and (closed := replica.archive.close()):
-        closed.result()
+    try:
+        async with TestClient(_Server(app, replica)) as client:
+            yield Node(client, replica)
+    finally:
+        if "archive" in vars(replica) and (closed := replica.archive.close()):
+            closed.result()

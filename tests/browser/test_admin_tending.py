@@ -56,6 +56,16 @@ async def test_dead_letters_are_sent_again_and_forgotten(node: Node, page: Page)
     ) == (1, 0)
 
 
+async def test_a_retention_period_is_set(node: Node, page: Page) -> None:
+    await show(page, "space?id=york&tab=general")
+    await page.get_by_label("Keep history, months").fill("24")
+    async with page.expect_response(
+        lambda answer: answer.request.method == "PATCH" and "dry_run" not in answer.url
+    ):
+        await page.get_by_role("button", name="Save").click()
+    assert node.replica.state.spaces.rules["york"].keep_history_months == 24
+
+
 async def test_a_seat_is_out_of_service_for_a_time_by_the_clocks_of_its_space(node: Node, page: Page) -> None:
     """Ten o'clock of New York is typed, with a browser in Moscow; the booking that it touches is kept."""
     alice = await node.user("alice")

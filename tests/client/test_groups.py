@@ -65,6 +65,17 @@ def test_a_zone_is_kept_and_given_back(deskraft: Shell, node: FakeNode) -> None:
     assert "deskraft group list" in deskraft("space", "zone", "hq", "attic", "--group", "none").stderr
 
 
+def test_a_retention_period_is_for_the_whole_space(deskraft: Shell, node: FakeNode) -> None:
+    node.on(f"GET {HQ}", ok(MANAGED))
+    node.on(f"PATCH {HQ}", ok(change()))
+    for months in (24, 0):
+        good(deskraft("space", "policy", "hq", "--keep-history-months", str(months)))
+        assert node.asked(f"PATCH {HQ}")[-1].body["keep_history_months"] == months
+    assert (
+        deskraft("space", "policy", "hq", "--group", "founders", "--keep-history-months", "1").exit_code == 2
+    )
+
+
 def test_a_group_and_a_person_have_limits_of_their_own(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
     node.on(f"PATCH {HQ}", ok(change()))
