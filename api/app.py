@@ -68,6 +68,7 @@ from deskraft.api.keys import routes as keys
 from deskraft.api.keys.signing import SigningRing
 from deskraft.api.metrics import RequestMetrics
 from deskraft.api.security import log as security_log
+from deskraft.api.security import sessions as all_sessions
 from deskraft.api.security.origins import FailureRecorder
 from deskraft.api.serializers import BookingTexts
 from deskraft.api.services import Services
@@ -109,6 +110,7 @@ API_CALLS = (
     *groups.CALLS,
     *invitations.CALLS,
     *security_log.CALLS,
+    *all_sessions.CALLS,
     *spaces.CALLS,
     *shaping.CALLS,
     *pictures.CALLS,
@@ -180,7 +182,7 @@ def build_app(
         member_tokens=MemberTokens(secret),
         secret=secret,
         fingerprint_keys=secret.keys(_FINGERPRINT_PURPOSE),
-        passwords=PasswordHasher(password_cost),
+        passwords=PasswordHasher(password_cost, config.web.authentication.breached_passwords),
         throttle=LoginThrottle(replica, secret),
         failures=FailureRecorder(replica),
         device_tokens=DeviceTokens(secret),

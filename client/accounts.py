@@ -236,6 +236,10 @@ class People:
         """Log a user out everywhere; they may log in again."""
         await self._act(user_id, "end-sessions")
 
+    async def end_all_sessions(self, *, tokens: bool = False, key: str | None = None) -> None:
+        """End every session but this one; with `tokens`, all access tokens and links for a new password too."""
+        await self._client.tell("POST", "/api/v1/admin/end-sessions", {"tokens": tokens}, key=key)
+
     async def delete(self, user_id: str, *, key: str | None = None) -> None:
         """Erase another user's account. It cannot be undone."""
         await self._client.tell("DELETE", f"{_USERS}/{quote(user_id, safe='')}", None, key=key)
@@ -349,6 +353,7 @@ class BlockingPeople(Blocking):
     unblock = call(People.unblock)
     delete = call(People.delete)
     end_sessions = call(People.end_sessions)
+    end_all_sessions = call(People.end_all_sessions)
     promote = call(People.promote)
     demote = call(People.demote)
     set_staff = call(People.set_staff)

@@ -55,6 +55,7 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         FinishReset,
         # Administrators make room, and keep people out.
         p.EndSessionsOf,
+        p.EndAllSessions,
         p.SetBlocked,
         p.ResetPassword,
         p.SetRole,

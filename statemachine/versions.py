@@ -124,6 +124,7 @@ SINCE: dict[str, int] = {
     "syslog": 2,
     "security-broker": 2,
     "DeleteAccount": 2,
+    "EndAllSessions": 2,
     "AccountLapsing": 2,
     "lapse_sweep": 2,
     "unused_accounts": 2,

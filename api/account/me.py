@@ -265,10 +265,11 @@ async def confirm_identity(context: RequestContext, password: str, *, or_fresh: 
     state = services.replica.state
     user = context.user_of(state, identity)
     if or_fresh and not password and identity.session_id in state.sso.sessions:
-        if (
-            services.replica.now_ms() - state.accounts.sessions[identity.session_id].created_at_ms
-            > FRESH_LOGIN_MS
-        ):
+        at_ms = (
+            state.sso.sessions[identity.session_id].authenticated_at_ms
+            or state.accounts.sessions[identity.session_id].created_at_ms
+        )
+        if services.replica.now_ms() - at_ms > FRESH_LOGIN_MS:
             raise Refusal("fresh-login-needed")
         return user
     with await services.throttle.confirmation(identity.session_id, context.remaining_seconds()) as attempt:
@@ -298,7 +299,7 @@ CALLS = (
         change_password,
         {204: None},
         body=ChangePasswordBody,
-        problems=("weak-password", *_PASSWORD_PROBLEMS),
+        problems=("weak-password", "step-up-needed", *_PASSWORD_PROBLEMS),
         with_one_time_password=True,
     ),
     Endpoint(
@@ -316,7 +317,7 @@ CALLS = (
         "End one of my sessions",
         end_session,
         {204: None},
-        problems=("session-not-found", *_WRITE_PROBLEMS),
+        problems=("session-not-found", "step-up-needed", *_WRITE_PROBLEMS),
         with_one_time_password=True,
     ),
     Endpoint(
@@ -327,7 +328,7 @@ CALLS = (
         {204: None},
         body=EmptyBody,
         body_optional=True,
-        problems=_WRITE_PROBLEMS,
+        problems=("step-up-needed", *_WRITE_PROBLEMS),
         with_one_time_password=True,
     ),
     Endpoint(

@@ -70,6 +70,7 @@ async def take_up(services: Services) -> ReloadView:
         changed = sorted({*read.changed, *renewed})
         changed += [SECRET] if services.secret.take_over(secret) else []
         services.config = read.config
+        services.passwords.breached = read.config.web.authentication.breached_passwords
         services.access_log.config = read.config.web
         services.origins = Origins(services.replica, read.config)
         logs.configure(read.config.web, services.node_id)

@@ -18,6 +18,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 import argon2
@@ -122,7 +123,8 @@ def _overloaded(detail: str = "Too many passwords are being checked. Try again i
 class PasswordHasher:
     """Hashes and verifies off the event loop, with a bounded queue."""
 
-    def __init__(self, cost: Cost | None = None) -> None:
+    def __init__(self, cost: Cost | None = None, breached: Path | None = None) -> None:
+        self.breached = breached  # the operator's list; a reload may name another
         cost = cost or Cost()
         self._argon2 = argon2.PasswordHasher(
             time_cost=cost.passes, memory_cost=cost.memory_kib, parallelism=cost.lanes, type=argon2.Type.ID
@@ -147,7 +149,9 @@ class PasswordHasher:
         pointer: str = "/password",
     ) -> None:
         """`password_strength.refuse_weak` in the same thread and queue: it takes tens of milliseconds as well, and strangers may ask for it."""
-        await self._run(lambda: refuse_weak(password, login, known_words, pointer), timeout_seconds, source)
+        await self._run(
+            lambda: refuse_weak(password, login, known_words, pointer, self.breached), timeout_seconds, source
+        )
 
     async def hash(self, password: str, timeout_seconds: float, source: Source) -> str:
         """An argon2id string. Raises `Refusal("overloaded")`."""

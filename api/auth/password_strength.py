@@ -10,11 +10,14 @@ An attacker who tries online has about 5,760 attempts a day for one login (`logi
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable
+from pathlib import Path
 
 from zxcvbn import zxcvbn
 
 from deskraft.api.core.problems import Refusal
+from deskraft.node.config.authentication import is_breached
 
 MIN_CHARACTERS = 8
 MAX_CHARACTERS = 128
@@ -41,12 +44,30 @@ _SOUNDS = str.maketrans(
 
 
 def refuse_weak(
-    password: str, login: str, known_words: Iterable[str] = (), pointer: str = "/password"
+    password: str,
+    login: str,
+    known_words: Iterable[str] = (),
+    pointer: str = "/password",
+    breached: Path | None = None,
 ) -> None:
     """Raise `Refusal("weak-password")` unless the password may be used. `known_words` are names that people here think of."""
-    reason = _weakness(password, login, known_words)
+    reason = _weakness(password, login, known_words) or _breach(password, breached)
     if reason:
         raise Refusal("weak-password", f"The password {reason}.", errors=[(pointer, reason)])
+
+
+def _breach(password: str, path: Path | None) -> str:
+    try:
+        return (
+            "is known from a data breach, so it is easy to guess"
+            if path and is_breached(path, password)
+            else ""
+        )
+    except (OSError, ValueError) as error:
+        logging.getLogger("deskraft.node").warning("event=breached-passwords-unreadable why=%r", str(error))
+        raise Refusal(
+            "unavailable", "This node cannot read its list of breached passwords. Tell the operator."
+        ) from error
 
 
 def _weakness(password: str, login: str, known_words: Iterable[str]) -> str:

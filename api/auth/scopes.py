@@ -33,6 +33,7 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/admin/sso", NEVER),
     ("/api/v1/admin/service-accounts", NEVER),
     ("/api/v1/admin/factor-policy", NEVER),
+    ("/api/v1/admin/end-sessions", NEVER),
     ("/api/v1/admin/users/{user_id}/reset-factors", NEVER),
     ("/api/v1/admin/spaces", "admin:spaces"),
     ("/api/v1/admin/holidays", "admin:spaces"),

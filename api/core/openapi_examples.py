@@ -88,6 +88,7 @@ BODIES: dict[str, dict[str, Any]] = {
     "ProofBody": {"code": "287082"},
     "FactorSetupBody": {"kind": "totp", "password": "a long pass phrase"},
     "NewFactorBody": {"ticket": "NgOBUy2AbRAPos", "name": "Phone", "code": "287082"},
+    "EndAllSessionsBody": {"tokens": True},
     "FactorPolicyBody": {"required_of": "admins"},
     "HandOverBody": {"grant": "as it was given", "challenge": "as it was given", "signature": "5a" * 64},
     "SignInBody": {"login": "ada", "password": "a long pass phrase"},

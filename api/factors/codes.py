@@ -37,13 +37,14 @@ def address_of(seed: bytes, login: str, cluster: str) -> str:
     return pyotp.TOTP(secret_text(seed)).provisioning_uri(login, issuer_name=f"Deskraft {cluster}")
 
 
-def step_of(seed: bytes, code: str, now_ms: int) -> int | None:
-    """The time step whose code this is. A phone's clock may be one step off."""
+def step_of(seed: bytes, code: str, now_ms: int, *, strict: bool = False) -> int | None:
+    """The time step whose code this is. Unless `strict`, a phone's clock may be one step off."""
     import pyotp
 
     generator, now, typed = pyotp.HOTP(secret_text(seed)), now_ms // STEP_MS, _plain(code).encode()
+    steps = (now,) if strict else (now - 1, now, now + 1)
     return max(
-        (step for step in (now - 1, now, now + 1) if hmac.compare_digest(generator.at(step).encode(), typed)),
+        (step for step in steps if hmac.compare_digest(generator.at(step).encode(), typed)),
         default=None,
     )
 
@@ -74,8 +75,9 @@ def proof_of(context: RequestContext, own: UserFactors, code: str) -> FactorProo
             "unavailable",
             "This node's secret file does not open your app's key. Use a passkey or a recovery code.",
         )
+    strict = services.config.web.authentication.strict_totp
     for factor_id, seed in seeds.items():
-        if seed and (step := step_of(seed, code, services.replica.now_ms())) is not None:
+        if seed and (step := step_of(seed, code, services.replica.now_ms(), strict=strict)) is not None:
             return FactorProof("totp", factor_id, step)
     return FactorProof("totp")
 

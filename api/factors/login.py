@@ -107,6 +107,8 @@ def is_repeated(context: RequestContext, scope: str) -> bool:
 async def _own(context: RequestContext) -> UserFactors:
     state = await context.read_state()
     own = state.accounts.factors.get(context.user_of(state, context.identity()).id)
+    if context.services.config.web.authentication.strict_step_up:
+        raise Refusal("fresh-login-needed", "Log out and in again, then do this within five minutes.")
     if own is None:
         raise Refusal("factor-setup-needed")
     return own
@@ -222,7 +224,10 @@ CALLS = (
     ),
     Endpoint(
         "POST", f"{_AUTH}/step-up/options", "Which factors a step-up can use", step_up_options, {200: FactorOptionsView}, body=EmptyBody,
-        body_optional=True, keyed=False,
+        body_optional=True, keyed=False, problems=("fresh-login-needed",),
     ),
-    Endpoint("POST", f"{_AUTH}/step-up", "Show a second factor again", step_up, {204: None}, body=ProofBody, problems=_PROOF_PROBLEMS),
+    Endpoint(
+        "POST", f"{_AUTH}/step-up", "Show a second factor again", step_up, {204: None}, body=ProofBody,
+        problems=("fresh-login-needed", *_PROOF_PROBLEMS),
+    ),
 )  # fmt: skip

@@ -129,7 +129,8 @@ async def _verified(context: RequestContext, body: NewFactorBody) -> Factor:
     if setup.kind == "passkey":
         passkey = await passkeys.created(context, body.passkey or {}, setup.random)
         return Factor(passkeys.id_of(identity.user_id, passkey.credential_id), body.name, b"", passkey)
-    step = codes.step_of(setup.random, body.code, context.services.replica.now_ms())
+    strict = context.services.config.web.authentication.strict_totp
+    step = codes.step_of(setup.random, body.code, context.services.replica.now_ms(), strict=strict)
     if step is None:
         raise Refusal("wrong-factor")
     return Factor(

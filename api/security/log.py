@@ -108,7 +108,7 @@ CALLS = (
     Endpoint("GET", _OWN, "My security log", own, {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR), problems=_READ),
     Endpoint(
         "POST", _OWN + "/{number}/not-me", "This was not me", disown, {204: None}, body=EmptyBody, body_optional=True,
-        problems=("not-found", "forbidden"),
+        problems=("not-found", "forbidden", "step-up-needed"),
     ),
     Endpoint("GET", _ALL, "The security log", whole, {200: SecurityLogView}, query=(_USER, _WHAT, _ADDRESS, LIMIT, CURSOR), problems=_ADMIN),
     Endpoint("GET", _ALL + "/export", "Export the security log", export, {200: str}, query=(AFTER,), problems=_ADMIN, media_type=NDJSON),

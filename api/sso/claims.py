@@ -38,7 +38,15 @@ def claims_of(provider: Provider, token: Json, userinfo: Json) -> Claims:
     )
     login, login_key = _login(subject, _claim(both, provider.login_claim), address)
     return Claims(
-        provider.id, provider.issuer, subject, identifier(token, "sid"), login, login_key, address, groups
+        provider.id,
+        provider.issuer,
+        subject,
+        identifier(token, "sid"),
+        login,
+        login_key,
+        address,
+        groups,
+        int(token.get("auth_time", 0) * 1000),
     )
 
 

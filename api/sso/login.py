@@ -32,7 +32,7 @@ from deskraft.api.factors.pending import factor_needed
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.sso import tickets
 from deskraft.api.sso.claims import claims_of, identifier, needs_userinfo
-from deskraft.api.sso.relying_party import Json, ProviderDownError, SsoError
+from deskraft.api.sso.relying_party import LEEWAY_SECONDS, Json, ProviderDownError, SsoError
 from deskraft.api.sso.tickets import FLOW_MS, TICKET_MS, Flow, LinkTicket, ProgramTicket, s256
 from deskraft.api.sso.upkeep import seeded_state
 from deskraft.node.config.sealing import unseal
@@ -44,6 +44,7 @@ from deskraft.wire.accounts import TokensView
 
 PATH = "/api/v1/auth/oidc"
 MAX_LOGGED_CHARACTERS = 300
+REAUTHENTICATION_SECONDS = 60  # `max_age` beside `prompt=login`
 
 _ROUTE = re.compile(r"#/[\w/?=&%.:+,-]{0,500}", re.ASCII)
 _FAILURES = (SsoError, TimeoutError, UnavailableError, OutcomeUnknownError, OverloadedError)
@@ -77,20 +78,26 @@ async def start(context: RequestContext, _: None) -> web.Response:
     port, challenge = int(query.get("port", 0)), query.get("challenge", "")
     if bool(port) != bool(challenge) or port > 65535 or (port and "link" in query):
         raise parameter_refusal("port", "must be a port, with challenge and without link")
+    route = query["next"] if _ROUTE.fullmatch(query.get("next", "")) else "#/book"
+    if not port and "link" not in query and not _is_wanted(context):
+        asked = {"confirm": "1", "provider": context.request.match_info["provider"][:32], "next": route}
+        return _redirect(context, "/#/sso?" + urlencode(asked, errors="replace"))
     try:
         provider = await provider_in_path(context)
         if _without_port(origin) != _without_port(context.client.origin) and "moved" not in query:
             # The cookie has to be of the host that the browser comes back to.
-            return _redirect(
-                context, f"{origin}{PATH}/{provider.id}/start?{urlencode(query | {'moved': '1'})}"
-            )
+            moved = urlencode(query | {"moved": "1"})
+            return _redirect(context, f"{origin}{PATH}/{provider.id}/start?{moved}", referrer="origin")
         session_id = _linking_session(context, provider) if "link" in query else ""
         async with asyncio.timeout(min(services.sso.seconds, context.remaining_seconds())):
             endpoint = (await services.sso.metadata(provider)).authorization_endpoint
     except _FAILURES as error:
-        return _redirect(context, _failure(context, error, port, challenge, linking="link" in query))
+        return _redirect(
+            context, _failure(context, error, port, challenge, linking="link" in query), _allow_retry(context)
+        )
     state, nonce, verifier = (secrets.token_urlsafe(32) for _each in range(3))
-    route = query["next"] if _ROUTE.fullmatch(query.get("next", "")) else "#/book"
+    anew = port or session_id or "fresh" in query  # none of these may happen unnoticed
+    usual_age = provider.session_hours * 3600 if services.config.web.authentication.strict_sso else 0
     redirect_uri, ends_at_ms = f"{origin}{PATH}/{provider.id}/callback", services.replica.now_ms() + FLOW_MS
     flow = Flow(
         ends_at_ms,
@@ -104,6 +111,7 @@ async def start(context: RequestContext, _: None) -> web.Response:
         port,
         challenge,
         session_id,
+        REAUTHENTICATION_SECONDS if anew else usual_age,
     )
     request = {
         "response_type": "code",
@@ -115,8 +123,10 @@ async def start(context: RequestContext, _: None) -> web.Response:
         "code_challenge": s256(verifier),
         "code_challenge_method": "S256",
     }
-    if port or session_id:
-        request["prompt"] = "login"  # neither may happen unnoticed
+    if anew:
+        request["prompt"] = "login"
+    if flow.max_age:
+        request["max_age"] = str(flow.max_age)
     cookie = set_cookie(
         _flow_cookie(context), tickets.write(services, flow), FLOW_MS, _is_secure(context), "Lax"
     )
@@ -158,6 +168,7 @@ async def callback(context: RequestContext, _: None) -> web.Response:
             location = "/#/factor?" + urlencode({**(error.members or {}), "next": flow.route})
         else:
             location = _failure(context, error, flow.port, flow.challenge, linking=bool(flow.session_id))
+            cookies.append(_allow_retry(context))
     return _redirect(context, location, *cookies)
 
 
@@ -169,6 +180,27 @@ async def token(context: RequestContext, body: ProgramCodeBody) -> web.Response:
     return tokens_answer(
         context, await _log_in(context, ticket.flow_id, ticket.claims, body, context.idempotency_key())
     )
+
+
+def _is_wanted(context: RequestContext) -> bool:
+    """Whether the person began this log-in. A provider that knows them asks nothing, so another site could log them in unnoticed.
+
+    That site could also open the page that tries again by itself: so a retry needs the cookie of a real failure.
+    """
+    request = context.request
+    if "retry" in context.query and _retry_cookie(context) not in request.cookies:
+        return False
+    if request.headers.get("Sec-Fetch-Site") not in ("cross-site", "same-site"):
+        return True
+    return context.services.origins.allows(request.headers.get("Referer", "").removesuffix("/"))
+
+
+def _allow_retry(context: RequestContext) -> tuple[str, str]:
+    return set_cookie(_retry_cookie(context), "1", TICKET_MS, _is_secure(context), "Lax")
+
+
+def _retry_cookie(context: RequestContext) -> str:
+    return f"{_flow_cookie(context)}.retry"
 
 
 def _linking_session(context: RequestContext, provider: Provider) -> str:
@@ -203,6 +235,7 @@ async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> 
     try:
         said = await services.sso.verify(provider, grant.id_token, is_id_token=True)
         subject = _subject(said, flow)
+        _check_age(said, flow, strict=services.config.web.authentication.strict_sso)
     except SsoError:  # only from here on: what comes before, a stranger can cause without the provider
         context.note_failure("log-in-failed", "", "sso-failed", provider.id)
         raise
@@ -210,6 +243,14 @@ async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> 
         provider, said, is_known=(provider.id, subject) in services.replica.state.sso.identities
     )
     return claims_of(provider, said, await services.sso.userinfo(provider, grant, subject) if lacks else {})
+
+
+def _check_age(said: Json, flow: Flow, *, strict: bool) -> None:
+    at, began = said.get("auth_time"), (flow.ends_at_ms - FLOW_MS) / 1000
+    if not at and strict:
+        raise SsoError("the token lacks auth_time, which strict_sso requires")
+    if at and flow.max_age and at < began - flow.max_age - LEEWAY_SECONDS:
+        raise SsoError("the provider has ignored max_age: auth_time is too old")
 
 
 def _subject(said: Json, flow: Flow) -> str:
@@ -299,8 +340,10 @@ def _to_program(port: int, challenge: str, **result: str) -> str:
     return f"http://127.0.0.1:{port}/?{urlencode({'state': challenge, **result})}"
 
 
-def _redirect(context: RequestContext, location: str, *cookies: tuple[str, str]) -> web.Response:
-    headers = (("Location", location), ("Referrer-Policy", "no-referrer"), *cookies)
+def _redirect(
+    context: RequestContext, location: str, *cookies: tuple[str, str], referrer: str = "no-referrer"
+) -> web.Response:
+    headers = (("Location", location), ("Referrer-Policy", referrer), *cookies)
     return empty_answer(context.services.replica.applied_index, status=302, extra=headers)
 
 
@@ -333,6 +376,8 @@ _START = (
     text_parameter("port", "For a program: where it listens on 127.0.0.1.", "[1-9][0-9]{3,4}"),
     text_parameter("challenge", "For a program: SHA-256 of its verifier, in base64url.", "[A-Za-z0-9_-]{43}"),
     text_parameter("link", "The ticket for linking an account."),
+    text_parameter("fresh", "Ask the provider to authenticate the person again."),
+    text_parameter("retry", "Set by the page when it tries again by itself."),
     text_parameter("moved", "Set by a node that sends the browser to `public_url`."),
 )
 _CALLBACK = (

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from urllib.parse import parse_qs
 
+import jwt
 from aiohttp import web
 
 from deskraft.api.core.endpoint import Endpoint
@@ -29,9 +30,11 @@ async def back_channel(context: RequestContext, _: None) -> web.Response:
     """`POST /api/v1/auth/oidc/{provider}/backchannel-logout`, with the form field `logout_token`."""
     form = parse_qs((await context.read_bytes()).decode("ascii", "replace"))
     provider, services = await provider_in_path(context), context.services
+    token = form.get("logout_token", [""])[0]
     try:
         async with asyncio.timeout(services.sso.seconds):
-            said = await services.sso.verify(provider, form.get("logout_token", [""])[0], is_id_token=False)
+            said = await services.sso.verify(provider, token, is_id_token=False)
+        _check_type(token, strict=services.config.web.authentication.strict_sso)
         command = _command(provider.id, said)
     except (ProviderDownError, TimeoutError) as error:
         log_failure(context, error)
@@ -50,6 +53,13 @@ async def front_channel(context: RequestContext, _: None) -> web.Response:
         and (provider.id, sid) in context.services.replica.state.sso.by_sid
     )
     return await _done(context, ProviderLogOut(provider.id, "", sid, "") if known else None)
+
+
+def _check_type(token: str, *, strict: bool) -> None:
+    """Of a verified token. The standard only recommends `logout+jwt`, so an untyped token passes unless `strict`."""
+    kind = str(jwt.get_unverified_header(token).get("typ", "jwt")).lower().removeprefix("application/")
+    if kind != "logout+jwt" and (strict or kind != "jwt"):
+        raise SsoError("wrong in the token: typ")
 
 
 def _command(provider_id: str, said: Json) -> ProviderLogOut:

@@ -249,11 +249,13 @@ def _check(claims: Json, provider: Provider, now: float, *, must_expire: bool) -
         claims.get("nbf", 0),
         claims.get("exp", None if must_expire else now),
     )
+    authenticated = claims.get("auth_time", now)
     right = {
         "iss": claims.get("iss") == provider.issuer,
         "aud": provider.client_id in audiences,
         "azp": claims.get("azp", provider.client_id if len(audiences) == 1 else None) == provider.client_id,
         "exp": isinstance(ends, int | float) and ends > now - LEEWAY_SECONDS,
+        "auth_time": isinstance(authenticated, int | float) and 0 <= authenticated <= now + LEEWAY_SECONDS,
         "nbf": isinstance(begins, int | float) and begins <= now + LEEWAY_SECONDS,
         "iat": isinstance(issued, int | float) and now - TOKEN_AGE_SECONDS <= issued <= now + LEEWAY_SECONDS,
     }

@@ -37,6 +37,7 @@ class Flow(Ticket, frozen=True):
     port: int
     challenge: str
     session_id: str
+    max_age: int = 0  # seconds, as asked of the provider; 0: not asked
 
 
 class LinkTicket(Ticket, frozen=True):

@@ -244,7 +244,7 @@ def _config(document: object, folder: Path) -> Config:
         for each in nodes.values()
         for pair in ((each.raft_host, each.raft_port), (each.api_host, each.api_port))
     }
-    web = take_web(top, lambda key, value: _address(key, value, taken, to_listen=True))
+    web = take_web(top, folder, lambda key, value: _address(key, value, taken, to_listen=True))
     tls, peer_tls = take_tls(top, folder)
     s3 = top.optional("s3", None, take_s3, folder)
     top.close()

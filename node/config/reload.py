@@ -15,6 +15,7 @@ from deskraft.node.config.yaml_source import Mistake
 TAKEN_UP = frozenset(
     {
         "access_log",
+        "authentication",
         "log_format",
         "log_level",
         "rate_limit",
@@ -75,6 +76,7 @@ def _settings(config: Config, *, joined: bool) -> dict[str, object]:
     web, outbox = config.web, config.outbox
     settings: dict[str, object] = {
         "access_log": web.access_log,
+        "authentication": web.authentication,
         "limits": web.limits,
         "log_format": web.log_format,
         "log_level": web.log_level,

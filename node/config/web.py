@@ -5,10 +5,12 @@ from __future__ import annotations
 import ipaddress
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
+from pathlib import Path
 from typing import Literal
 from urllib.parse import urlsplit
 
+from deskraft.node.config.authentication import AuthenticationConfig, take_authentication
 from deskraft.node.config.yaml_source import Mistake, Section, shown, take_items, take_text, take_whole
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
@@ -62,10 +64,11 @@ class WebConfig:
     limits: Limits = Limits()
     rate_limit: RateLimit | None = None
     tracing: TracingConfig | None = None
+    authentication: AuthenticationConfig = field(default_factory=AuthenticationConfig)
     bundled: bool = True  # false: the page's modules are served one by one, for who changes them (deskraft node --unbundled)
 
 
-def take_web(top: Section, take_address: Callable[[str, object], tuple[str, int]]) -> WebConfig:
+def take_web(top: Section, folder: Path, take_address: Callable[[str, object], tuple[str, int]]) -> WebConfig:
     """Read the keys, all of which may be left out. Raises `Mistake`."""
     return WebConfig(
         top.optional("public_url", "", take_origin),
@@ -77,6 +80,7 @@ def take_web(top: Section, take_address: Callable[[str, object], tuple[str, int]
         top.optional("limits", Limits(), _limits),
         top.optional("rate_limit", None, _rate_limit),
         top.optional("tracing", None, _tracing),
+        top.optional("authentication", AuthenticationConfig(), take_authentication, folder),
     )
 
 

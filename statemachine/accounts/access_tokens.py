@@ -23,7 +23,7 @@ from deskraft.statemachine.commands import (
     Command,
     Envelope,
 )
-from deskraft.statemachine.commands.accounts import ChangePassword, EndSessions, EraseAccount
+from deskraft.statemachine.commands.accounts import ChangePassword, EndAllSessions, EndSessions, EraseAccount
 from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import (
     MAX_ID_CHARS,
@@ -57,6 +57,7 @@ NOT_BY_TOKEN = frozenset(
         ChangePassword,
         CloseSession,
         ConfirmAddress,
+        EndAllSessions,
         EndSessions,
         EraseAccount,
         MakeToken,

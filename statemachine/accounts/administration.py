@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.waitlist import forget_user, serve_again
 from deskraft.statemachine.commands import CloseSession, Envelope
 from deskraft.statemachine.commands.accounts import (
     ChangePassword,
+    EndAllSessions,
     EndSessions,
     EndSessionsOf,
     EraseAccount,
@@ -122,6 +123,27 @@ def end_sessions_of(
     _stand(tables, context, user.id, strange_before_ms=context.now_ms)
     position = end_all_sessions(tables, context, user.id, "ended-by-administrator")
     audit.record(tables, context.index, position, actor_id, "sessions-ended", user.id)
+    return Outcome("ok", context.index, position)
+
+
+def log_everybody_out(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: EndAllSessions
+) -> Outcome:
+    """All in one entry, so that no session is left to make a token meanwhile. One event: one for each would flush the feed."""
+    accounts = tables.accounts
+    if envelope.scope not in accounts.administrators:
+        return context.refuse("forbidden")
+    sessions = [each for each in accounts.sessions.values() if each.id != envelope.session_id]
+    detail = f"sessions={len(sessions)} tokens={len(accounts.tokens) if command.tokens else 0}"
+    for session in sessions:
+        accounts.drop_session(session)
+    if command.tokens:
+        for token_id in tuple(accounts.tokens):
+            accounts.drop_token(token_id)
+        for user_id in tuple(accounts.resets):
+            accounts.drop_reset(user_id)
+    position = context.record(ActNoted("all-sessions-ended", context.now_ms))
+    audit.record(tables, context.index, position, envelope.scope, "all-sessions-ended", "", detail)
     return Outcome("ok", context.index, position)
 
 

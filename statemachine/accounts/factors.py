@@ -8,7 +8,14 @@ from deskraft.statemachine.accounts import administration, audit, factor_checks,
 from deskraft.statemachine.accounts.sso import noted
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.commands import Command, Envelope
-from deskraft.statemachine.commands.accounts import ResetPassword, SetRole, SetStaff
+from deskraft.statemachine.commands.accounts import (
+    ChangePassword,
+    EndAllSessions,
+    EndSessions,
+    ResetPassword,
+    SetRole,
+    SetStaff,
+)
 from deskraft.statemachine.commands.delivery import RotateWebhook, SetNotifications
 from deskraft.statemachine.limits import (
     MAX_ENROLLED_USERS,
@@ -35,6 +42,7 @@ from deskraft.statemachine.records.factors import (
 )
 from deskraft.statemachine.records.key_ring import RotateSigningKey
 from deskraft.statemachine.records.registration import DeleteAccount, Invite
+from deskraft.statemachine.records.security_log import DisownRecord
 from deskraft.statemachine.records.sso import (
     AnswerApplicant,
     PutProvider,
@@ -49,7 +57,7 @@ NEED_STEP_UP = frozenset({
     AddFactor, RemoveFactor, RenewRecoveryCodes, ResetFactors, RequireFactors, MakeToken, AddServiceAccount,
     DeleteAccount, SetRole, SetStaff, ResetPassword, RotateSigningKey, RotateWebhook, ScheduleBackups,
     PutProvider, SetBreakGlass, AnswerApplicant,  # these make administrators, or give accounts away
-    RemoveProvider, UnlinkIdentity, RemoveServiceAccount,  # these lock out for good
+    RemoveProvider, UnlinkIdentity, RemoveServiceAccount, EndAllSessions,  # these lock out for good
 })  # fmt: skip
 
 
@@ -58,6 +66,12 @@ def is_sensitive(tables: Tables, user_id: str, command: Command) -> bool:
     if isinstance(command, SetNotifications):  # the address gets the warnings, and can reset the password
         before = tables.notifications.settings.get(user_id)
         return command.address != ("" if before is None else before.address)
+    if isinstance(command, EndSessions | DisownRecord):  # else a stolen session could keep its owner out
+        return tables.accounts.factor_policy == ["everybody"]
+    if isinstance(command, ChangePassword):  # a one-time password allows no step-up
+        return tables.accounts.factor_policy == ["everybody"] and not administration.must_change_password(
+            tables, user_id
+        )
     return type(command) in NEED_STEP_UP or (isinstance(command, Invite) and command.role == "admin")
 
 

@@ -93,7 +93,15 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     _follow_groups(tables, context, identity.user_id, provider, claims)
     longest_ms = provider.session_hours * HOUR_MS
     users.make_room_for_session(tables, context, identity.user_id)
-    sso.add_session(ProviderSession(command.session_id, provider.id, claims.sid, context.now_ms + longest_ms))
+    sso.add_session(
+        ProviderSession(
+            command.session_id,
+            provider.id,
+            claims.sid,
+            context.now_ms + longest_ms,
+            claims.authenticated_at_ms,
+        )
+    )
     user = accounts.users[identity.user_id]
     return users.begin_session(
         tables, context, user, command.session_id, min(command.lifetime_ms, longest_ms)

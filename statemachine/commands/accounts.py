@@ -1,4 +1,4 @@
-"""Account self-service and user administration: commands 21 to 29 and 40 to 49 of the log.
+"""Account self-service and user administration: commands 21 to 29, 40 to 49 and 170 of the log.
 
 Passwords were hashed and verified outside. A command that rests on a verification carries the hash that was
 verified, and is refused with `credentials-changed` when it is no longer the user's.
@@ -27,6 +27,12 @@ class EndSessionsOf(Record, frozen=True, tag=29):
     """Log a user out everywhere; they may log in again."""
 
     user_id: str
+
+
+class EndAllSessions(Record, frozen=True, tag=170):
+    """End every session but the administrator's present one; with `tokens`, all access tokens and reset links too."""
+
+    tokens: bool
 
 
 class SetBlocked(Record, frozen=True, tag=23):
@@ -165,6 +171,7 @@ PeopleCommand = (
     ChangePassword
     | EndSessions
     | EndSessionsOf
+    | EndAllSessions
     | SetBlocked
     | ResetPassword
     | SetRole

@@ -71,6 +71,7 @@ class Claims(Record, frozen=True):
     login_key: str
     address: str
     groups: tuple[str, ...]
+    authenticated_at_ms: int = 0  # the claim `auth_time`; 0 without it
 
 
 class Applicant(Record, frozen=True):
@@ -88,6 +89,7 @@ class ProviderSession(Record, frozen=True):
     provider_id: str
     sid: str
     ends_at_ms: int
+    authenticated_at_ms: int = 0  # as in `Claims`
 
 
 class UsedFlow(Record, frozen=True):

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 from playwright.async_api import expect
 
+from deskraft.api.app import SERVICES
 from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import CLIENT_SECRET, identity_provider
 from tests.browser.conftest import OpenPage
@@ -73,3 +76,46 @@ async def test_an_account_is_linked_entered_and_unlinked(node: Node, open_page: 
         await box.get_by_role("button", name="Unlink").click()
         await expect(page.locator("#login")).to_be_visible()
         assert not node.replica.state.sso.identities
+
+
+@pytest.mark.nightly
+async def test_another_site_asks_first_and_an_old_sign_on_is_renewed(node: Node, open_page: OpenPage) -> None:
+    async with identity_provider(node) as idp:
+        idp.claims["auth_time"] = node.replica.now_ms() // 1000 - 3600
+        page = await open_page("about:blank")
+        await set_clock(page, node)
+        start = node.client.make_url("/api/v1/auth/oidc/corp/start?next=%23/account")
+        await page.set_content(f'<a href="{start}">Prize</a>')
+        await page.get_by_role("link").click()
+        await expect(page.get_by_text("Do you want to log in?")).to_be_visible()
+        assert not idp.asked
+        await page.get_by_role("link", name="Log in").click()
+        await page.get_by_role("button", name="Add an app").click()
+        await page.get_by_label("Name of the device").fill("Mine")
+        await page.get_by_role("button", name="Continue").click()
+        await expect(page.get_by_text("Log out and in again")).to_be_visible()
+        await page.keyboard.press("Escape")
+        for button in ("#account", "#logout", "#login"):
+            await page.locator(button).click()
+        idp.claims["auth_time"] += 3600
+        async with page.expect_request(lambda request: "prompt=login" in request.url):
+            await page.get_by_role("link", name="Continue with Corp").click()
+        await expect(page.locator("#who")).to_have_text("ada")
+
+
+@pytest.mark.nightly
+async def test_a_members_page_starts_it_at_the_public_address(
+    node: Node, open_page: OpenPage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    services, member = node.client.app[SERVICES], node.client.make_url("/").origin()
+    web = replace(services.config.web, public_url=str(member.with_host("localhost")))
+    services.config = replace(services.config, web=web)
+    monkeypatch.setattr(type(services.origins), "allows", lambda _, origin: origin == str(member))
+    async with identity_provider(node):
+        page = await open_page("about:blank")
+        await set_clock(page, node)
+        await page.goto(str(member))
+        await page.locator("#login").click()
+        await page.get_by_role("link", name="Continue with Corp").click()
+        await expect(page.locator("#who")).to_have_text("ada")
+        assert page.url.startswith(web.public_url)

@@ -76,6 +76,7 @@ METHODS = {
     "POST /api/v1/me/factors": how("add_totp", "ticket", "Phone", "287082", command="factor add"),
     "DELETE /api/v1/me/factors/{factor_id}": how("remove_factor", "f1", command="factor remove"),
     "POST /api/v1/me/recovery-codes": how("renew_recovery_codes", command="factor codes"),
+    "POST /api/v1/admin/end-sessions": how("people.end_all_sessions", command="user logout-all"),
     "GET /api/v1/admin/factor-policy": how("factor_policy", command="factor policy"),
     "PUT /api/v1/admin/factor-policy": how("require_factors", "admins", command="factor policy"),
     "POST /api/v1/admin/users/{user_id}/reset-factors": how("reset_factors", "u1", command="factor reset"),

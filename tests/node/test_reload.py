@@ -16,6 +16,7 @@ from tests.node.test_config import GOOD
 ROOT = Path(__file__).resolve().parents[2]
 MORE = """\
 access_log: all
+authentication: {strict_totp: true}
 log_level: debug
 log_format: json
 rate_limit: {per_second: 5}

@@ -135,6 +135,7 @@ export async function ask(method, path, options = {}) {
   try {
     return await askUntilAnswered(method, path, options);
   } catch (error) {
+    if (error.code === "fresh-login-needed") sessionStorage.fresh = "&fresh=1"; // for the next single sign-on
     if (error.code !== "step-up-needed" || !(await factors.stepUp?.())) throw error;
     return await askUntilAnswered(method, path, options);
   } finally {

@@ -6,17 +6,15 @@ import os
 import sys
 from collections.abc import Callable
 from datetime import datetime
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
-import msgspec
 from msgspec.structs import replace
 
-from deskraft.client.accounts import AuditPage, Barred, OwnLimits, OwnPolicy, Profile
+from deskraft.client.accounts import Barred, OwnLimits, OwnPolicy, Profile
 from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.audit import audit
 from deskraft.client.cli.commands.policy_options import NO_LIMITS, limit_options, told_policy
-from deskraft.client.private_files import PrivateFile
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -24,7 +22,6 @@ if TYPE_CHECKING:
 
 NEW_PASSWORD_ENV = "DESKRAFT_NEW_PASSWORD"  # noqa: S105 - the name of a variable
 MAX_USERS_SHOWN = 1_000
-MAX_AUDIT_SHOWN = 200
 MAX_BOOKINGS_SHOWN = 1_000
 
 
@@ -418,75 +415,22 @@ def delete(who: str, yes: bool) -> None:
     context.show({"user": who, "done": "delete"}, f"{who} is deleted.")
 
 
-def _export_audit(path: Path, after: int) -> None:
-    async def work(client: Client, write: Callable[[bytes], object]) -> tuple[int, int]:
-        count, last = 0, after
-        async for record in client.people.export_audit(after=after):
-            write(msgspec.json.encode(record) + b"\n")
-            count, last = count + 1, record.number
-        return count, last
-
-    if str(path) == "-":
-        context.run(lambda client: work(client, sys.stdout.buffer.write))
-        return
-    if path.exists():
-        context.fail(f"{path} already exists; choose another name")
-    try:
-        with PrivateFile(path) as private:
-            count, last = context.run(lambda client: work(client, private.write))
-            private.publish()
-    except OSError as error:
-        context.fail(f"{path}: cannot be written: {error.strerror or error}")
-    context.show(
-        {"file": str(path), "records": count, "last": last},
-        f"{count} records written to {path}. Later ones: deskraft audit --export FILE --after {last}",
-    )
-
-
-@click.command()
-@click.option("--subject", metavar="ID", default="", help="Only what was done to this id.")
-@click.option("--limit", type=click.IntRange(1, MAX_AUDIT_SHOWN), default=50, show_default=True)
-@click.option("--cursor", default="", help="`next` of the page before.")
-@click.option(
-    "--export",
-    "file",
-    metavar="FILE",
-    type=click.Path(path_type=Path, dir_okay=False, allow_dash=True),
-    help="All of it into a new file, oldest first.",
-)
-@click.option(
-    "--after", type=click.IntRange(min=0), help="With --export: only what is newer than this number."
-)
-@context.everywhere
-def audit(subject: str, limit: int, cursor: str, file: Path | None, after: int | None) -> None:
-    """Show what administrators did, newest first.
-
-    For administrators. --export writes one JSON object a line, into a file that only you can read; - is standard output.
+@user.command("logout-all")
+@click.option("--tokens", is_flag=True, help="Revoke all access tokens too.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.writing
+def logout_all(tokens: bool, yes: bool) -> None:
+    """End everybody's sessions, except this one.
 
     \b
-    Examples:
-      deskraft audit
-      deskraft audit --subject hq --limit 10
-      deskraft audit --export audit-1.ndjson
-      deskraft audit --export audit-2.ndjson --after 4711
+    Example:
+      deskraft user logout-all --tokens
     """
-    if file is not None:
-        if subject or cursor:
-            raise click.UsageError("--export takes everything: leave out --subject and --cursor")
-        _export_audit(file, after or 0)
-        return
-    if after is not None:
-        raise click.UsageError("--after goes with --export")
-    page: AuditPage = context.run(
-        lambda client: client.people.audit_page(limit=limit, subject=subject, cursor=cursor), hints.advise
-    )
-    table = render.table("At (UTC)", "Who", "What", "Whom or what", "Detail", "Change")
-    for each in page.items:
-        who, whom = each.actor_login or each.actor, each.subject_login or each.subject
-        table.add_row(render.utc(each.at), who, each.what, whom, each.detail, each.id)
-    forgotten = f"{page.forgotten} records are no longer kept." if page.forgotten else ""
-    hint = forgotten if page.next is None else f"Go on with: deskraft audit --cursor {page.next}"
-    context.show(page, table, hint=hint)
+    what = "all other sessions" + (" and all access tokens" if tokens else "")
+    if not yes:
+        click.confirm(f"End {what}?", abort=True, err=True)
+    context.run(lambda client: client.people.end_all_sessions(tokens=tokens), explain=hints.advise)
+    context.show({"ended": "all", "tokens": tokens}, f"Ended {what}.")
 
 
 COMMANDS: dict[str, click.Command] = {

@@ -39,8 +39,20 @@ const chips = (who) => [
   who.password_change_needed && el("span", { class: "chip warn", text: `! ${t("oneTime")}` }),
 ];
 
+async function logEverybodyOut() {
+  const tokens = el("input", { type: "checkbox" });
+  const done = await form({
+    title: t("endAll"),
+    content: [el("p", { text: t("endAllHint") }), check(t("endAllTokens"), tokens)],
+    send: t("endAll"),
+    danger: true,
+    work: () => ask("POST", "/api/v1/admin/end-sessions", { body: { tokens: tokens.checked } }),
+  });
+  if (done) toast(t("saved"));
+}
+
 function list(container) {
-  const body = frame(container, "people", t("people"));
+  const body = frame(container, "people", t("people"), button(t("endAll"), logEverybodyOut));
   const [search, role, blocked] = [
     el("input", { type: "search", maxlength: 64, autocomplete: "off" }),
     choice(

@@ -1,4 +1,5 @@
 // Why a single sign-on has failed. What may pass, such as a change of the leader, is tried again by itself.
+// Also asks before one that another site has begun.
 
 import { el } from "../../lib/dom.js";
 import { knows, say } from "../../lib/i18n.js";
@@ -10,21 +11,25 @@ const MAX_TRIES = 3;
 const WITHIN_MS = 300_000;
 const PAUSE_MS = 3_000;
 
-function show(container, { problem = "", provider = "" }) {
+function show(container, { problem = "", provider = "", confirm = "", next = "" }) {
   const start = /^[\w-]+$/.test(provider) && !user() ? `/api/v1/auth/oidc/${provider}/start` : "";
   const tries = JSON.parse(sessionStorage.getItem(TRIES) ?? "[]").filter((at) => Date.now() - at < WITHIN_MS);
   const again = start && PASSING.includes(problem) && tries.length < MAX_TRIES;
+  const failure = knows(`problem.${problem}`) ? `problem.${problem}` : "problem.sso-failed";
+  const action = confirm ? "app.logIn" : "parts.again";
+  if (confirm && !start) location.replace(next.startsWith("#/") ? next : "#/book");
   container.append(
     el("h1", { text: say("sso.title") }),
     el(
       "div",
       { class: "empty", role: "alert" },
-      el("p", { text: say(knows(`problem.${problem}`) ? `problem.${problem}` : "problem.sso-failed") }),
+      el("p", { text: say(confirm ? "sso.confirm" : failure) }),
       again ? el("p", { text: say("sso.retrying") }) : null,
       el("a", {
         class: "button main",
-        href: start || "#/account",
-        text: say(start ? "parts.again" : "account.title"),
+        href: start ? `${start}?next=${encodeURIComponent(next)}` : "#/account",
+        referrerpolicy: "origin",
+        text: say(start ? action : "account.title"),
       }),
     ),
   );
@@ -32,7 +37,7 @@ function show(container, { problem = "", provider = "" }) {
   const timer = setTimeout(() => {
     if (document.querySelector("dialog[open]")) return; // they are logging in another way
     sessionStorage.setItem(TRIES, JSON.stringify([...tries, Date.now()]));
-    location.replace(start);
+    location.replace(`${start}?retry=1`);
   }, PAUSE_MS);
   return () => clearTimeout(timer);
 }

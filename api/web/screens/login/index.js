@@ -125,7 +125,8 @@ export function openLogIn(reason = "") {
           login.parentElement?.before(
             el("a", {
               class: "button main",
-              href: `/api/v1/auth/oidc/${id}/start?next=${next}`,
+              href: `/api/v1/auth/oidc/${id}/start?next=${next}${sessionStorage.fresh ?? ""}`,
+              referrerpolicy: "origin", // tells `public_url` that a member's page has begun this
               text: say("app.logInWith", { name }),
             }),
           );

@@ -1,0 +1,40 @@
+"""An administrator logs everybody out."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.request_context import RequestContext
+from deskraft.api.core.responses import empty_answer
+from deskraft.api.schemas.common import Body
+from deskraft.statemachine.commands.accounts import EndAllSessions
+
+
+class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):
+    """What ends besides sessions."""
+
+    tokens: Annotated[
+        bool, Meta(description="All access tokens, of service accounts too, and links for a new password.")
+    ] = False
+
+
+async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Response:
+    """`POST /api/v1/admin/end-sessions`."""
+    return empty_answer((await context.carry_out(EndAllSessions(body.tokens), body)).index)
+
+
+CALLS = (
+    Endpoint(
+        "POST",
+        "/api/v1/admin/end-sessions",
+        "Log everybody out",
+        end_all,
+        {204: None},
+        body=EndAllSessionsBody,
+        problems=("forbidden",),
+    ),
+)

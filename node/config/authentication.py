@@ -1,0 +1,95 @@
+"""`authentication` in cluster.yml: stricter checks, all off by default, and the operator's list of breached passwords.
+
+The list has one SHA-1 hash a line, in hexadecimal and sorted; a colon and a count may follow. It is searched on disk, so its size costs no memory.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import re
+from bisect import bisect_left
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import BinaryIO
+
+from deskraft.node.config.yaml_source import Mistake, Section, refuse_type, take_text
+
+SAMPLES = 64  # lines whose form and order are checked when cluster.yml is read
+
+_LINE_BYTES = 128
+_LINE = re.compile(rb"([0-9A-F]{40})(:[0-9]+)?")
+_END = b"~"  # sorts after every hash
+
+
+@dataclass(frozen=True)
+class AuthenticationConfig:
+    """`strict_totp`: no allowance for clock drift. `strict_sso`: providers have to send `auth_time`, and `typ` in log-out tokens.
+
+    `strict_step_up`: only a new log-in counts as a step-up, so no old token gains rights.
+    """
+
+    breached_passwords: Path | None = None
+    strict_totp: bool = False
+    strict_sso: bool = False
+    strict_step_up: bool = False
+
+
+def take_authentication(key: str, value: object, folder: Path) -> AuthenticationConfig:
+    """Read the section. Raises `Mistake`."""
+    section = Section(key, value)
+    config = AuthenticationConfig(
+        section.optional("breached_passwords", None, _hash_list, folder),
+        section.optional("strict_totp", False, _flag),
+        section.optional("strict_sso", False, _flag),
+        section.optional("strict_step_up", False, _flag),
+    )
+    section.close()
+    return config
+
+
+def is_breached(path: Path, password: str) -> bool:
+    """Whether the list has the password. Blocks. Raises OSError, or ValueError for a line that is no hash."""
+    wanted = hashlib.sha1(password.encode(), usedforsecurity=False).hexdigest().upper().encode()
+    with path.open("rb") as file:
+        offset = bisect_left(range(_size(file)), wanted, key=partial(_hash_from, file))
+        return _hash_from(file, offset) == wanted
+
+
+def _size(file: BinaryIO) -> int:
+    if _hash_from(file, 0) == _END:
+        raise ValueError("it is empty")
+    return file.seek(0, os.SEEK_END)
+
+
+def _hash_from(file: BinaryIO, offset: int) -> bytes:
+    """Of the first line that begins at this offset or later."""
+    file.seek(max(0, offset - 1))
+    if offset:
+        file.readline(_LINE_BYTES)
+    line = file.readline(_LINE_BYTES).strip().upper()
+    if found := _LINE.fullmatch(line):
+        return found[1]
+    if line or file.read(_LINE_BYTES).strip():
+        raise ValueError(f"the line after byte {offset} is no SHA-1 hash")
+    return _END
+
+
+def _hash_list(key: str, value: object, folder: Path) -> Path:
+    path = folder / take_text(key, value)
+    try:
+        with path.open("rb") as file:
+            size = _size(file)
+            hashes = [_hash_from(file, size * number // SAMPLES) for number in range(SAMPLES)]
+    except (OSError, ValueError) as error:
+        raise Mistake(key, f"a file with one SHA-1 hash a line expected: {error}") from error
+    if hashes != sorted(hashes):
+        raise Mistake(key, f"{path} is not sorted: sort it with LC_ALL=C sort -f")
+    return path
+
+
+def _flag(key: str, value: object) -> bool:
+    if not isinstance(value, bool):
+        refuse_type(key, "true or false", value)
+    return value

@@ -1,0 +1,206 @@
+"""Logging everybody out, the age and the start of a single sign-on, and `authentication` in cluster.yml."""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import replace
+from pathlib import Path
+
+import jwt
+import pyotp
+import pytest
+from yarl import URL
+
+from deskraft.api.app import SERVICES
+from deskraft.api.sso.logout import LOGOUT_EVENT
+from deskraft.node.config.authentication import is_breached, take_authentication
+from deskraft.node.config.yaml_source import Mistake
+from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.identity_provider import OIDC, Visitor, identity_provider
+from tests.api.test_factors import (
+    AUTH,
+    ME,
+    POLICY,
+    access_token,
+    administrator,
+    enrol,
+    log_in,
+    next_code,
+    told,
+)
+
+END_ALL, START = "/api/v1/admin/end-sessions", f"{OIDC}/corp/start"
+
+
+@pytest.fixture
+def request_seconds() -> float:
+    return 30.0
+
+
+def configure(node: Node, **settings: bool) -> None:
+    services = node.client.app[SERVICES]
+    web = replace(services.config.web, authentication=take_authentication("authentication", settings, Path()))
+    services.config = replace(services.config, web=web)
+
+
+def hashes(*passwords: str) -> list[str]:
+    return sorted(hashlib.sha1(each.encode(), usedforsecurity=False).hexdigest() for each in passwords)
+
+
+@pytest.mark.parametrize("tokens", [False, True])
+async def test_everybody_else_is_logged_out(node: Node, tokens: bool) -> None:
+    alice, admin, browser = await node.user(), await node.admin(), Visitor(node)
+    program = await access_token(node, admin, "admin:people", "admin:cluster")
+    await browser.by_password("alice")
+    await expect_problem(await node.post(END_ALL, {}, alice), 403, "forbidden")
+    await expect_problem(await node.post(END_ALL, {}, program), 403, "not-in-scope")
+    assert (await node.post(END_ALL, {"tokens": tokens}, admin)).status == 204
+    assert [(await node.get(ME, each)).ok for each in (alice, admin, program)] == [False, True, not tokens]
+    assert not await browser.me()
+    assert "all-sessions-ended" in await (await node.get("/api/v1/admin/security-log", admin)).text()
+
+
+async def test_under_the_policy_for_everybody_ending_sessions_needs_a_step_up(node: Node) -> None:
+    alice = await enrol(node, await administrator(node))
+    assert (await node.put(POLICY, {"required_of": "everybody"}, alice.token)).ok
+    node.replica.advance(300)
+    change = {"old_password": PASSWORD, "new_password": "violet anchor pumpkin 7"}
+    await expect_problem(await node.post(f"{ME}/password", change, alice.token), 403, "step-up-needed")
+    await expect_problem(await node.delete(f"{ME}/sessions/1", alice.token), 403, "step-up-needed")
+    await expect_problem(await node.post(f"{AUTH}/logout-everywhere", {}, alice.token), 403, "step-up-needed")
+    assert (await node.post(f"{AUTH}/step-up", {"code": next_code(node, alice.secret)}, alice.token)).ok
+    assert (await node.post(f"{AUTH}/logout-everywhere", {}, alice.token)).ok
+
+
+async def test_a_strict_step_up_gives_an_old_token_nothing(node: Node) -> None:
+    alice = await enrol(node, await node.user())
+    configure(node, strict_step_up=True)
+    node.replica.advance(300)
+    code = next_code(node, alice.secret)
+    await expect_problem(
+        await node.post(f"{AUTH}/step-up", {"code": code}, alice.token), 403, "fresh-login-needed"
+    )
+    new = (await told(await log_in(node, code)))["access_token"]
+    assert [(await node.post(f"{ME}/recovery-codes", {}, each)).status for each in (alice.token, new)] == [
+        403,
+        200,
+    ]
+
+
+async def test_a_strict_code_lives_for_its_own_step(node: Node) -> None:
+    alice = await enrol(node, await node.user())
+    configure(node, strict_totp=True)
+    node.replica.advance(90)
+    step, app = node.replica.now_ms() // 30_000, pyotp.HOTP(alice.secret)
+    assert [(await log_in(node, app.at(step + off))).status for off in (-1, 1, 0)] == [422, 422, 200]
+
+
+async def test_an_old_authentication_at_the_provider_is_not_fresh(node: Node) -> None:
+    async with identity_provider(node) as idp:
+        visitor, now = Visitor(node), node.replica.now_ms() // 1000
+
+        async def add_factor() -> int:
+            return (
+                await node.post(f"{ME}/factor-setup", {"kind": "totp"}, (await visitor.me())["token"])
+            ).status
+
+        idp.claims["auth_time"] = now - 3600
+        assert (await visitor.log_in(), await add_factor()) == ("ok", 403)
+        asked = URL(await visitor.go(f"{START}?fresh=1")).query
+        assert (asked["prompt"], asked["max_age"]) == ("login", "60")
+        for at in (now - 3600, now + 3600, "now", now):
+            idp.claims["auth_time"] = at
+            assert await visitor.finish(await visitor.begin(f"{START}?fresh=1")) == (
+                "ok" if at == now else "sso-failed"
+            )
+        assert await add_factor() == 200
+
+
+async def test_a_strict_sign_on_needs_auth_time(node: Node) -> None:
+    async with identity_provider(node) as idp:
+        visitor, now = Visitor(node), node.replica.now_ms() // 1000
+        assert "max_age" not in await visitor.go(START)
+        configure(node, strict_sso=True)
+        assert "max_age=86400" in await visitor.go(START)
+        for at, result in ((None, "sso-failed"), (now - 90_000, "sso-failed"), (now - 3600, "ok")):
+            idp.claims["auth_time"] = at
+            assert await visitor.log_in() == result
+
+
+@pytest.mark.parametrize("strict", [False, True])
+async def test_the_type_of_a_log_out_token(node: Node, strict: bool) -> None:
+    configure(node, strict_sso=strict)
+    taken = {
+        "logout+jwt": True,
+        "application/Logout+JWT": True,
+        "JWT": not strict,
+        None: not strict,
+        "at+jwt": False,
+    }
+    async with identity_provider(node) as idp:
+        claims = jwt.decode(
+            idp.token(sub="s-ada", jti="1", events={LOGOUT_EVENT: {}}), options={"verify_signature": False}
+        )
+        for kind, is_taken in taken.items():
+            form = {"logout_token": jwt.encode(claims, idp.key, "ES256", headers={"typ": kind})}
+            answer = await node.client.post(f"{OIDC}/corp/backchannel-logout", data=form)
+            assert answer.status == (200 if is_taken else 400), kind
+
+
+async def test_another_site_cannot_start_a_sign_on(node: Node) -> None:
+    async with identity_provider(node) as idp:
+        visitor = Visitor(node)
+        assert "confirm=1" in await visitor.go(f"{START}?retry=1")
+        idp.trouble = "down"
+        assert await visitor.finish(START) == "provider-unavailable"
+        idp.trouble = ""
+        assert (await visitor.go(f"{START}?retry=1")).startswith(idp.issuer)
+        member = next(iter(node.client.app[SERVICES].config.nodes.values()))
+        for site, referrer, starts in (
+            ("none", "", True),
+            ("same-origin", "", True),
+            ("cross-site", f"http://{member.api}/", True),
+            ("cross-site", "https://evil.example/", False),
+            ("same-site", "", False),
+        ):
+            headers = {"Sec-Fetch-Site": site, "Referer": referrer}
+            answer = await node.client.get(f"{START}?moved=1", headers=headers, allow_redirects=False)
+            assert answer.headers["Location"].startswith(idp.issuer if starts else "/#/sso?confirm=1"), (
+                headers
+            )
+            assert bool(answer.cookies) == starts
+
+
+async def test_a_breached_password_is_refused_and_a_lost_list_lets_none_pass(
+    node: Node, tmp_path: Path
+) -> None:
+    alice, leaked, path = await node.user(), "violet anchor pumpkin 7", tmp_path / "list"
+    path.write_text("\n".join(hashes(leaked)))
+    node.client.app[SERVICES].passwords.breached = path
+    for answer in (
+        await node.post(f"{AUTH}/register", {"login": "bob", "password": leaked}),
+        await node.post(f"{ME}/password", {"old_password": PASSWORD, "new_password": leaked}, alice),
+    ):
+        assert "breach" in (await expect_problem(answer, 422, "weak-password"))["detail"]
+    await told(await node.post(f"{AUTH}/register", {"login": "bob", "password": PASSWORD}))
+    path.unlink()
+    await expect_problem(
+        await node.post(f"{AUTH}/register", {"login": "eve", "password": leaked}), 503, "unavailable"
+    )
+    assert await node.tokens("alice")
+
+
+@pytest.mark.parametrize("ending", ["\n", ":{}\r\n"])
+def test_every_line_of_a_list_is_found_and_no_other(tmp_path: Path, ending: str) -> None:
+    lines = hashes(*map(str, range(200)))
+    (tmp_path / "list").write_text("".join(each + ending.format(at**3) for at, each in enumerate(lines)))
+    path = take_authentication("authentication", {"breached_passwords": "list"}, tmp_path).breached_passwords
+    assert path is not None
+    assert [each for each in range(900) if is_breached(path, str(each))] == list(range(200))
+
+
+@pytest.mark.parametrize("text", ["", "hunter2\n", "\n".join(hashes("a", "b")[::-1])])
+def test_a_wrong_list_is_a_mistake(tmp_path: Path, text: str) -> None:
+    (tmp_path / "list").write_text(text)
+    with pytest.raises(Mistake):
+        take_authentication("authentication", {"breached_passwords": "list"}, tmp_path)

@@ -1,0 +1,22 @@
+"""Logging everybody out."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.commands.accounts import EndAllSessions
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import World
+from tests.statemachine.test_access_tokens import make, sound
+
+
+@pytest.mark.parametrize("tokens", [False, True])
+def test_only_the_administrators_session_is_left(tokens: bool) -> None:
+    world, command = World(), EndAllSessions(tokens)
+    assert world.do(RaiseVersion(2)).ok and make(world, user="root").ok
+    assert world.do(command, session="s-ann").code == "forbidden"
+    assert world.do(command, scope="root", session="t1").code == "forbidden"
+    assert world.do(command, session="s-root").ok
+    assert world.state.accounts.sessions_by_user == {"root": ["s-root"]}
+    assert bool(world.state.accounts.tokens) != tokens
+    sound(world)
