@@ -377,7 +377,7 @@ def _refuse_running(config: Config, survivor: Survivor) -> None:
     except JoinError as error:
         context.fail(str(error))
     if found:
-        who = ", ".join(f"{said.node_id} at {api}" for api, said in found.items())
+        who = ", ".join(sorted(f"{said.node_id} at {api}" for api, said in found.items()))
         terminal.echo(
             f"Refused: a cluster {config.cluster} runs: {who}. If a majority of its voters can come back, nothing is lost. "
             "If not, stop every node, and keep its supervisor from starting it again",

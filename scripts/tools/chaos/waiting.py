@@ -41,7 +41,7 @@ SEATS = [f"S{number}" for number in range(WRITERS + PROBE_SEATS + CROWD_SEATS)]
 SPACE_RULES = {
     "id": SPACE, "name": "Targets", "timezone": "UTC", "opens": "00:00", "closes": "24:00", "slot_minutes": 60, "seats": SEATS,
 }  # fmt: skip
-FIRST_DAY = datetime(2027, 1, 4, tzinfo=UTC)
+FIRST_DAY = datetime.now(UTC).replace(hour=0, minute=0, second=0, microsecond=0) + timedelta(days=10)
 HOURS = 8000
 WRITES_PER_SECOND = 100.0  # of all writers together
 WRITES_PER_PERSON = 3000  # keys are limited for each; then somebody new comes
