@@ -33,7 +33,7 @@ SPREE: dict[str, Any] = {
     "slot_minutes": 30,
     "seats": ["S1", "S2"],
 }
-DAY = "2027-03-01"
+DAY = "2038-03-01"
 BODY_LIMIT_BYTES = 64 * 1024
 BOOKINGS, REGISTER, LOGIN = "/api/v1/bookings", "/api/v1/auth/register", "/api/v1/auth/login"
 
@@ -92,15 +92,15 @@ PLACES = [
     Case("before the opening", 422, "closed", BOOKINGS, slot(DAY, 7)),
     Case("at the closing", 422, "closed", BOOKINGS, slot(DAY, 22)),
     Case("past the closing", 422, "off-grid", BOOKINGS, slot(DAY, 21) | {"slots": 2}),
-    Case("an hour that is skipped", 422, "nonexistent-time", "/book", _spree("2027-03-28", "02:30")),
-    Case("an hour that comes twice", 422, "ambiguous-time", "/book", _spree("2027-10-31", "02:30")),
-    Case("no such day", 422, "invalid-body", "/book", _spree("2027-02-29", "10:00")),
+    Case("an hour that is skipped", 422, "nonexistent-time", "/book", _spree("2038-03-28", "02:30")),
+    Case("an hour that comes twice", 422, "ambiguous-time", "/book", _spree("2038-10-31", "02:30")),
+    Case("no such day", 422, "invalid-body", "/book", _spree("2038-02-29", "10:00")),
     Case("no such hour", 422, "invalid-body", "/book", _spree(DAY, "25:00")),
-    Case("the first of two hours", 201, "", BOOKINGS, _spree_instant("2027-10-31T02:30:00+02:00")),
-    Case("the second of two hours", 201, "", BOOKINGS, _spree_instant("2027-10-31T02:30:00+01:00")),
-    Case("the same instant again", 409, "seat-taken", BOOKINGS, _spree_instant("2027-10-31T01:30:00Z")),
-    Case("across the jump", 201, "", "/book", _spree("2027-03-28", "01:30", slots=2)),
-    Case("what the jump joined", 409, "seat-taken", "/book", _spree("2027-03-28", "03:00")),
+    Case("the first of two hours", 201, "", BOOKINGS, _spree_instant("2038-10-31T02:30:00+02:00")),
+    Case("the second of two hours", 201, "", BOOKINGS, _spree_instant("2038-10-31T02:30:00+01:00")),
+    Case("the same instant again", 409, "seat-taken", BOOKINGS, _spree_instant("2038-10-31T01:30:00Z")),
+    Case("across the jump", 201, "", "/book", _spree("2038-03-28", "01:30", slots=2)),
+    Case("what the jump joined", 409, "seat-taken", "/book", _spree("2038-03-28", "03:00")),
     Case("no such booking", 404, "booking-not-found", "/cancel", {"booking_id": "nothing"}),
     Case("no such address", 404, "not-found", "/api/v1/nothing", {}),
     Case("wrong method", 405, "method-not-allowed", "/history", {}),

@@ -17,7 +17,7 @@ from deskraft.client.errors import NoNodeAnswers
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
 
 PASSWORD = "a long pass phrase"
-DAY = "2027-02-02"
+DAY = "2038-02-02"
 FAR_SECONDS = 0.03
 pytestmark = pytest.mark.alone
 

@@ -99,7 +99,7 @@ async def test_a_leader_that_is_cut_off_tells_nothing_old(tmp_path: Path) -> Non
                 ended_at = mend_at + 0.7
                 while time.monotonic() < ended_at:
                     key, made = f"b{made}", made + 1
-                    wishes[key] = slot(f"2027-03-{1 + made // 14:02}", 8 + made % 14)
+                    wishes[key] = slot(f"2038-03-{1 + made // 14:02}", 8 + made % 14)
                     if made % 4 == 0:  # on the old one: whatever it says must hold
                         told[key] = tasks.create_task(_ask(ada, old, wishes[key], key))
                     else:

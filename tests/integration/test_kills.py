@@ -111,7 +111,7 @@ async def test_a_member_left_far_behind_installs_a_snapshot(tmp_path: Path) -> N
         async def book(count: int, where: list[NodeProcess]) -> None:
             nonlocal made
             for _ in range(count):
-                body = slot(f"2027-{1 + made // 392:02}-{1 + made // 14 % 28:02}", 8 + made % 14)
+                body = slot(f"2038-{1 + made // 392:02}-{1 + made // 14 % 28:02}", 8 + made % 14)
                 said = await ada.settle(where, "/api/v1/bookings", body, f"b{made}", rng=rng)
                 assert said.status == 201, said
                 made += 1

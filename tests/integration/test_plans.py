@@ -15,7 +15,7 @@ from deskraft.client.models import Booking, Wish
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
 
 PASSWORD = "a long pass phrase"
-DAY = "2027-02-02"  # a Tuesday
+DAY = "2038-02-02"  # a Tuesday
 
 
 @pytest_asyncio.fixture

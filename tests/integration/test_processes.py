@@ -66,7 +66,7 @@ class Booker:
                 for hour in range(8, 22):
                     if self._stop:
                         return
-                    date = f"2027-{month:02}-{day:02}"
+                    date = f"2038-{month:02}-{day:02}"
                     booked = await self._client.book_local(seat, date, f"{hour:02}:00", space="hq")
                     self.done.append(booked)
 

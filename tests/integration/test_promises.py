@@ -31,7 +31,7 @@ LINKS_GIVEN_UP_SECONDS = (
     5.0  # after that the others have dialled the stopped member anew (node/asyncio_driver.py)
 )
 HAMMER_SECONDS = 0.7
-DAY = "2027-03-01"
+DAY = "2038-03-01"
 
 
 @pytest_asyncio.fixture

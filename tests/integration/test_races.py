@@ -248,7 +248,7 @@ async def test_a_series_against_a_single_booking(arena: Arena, mode: str) -> Non
     planner, single = arena.people[:2]
     for round_ in range(ROUNDS):
         # Rounds share their days, so each has an hour and, in the other mode, a seat of its own.
-        first = datetime(2028, 5, 1, 8 + round_, tzinfo=ZoneInfo("Europe/Moscow"))
+        first = datetime(2039, 5, 1, 8 + round_, tzinfo=ZoneInfo("Europe/Moscow"))
         days = [(first + timedelta(weeks=week)).date().isoformat() for week in range(4)]
         seat = "A1" if mode == "all" else "A2"
         series = place(days[0], first.hour, seat) | {"rrule": "FREQ=WEEKLY;COUNT=4", "mode": mode}

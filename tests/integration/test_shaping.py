@@ -23,7 +23,7 @@ from scripts.tools.seeds import seed_of_run
 
 PASSWORD = "a long pass phrase"
 ZONE = ZoneInfo("Europe/Moscow")
-DAY = datetime(2027, 3, 1, 8, tzinfo=ZONE)
+DAY = datetime(2038, 3, 1, 8, tzinfo=ZONE)
 MAX_CLOSING_ATTEMPTS = 50
 pytestmark = pytest.mark.nightly  # tests/integration/test_races.py has both in every run, without the kills
 

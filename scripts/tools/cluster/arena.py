@@ -34,7 +34,7 @@ from scripts.tools.cluster.raw import PASSWORD, Raw, Said, slot
 from scripts.tools.seeds import seed_of_run
 
 PEOPLE = 6
-FIRST_DAY = date(2027, 2, 1)
+FIRST_DAY = date(2038, 2, 1)
 LATEST_START_SECONDS = 0.004  # between the first and the last request of a race to be sent
 READ_SECONDS = 20.0
 

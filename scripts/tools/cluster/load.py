@@ -88,11 +88,11 @@ class Load:
 
     def _wish(self, writer: Writer, rng: random.Random) -> dict[str, Any]:
         if rng.random() < 0.4:
-            return slot("2027-04-01", rng.choice(HOURS), rng.choice(CONTENDED_SEATS))
+            return slot("2038-04-01", rng.choice(HOURS), rng.choice(CONTENDED_SEATS))
         place, writer.unique = writer.unique, writer.unique + 1
         hour, day = place % len(HOURS), place // len(HOURS)
         seat = f"A{FIRST_UNIQUE_SEAT + writer.number % (SEATS - FIRST_UNIQUE_SEAT + 1)}"
-        return slot(f"{2027 + day // 336}-{1 + day // 28 % 12:02}-{1 + day % 28:02}", HOURS[hour], seat)
+        return slot(f"{2038 + day // 336}-{1 + day // 28 % 12:02}-{1 + day % 28:02}", HOURS[hour], seat)
 
     async def read(self, node: NodeProcess) -> None:
         """Linearizable reads on one node; only what it answers while it runs counts."""
