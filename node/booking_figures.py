@@ -4,32 +4,29 @@ A booking counts on the local day on which it begins. What was given back is cou
 in: a no-show. What staff has not approved is not counted. Zones, groups and their members are those of today. People are counted once in each row,
 a guest for each booking, and whoever has erased their account not at all.
 
-The work is done in slices between other tasks, over all bookings of the state and the archived ones of these days.
+The work is done in slices between other tasks, a batch of `node.archive.columns` at a time.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Sequence
+import asyncio
+from array import array
+from bisect import bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 from datetime import datetime
+from functools import cache, partial
 from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo
 
-from deskraft.node.archive.reader import ArchiveReader, scan
-from deskraft.statemachine.records import (
-    CELL_MINUTES,
-    CELL_MS,
-    CELL_SECONDS,
-    ERASED,
-    GUEST,
-    Booking,
-    Space,
-)
+from deskraft.node.archive.columns import BATCH_ROWS, NO_PERSON, Batch, batches_of, person_key
+from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
+from deskraft.statemachine.archive.rows import segment_of
+from deskraft.statemachine.records import CELL_MINUTES, CELL_SECONDS, GUEST, Space
 from deskraft.statemachine.state import State
 
 By = Literal["day", "seat", "zone", "group", "space", "lead"]
 
-HOUR_MS = 3_600_000
 # Hours before the start, and what booking less than that ahead is called.
 LEADS = ((1, "hour"), (24, "day"), (72, "three-days"), (168, "week"), (720, "month"))
 LATER = "later"
@@ -43,83 +40,162 @@ class Span(NamedTuple):
     end_cell: int
 
 
-class Figures:
+class Figures(NamedTuple):
     """One row."""
 
-    __slots__ = ("_leads", "_people", "bookings", "cancelled", "minutes", "no_shows")
+    bookings: int = 0
+    people: int = 0
+    minutes: int = 0
+    cancelled: int = 0
+    no_shows: int = 0
+    median_lead_hours: int | None = None  # None without any booking
+
+
+class _Part:
+    """The bookings that belong to the same rows. Arrays, because a set of people for each seat would take ten times the memory."""
+
+    __slots__ = ("cells", "leads", "others", "people")
 
     def __init__(self) -> None:
-        self.bookings = 0
-        self.minutes = 0
-        self.cancelled = 0
-        self.no_shows = 0
-        self._people: set[str] = set()
-        self._leads: Counter[int] = Counter()  # by whole hours
+        self.cells = 0
+        self.leads = array("I")
+        self.people = array("q")
+        self.others: Counter[str] = Counter()  # than confirmed, by status
 
-    def add(self, booking: Booking) -> None:
-        """Count a booking."""
-        if booking.status == "cancelled":
-            self.cancelled += 1
-            return
-        if booking.status == "released":
-            self.no_shows += 1
-            return
-        if booking.status != "confirmed":
-            return
-        self.bookings += 1
-        self.minutes += (booking.end_cell - booking.start_cell) * CELL_MINUTES
-        self._leads[lead_hours(booking)] += 1
-        if booking.user_id != ERASED:
-            self._people.add(booking.id if booking.user_id == GUEST else booking.user_id)
-
-    @property
-    def people(self) -> int:
-        """How many there were."""
-        return len(self._people)
-
-    @property
-    def median_lead_hours(self) -> int | None:
-        """Half of the bookings were made less long before; None without any."""
-        left = (self.bookings + 1) // 2
-        for hours in sorted(self._leads):
-            left -= self._leads[hours]
-            if left <= 0:
-                return hours
-        return None
+    def add(self, batch: Batch, first: int, end: int) -> None:
+        if batch.status == "confirmed":
+            self.cells += sum(batch.cells[first:end])
+            self.leads += batch.leads[first:end]
+            self.people += batch.people[first:end]
+        else:
+            self.others[batch.status] += end - first
 
 
-def lead_hours(booking: Booking) -> int:
-    """How many whole hours before its start a booking was made; 0 when it had begun."""
-    return max(0, booking.start_cell * CELL_MS - booking.created_at_ms) // HOUR_MS
+class _Sum:
+    """Parts, added up."""
+
+    def __init__(self) -> None:
+        self.cells = 0
+        self.leads: Counter[int] = Counter()
+        self.people = {NO_PERSON}
+        self.others: Counter[str] = Counter()
+
+    @classmethod
+    async def of(cls, part: _Part) -> _Sum:
+        made = cls()
+        made.cells, made.others = part.cells, part.others
+        for at in range(0, len(part.leads), BATCH_ROWS):
+            made.leads.update(part.leads[at : at + BATCH_ROWS])
+            made.people.update(part.people[at : at + BATCH_ROWS])
+            await asyncio.sleep(0)
+        return made
+
+    def add(self, other: _Sum) -> None:
+        self.cells += other.cells
+        self.leads.update(other.leads)
+        self.people |= other.people
+        self.others.update(other.others)
+
+    def figures(self) -> Figures:
+        bookings, median = self.leads.total(), None
+        left = (bookings + 1) // 2
+        for median in sorted(self.leads):
+            if (left := left - self.leads[median]) <= 0:
+                break
+        cancelled, no_shows = self.others["cancelled"], self.others["released"]
+        return Figures(bookings, len(self.people) - 1, self.cells * CELL_MINUTES, cancelled, no_shows, median)
+
+
+class _Parts:
+    """Sorts bookings by the keys of their rows."""
+
+    def __init__(
+        self, state: State, spans: Sequence[Span], by: By, groups: dict[int, tuple[str, ...]]
+    ) -> None:
+        parts: dict[tuple[str, ...], _Part] = defaultdict(_Part)
+        self._zones = {span.space.id: ZoneInfo(span.space.timezone) for span in spans}
+
+        def of_start(zone: ZoneInfo, cell: int) -> _Part:
+            return parts[(datetime.fromtimestamp(cell * CELL_SECONDS, zone).date().isoformat(),)]
+
+        def of_seat(space_id: str, seat_id: str) -> _Part:
+            details = state.spaces.details_of(space_id, seat_id)
+            return parts[(seat_id if by == "seat" else "" if details is None else details.zone,)]
+
+        def of_lead(hours: int) -> _Part:
+            return parts[(next((name for limit, name in LEADS if hours < limit), LATER),)]
+
+        self.by_keys, self._by = parts, by
+        self._of_start, self._of_lead = cache(of_start), cache(of_lead)
+        self._of_seat = cache(lambda space_id: cache(partial(of_seat, space_id)))
+        self._of_person = cache(lambda person: parts[groups.get(person) or ("",)])
+
+    def add(self, batch: Batch) -> None:
+        if self._by in ("day", "space"):
+            self._add_runs(batch)
+        elif batch.status == "confirmed":
+            for part, cells, lead, person in zip(
+                self._each(batch), batch.cells, batch.leads, batch.people, strict=True
+            ):
+                part.cells += cells
+                part.leads.append(lead)
+                part.people.append(person)
+        else:
+            for part, number in Counter(self._each(batch)).items():
+                part.others[batch.status] += number
+
+    def _add_runs(self, batch: Batch) -> None:
+        first, starts = 0, batch.starts
+        while first < len(starts):
+            if self._by == "day":
+                part, end = (
+                    self._of_start(self._zones[batch.space_id], starts[first]),
+                    bisect_right(starts, starts[first], first),
+                )
+            else:
+                part, end = self.by_keys[(batch.space_id,)], len(starts)
+            part.add(batch, first, end)
+            first = end
+
+    def _each(self, batch: Batch) -> Iterator[_Part]:
+        if self._by == "group":
+            return map(self._of_person, batch.people)
+        if self._by == "lead":
+            return map(self._of_lead, batch.leads)
+        return map(self._of_seat(batch.space_id), map(batch.seat_ids.__getitem__, batch.seats))
+
+
+async def _groups_by_person(state: State) -> dict[int, tuple[str, ...]]:
+    found = {}
+    for number, user_id in enumerate(list(state.accounts.standings), 1):
+        found[person_key(user_id)] = state.accounts.groups_of(user_id)
+        if number % SCANNED_A_TURN == 0:
+            await asyncio.sleep(0)
+    return found
 
 
 async def figures_of(
     state: State, archive: ArchiveReader | None, spans: Sequence[Span], by: By
 ) -> tuple[Figures, dict[str, Figures]]:
     """All of it, and each row by its key. A booking of somebody in two groups is in both rows."""
-    total, rows = Figures(), dict[str, Figures]()
     ranges = {span.space.id: (span.start_cell, span.end_cell) for span in spans}
-    zones = {span.space.id: ZoneInfo(span.space.timezone) for span in spans}
-    async for bookings in scan(state, archive, ranges):
-        for booking in bookings:
-            total.add(booking)
-            for key in _keys(state, booking, by, zones[booking.space_id]):
-                (rows.get(key) or rows.setdefault(key, Figures())).add(booking)
-    return total, rows
-
-
-def _keys(state: State, booking: Booking, by: By, zone: ZoneInfo) -> Iterable[str]:
-    match by:
-        case "day":
-            return (datetime.fromtimestamp(booking.start_cell * CELL_SECONDS, zone).date().isoformat(),)
-        case "seat":
-            return (booking.seat_id,)
-        case "zone":
-            details = state.spaces.details_of(booking.space_id, booking.seat_id)
-            return ("" if details is None else details.zone,)
-        case "group":
-            return state.accounts.groups_of(booking.user_id) or ("",)
-        case "space":
-            return (booking.space_id,)
-    hours = lead_hours(booking)
-    return (next((name for limit, name in LEADS if hours < limit), LATER),)
+    parts = _Parts(state, spans, by, await _groups_by_person(state) if by == "group" else {})
+    view = state.archive.view()  # what settles from now on is found by `scan`
+    async for bookings in scan(state, archive, ranges, segment_of(view.rows)):
+        for batch in batches_of(
+            (each, each.id if each.user_id == GUEST else each.user_id) for each in bookings
+        ):
+            parts.add(batch)
+    if archive is not None and segment_of(view.rows):
+        async for batch in archive.batches(view, ranges):
+            parts.add(batch)
+            await asyncio.sleep(0)
+    total, rows, groups = _Sum(), {}, defaultdict[str, _Sum](_Sum)
+    for keys, part in parts.by_keys.items():
+        total.add(counted := await _Sum.of(part))
+        for key in keys:
+            if by == "group":
+                groups[key].add(counted)
+            else:
+                rows[key] = counted.figures()
+    return total.figures(), rows | {key: counted.figures() for key, counted in groups.items()}

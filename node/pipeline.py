@@ -289,7 +289,9 @@ class Pipeline:
             case m.SnapshotWant():
                 self.sender.on_want(self.core, peer_id, message, self._monotonic())
             case m.ArchiveWant():
-                self.archive.sender.on_want(peer_id, message, self.core.state.archive.view())
+                self.archive.sender.on_want(
+                    peer_id, message, self.core.state.archive.view(), self.core.applied_index
+                )
                 return False
             case m.ArchiveChunk():
                 self.archive.fetcher.on_chunk(peer_id, message)

@@ -1,4 +1,4 @@
-"""The SQLite index of the archive: which rows to read, and what was taken of each seat. Everything here blocks.
+"""The SQLite index of the archive: which rows to read, and what reports count. Everything here blocks.
 
 It holds nothing that the segments do not, and is thrown away whenever it is in doubt. One thread writes; any thread may read.
 Rows go in and out as JSON arrays, one statement for many: `sqlite3` gives up the interpreter lock for each row, and beside a busy event loop it
@@ -14,21 +14,19 @@ import threading
 import zlib
 from collections import defaultdict
 from collections.abc import Iterable
-from functools import cache
-from hashlib import blake2s
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from msgspec import json, msgpack
 
-from deskraft.node.archive.segments import block_start
+from deskraft.node.archive import columns, segments
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, decode_facts, decode_personal
 from deskraft.statemachine.records import CELLS_PER_DAY, ERASED
 
 if TYPE_CHECKING:
     from deskraft.node.archive.wanted import Wanted
 
-FORMAT = 1
+FORMAT = 2
 PERIOD_CELLS = 8 * CELLS_PER_DAY  # of one row of `taken`
 CACHE_KIB = 32 << 10  # while it is written
 _PERIOD_BYTES = PERIOD_CELLS // 8
@@ -45,6 +43,8 @@ CREATE TABLE IF NOT EXISTS by_id (key, number, PRIMARY KEY (key, number)) WITHOU
 CREATE TABLE IF NOT EXISTS by_owner (key, position, number, space, status, start, cells, PRIMARY KEY (key, position)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS by_day (space, day, more_days, block, PRIMARY KEY (space, day, more_days, block)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS taken (space, period, seats, PRIMARY KEY (space, period));
+CREATE TABLE IF NOT EXISTS batches (id INTEGER PRIMARY KEY, space, last_start, first_start, segment, data);
+CREATE INDEX IF NOT EXISTS batches_by_start ON batches (space, last_start, first_start, segment);
 """
 
 _decode_seats = msgpack.Decoder(dict[str, bytes]).decode
@@ -58,7 +58,7 @@ def id_key(item_id: str) -> int:
 
 def owner_key(user_id: str, series: bool) -> int:
     """Of a user's list of bookings, or of series."""
-    return int.from_bytes(blake2s(user_id.encode()).digest()[:8], "big", signed=True) & ~1 | series
+    return columns.person_key(user_id) | series
 
 
 def remove(path: Path) -> None:
@@ -107,16 +107,23 @@ class Index:
         """Enter redacted rows, from number `first` on. Readers see them after `commit`. `check`: only see that they are there."""
         ids, owned, days = [], [], set()
         taken: dict[tuple[str, int], dict[str, int]] = defaultdict(lambda: defaultdict(int))
-        key_of = cache(owner_key)
+        base = segments.block_start(view, first)
         for number, row in enumerate(rows, first):
             facts = decode_facts(row.facts)
             space_id, start, cells = facts.space_id, facts.start_cell, facts.end_cell - facts.start_cell
             ids.append((id_key(facts.id), number))
             day = start // CELLS_PER_DAY
-            days.add((space_id, day, (facts.end_cell - 1) // CELLS_PER_DAY - day, block_start(view, number)))
+            days.add(
+                (
+                    space_id,
+                    day,
+                    (facts.end_cell - 1) // CELLS_PER_DAY - day,
+                    number - (number - base) % segments.BLOCK_ROWS,
+                )
+            )
             if row.owner and row.owner != ERASED:
                 key, position = (
-                    key_of(row.owner, facts.status == "series"),
+                    owner_key(row.owner, facts.status == "series"),
                     decode_personal(row.personal).position,
                 )
                 owned.append((key, position, number, space_id, _STATUSES.index(facts.status), start, cells))
@@ -132,10 +139,20 @@ class Index:
         for place, seats in taken.items():
             self._add_taken(place, seats, check)
 
+    def add_batches(self, segment: int, rows: list[Row]) -> None:
+        """Enter all redacted rows of a full segment for reports."""
+        self._writing.executemany(
+            "INSERT INTO batches VALUES (NULL, ?, ?, ?, ?, ?)",
+            (
+                (batch.space_id, batch.starts[-1], batch.starts[0], segment, columns.pack(batch))
+                for batch in columns.batches_of((decode_facts(row.facts), row.owner) for row in rows)
+            ),
+        )
+
     def _insert(self, table: str, rows: list[Any]) -> None:
         if rows:
-            columns = ", ".join(f"json_extract(value, '$[{at}]')" for at in range(len(rows[0])))
-            statement = f"INSERT OR IGNORE INTO {table} SELECT {columns} FROM json_each(?)"  # noqa: S608 - our own names
+            values = ", ".join(f"json_extract(value, '$[{at}]')" for at in range(len(rows[0])))
+            statement = f"INSERT OR IGNORE INTO {table} SELECT {values} FROM json_each(?)"  # noqa: S608 - our own names
             self._writing.execute(statement, (json.encode(rows).decode(),))
 
     def _require(self, table: str, rows: list[Any]) -> None:
@@ -191,6 +208,11 @@ class Index:
                 "DELETE FROM by_owner WHERE start + cells < ? AND space IN (SELECT value FROM json_each(?))",
                 (cell, json.encode(spaces).decode()),
             )
+        erased = frozenset(keys)
+        for number, data in execute("SELECT id, data FROM batches"):
+            batch = _batch(data)
+            if (left := batch.redacted(erased, redaction.cutoffs.get(batch.space_id, 0))) != batch:
+                execute("UPDATE batches SET data = ? WHERE id = ?", (columns.pack(left), number))
         self._writing.commit()
         execute(
             "VACUUM"
@@ -234,16 +256,44 @@ class Index:
             limit,
         )
 
-    def blocks(self, space_id: str, first_cell: int, end_cell: int, ends_after: int, rows: int) -> list[int]:
+    def blocks(
+        self, space_id: str, first_cell: int, end_cell: int, ends_after: int, rows: range
+    ) -> list[int]:
         """The blocks, by their first row, with bookings that begin on the UTC days of these cells and reach that of `ends_after`."""
         return self._numbers(
-            "SELECT json_group_array(DISTINCT block) FROM by_day WHERE space = ? AND day BETWEEN ? AND ? AND day + more_days >= ? AND block < ?",
+            "SELECT json_group_array(DISTINCT block) FROM by_day WHERE space = ? AND day BETWEEN ? AND ? "
+            "AND day + more_days >= ? AND block >= ? AND block < ?",
             space_id,
             first_cell // CELLS_PER_DAY,
             (end_cell - 1) // CELLS_PER_DAY,
             ends_after // CELLS_PER_DAY,
-            rows,
+            rows.start,
+            rows.stop,
         )
+
+    def batch_ids(self, space_id: str, first_cell: int, end_cell: int, before: int) -> list[int]:
+        """The batches of the segments `before` that one that may have bookings which begin in these cells. A rebuilt index has the same ids."""
+        return self._numbers(
+            "SELECT json_group_array(id) FROM batches WHERE space = ? AND last_start >= ? AND first_start < ? AND segment < ?",
+            space_id,
+            first_cell,
+            end_cell,
+            before,
+        )
+
+    def batches(self, ids: list[int], redaction: Redaction) -> list[columns.Batch]:
+        """Redacted, also while the index is not."""
+        is_redacted = self.redactions >= redaction.serial
+        with self._lock:
+            rows = self._reading.execute(
+                "SELECT data FROM batches WHERE id IN (SELECT value FROM json_each(?))",
+                (json.encode(ids).decode(),),
+            ).fetchall()
+        found = [_batch(data) for (data,) in rows]
+        if is_redacted:
+            return found
+        erased = frozenset(map(columns.person_key, redaction.users))
+        return [each.redacted(erased, redaction.cutoffs.get(each.space_id, 0)) for each in found]
 
     def taken(self, space_id: str, seat_ids: Iterable[str], first_cell: int, end_cell: int) -> dict[str, int]:
         """By seat, the taken cells of `[first_cell, end_cell)`; bit 0 is the first."""
@@ -267,6 +317,13 @@ class Index:
             & mask
             for seat_id in seat_ids
         }
+
+
+def _batch(data: bytes) -> columns.Batch:
+    try:
+        return columns.unpack(data)
+    except (TypeError, ValueError) as error:
+        raise sqlite3.DatabaseError(f"a batch is damaged: {error}") from error
 
 
 def _seats(data: bytes) -> dict[str, bytes]:

@@ -92,8 +92,13 @@ class Indexer:
             for segment in view.segments[segment_of(done) :][:SEGMENTS_PER_COMMIT]:
                 if self._stopping:
                     break
-                index.add(view, done, self._rows_from(view, done))
-                done, rolling_hash = view.span(segment).stop, view.hashes[segment + 1]
+                span, rows = view.span(segment), self._rows_from(view, done)
+                if segment < segment_of(view.rows):
+                    index.add_batches(
+                        segment, rows if done == span.start else self._rows_from(view, span.start)
+                    )
+                index.add(view, done, rows)
+                done, rolling_hash = span.stop, view.hashes[segment + 1]
         except (StorageError, OSError):
             index.commit(done, rolling_hash, min(index.redactions, view.redaction.serial))
             raise

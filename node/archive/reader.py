@@ -15,13 +15,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 from deskraft.node.archive import segments
+from deskraft.node.archive.columns import Batch
 from deskraft.node.archive.segments import DamagedSegmentError
 from deskraft.node.archive.turns import Turns
 from deskraft.node.archive.wanted import ANY_TIME as ANY_TIME
 from deskraft.node.archive.wanted import Wanted as Wanted
 from deskraft.node.errors import StorageError, UnavailableError
 from deskraft.node.storage.disk import Disk
-from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts
+from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts, segment_of
 from deskraft.statemachine.records import Booking
 from deskraft.statemachine.state import State
 
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 READ_THREADS = 2
 MAX_CACHED_ROWS = 16_384
 BLOCKS_A_TURN = 32
+BATCHES_A_TURN = 32
 SCANNED_A_TURN = 512
 WAIT_SECONDS = 2.0  # for the index to catch up
 WAIT_ROWS = 100_000  # further behind, waiting is of no use
@@ -183,7 +185,7 @@ class ArchiveReader:
         return await self._search(view, query)
 
     async def beginning_in(
-        self, view: ArchiveView, ranges: Ranges, ends_after: int = 0
+        self, view: ArchiveView, ranges: Ranges, ends_after: int = 0, first_segment: int = 0
     ) -> AsyncIterator[list[Booking]]:
         """The archived bookings that begin in these ranges and end after a cell, some hundreds at a time."""
 
@@ -192,7 +194,9 @@ class ArchiveReader:
                 {
                     block
                     for space_id, cells in ranges.items()
-                    for block in index.blocks(space_id, *cells, ends_after, view.rows)
+                    for block in index.blocks(
+                        space_id, *cells, ends_after, range(view.span(first_segment).start, view.rows)
+                    )
                 }
             )
 
@@ -207,6 +211,23 @@ class ArchiveReader:
         blocks = await self._search(view, blocks_of) if view.rows else []
         for at in range(0, len(blocks), BLOCKS_A_TURN):
             yield await self._read(partial(read, blocks[at : at + BLOCKS_A_TURN]))
+
+    async def batches(self, view: ArchiveView, ranges: Ranges) -> AsyncIterator[Batch]:
+        """The bookings of the view's full segments that begin in these ranges."""
+
+        def ids_of(index: Index) -> list[int]:
+            full = segment_of(view.rows)
+            return [
+                each for space_id, cells in ranges.items() for each in index.batch_ids(space_id, *cells, full)
+            ]
+
+        def read(some: list[int], index: Index) -> list[Batch]:
+            return index.batches(some, view.redaction)
+
+        ids = await self._search(view, ids_of)
+        for at in range(0, len(ids), BATCHES_A_TURN):
+            for batch in await self._search(view, partial(read, ids[at : at + BATCHES_A_TURN])):
+                yield batch.beginning_in(*ranges[batch.space_id])
 
     async def taken(
         self, view: ArchiveView, space_id: str, seat_ids: list[str], first_cell: int, end_cell: int
@@ -232,8 +253,13 @@ class ArchiveReader:
         return closed
 
 
-async def scan(state: State, archive: ArchiveReader | None, ranges: Ranges) -> AsyncIterator[list[Booking]]:
-    """All bookings that begin in these ranges, each once: those of the state, then the archived ones. The state may go on meanwhile."""
+async def scan(
+    state: State, archive: ArchiveReader | None, ranges: Ranges, first_segment: int = 0
+) -> AsyncIterator[list[Booking]]:
+    """All bookings that begin in these ranges, each once: those of the state, then the archived ones from that segment on.
+
+    The state may go on meanwhile.
+    """
     seen: set[str] = set()
     for ids in state.bookings.ids.view().runs(SCANNED_A_TURN):
         found = [each for each in map(state.bookings.by_id.get, ids) if each and _begins_in(each, ranges)]
@@ -243,7 +269,7 @@ async def scan(state: State, archive: ArchiveReader | None, ranges: Ranges) -> A
     if not state.archive.mark.rows:
         return
     assert archive is not None, "a state with an archive has a reader"
-    async for found in archive.beginning_in(state.archive.view(), ranges):
+    async for found in archive.beginning_in(state.archive.view(), ranges, 0, first_segment):
         yield [each for each in found if each.id not in seen]
 
 

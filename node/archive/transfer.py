@@ -1,6 +1,7 @@
 """Segments from one member to another. Any member serves any other; the receiver checks them by the hashes in its own state.
 
 The receiver asks for one chunk at a time and sizes it to the link, so the transfer paces itself and goes on after a cut.
+A sender whose log is busy also keeps to `BUSY_BYTES_PER_SECOND`, in chunks that hold up no turn.
 """
 
 from __future__ import annotations
@@ -22,6 +23,9 @@ ROUND_TRIP_SECONDS = 0.25  # aimed at: longer chunks would hold up heartbeats
 ASK_AGAIN_SECONDS = 1.0
 ATTEMPTS = 3  # without an answer; then another member is asked
 POLL_SECONDS = 0.01
+BUSY_BYTES_PER_SECOND = 8_000_000
+BUSY_CHUNK_BYTES = 64 << 10
+BUSY_ENTRIES = 2  # applied since the last segment was asked for
 
 Send = Callable[[str, Message], None]
 
@@ -35,17 +39,30 @@ class SegmentSender:
         self._run = run
         self._held: dict[str, tuple[int, bytes, int]] = {}  # segment, content, CRC
         self._loading: set[str] = set()
+        self._index = 0  # of the log, when the last segment was asked for
+        self._is_busy = False
 
-    def on_want(self, peer_id: str, want: ArchiveWant, view: ArchiveView) -> None:
-        """Answer with a chunk; an empty one when this member does not have the segment."""
+    def on_want(self, peer_id: str, want: ArchiveWant, view: ArchiveView, index: int) -> None:
+        """Answer with a chunk; an empty one when this member does not have the segment. `index` is the applied one."""
         if min(want.segment, want.offset_bytes, want.size_bytes - 1) < 0:
             raise ProtocolError("a part of the archive is wanted that cannot exist")
         held = self._held.get(peer_id)
         if want.offset_bytes and held is not None and held[0] == want.segment:
-            self._answer(peer_id, want)
+            if not self._is_busy or want.offset_bytes < BUSY_CHUNK_BYTES:
+                self._answer(peer_id, want)
+            elif peer_id not in self._loading:
+                self._loading.add(peer_id)
+                self._run(self._answer_later(peer_id, want))
         elif peer_id not in self._loading:
+            self._is_busy, self._index = index - self._index >= BUSY_ENTRIES, index
             self._loading.add(peer_id)
             self._run(self._load(peer_id, want, view))
+
+    def _answer_later(self, peer_id: str, want: ArchiveWant) -> Sequence:
+        yield Pause(min(want.size_bytes, BUSY_CHUNK_BYTES) / BUSY_BYTES_PER_SECOND)
+        self._loading.discard(peer_id)
+        if peer_id in self._held:
+            self._answer(peer_id, want)
 
     def _load(self, peer_id: str, want: ArchiveWant, view: ArchiveView) -> Sequence:
         self._held[peer_id] = yield OnThread(lambda: self._content(view, want.segment))
@@ -66,7 +83,9 @@ class SegmentSender:
 
     def _answer(self, peer_id: str, want: ArchiveWant) -> None:
         segment, data, crc = self._held[peer_id]
-        end = want.offset_bytes + min(want.size_bytes, MAX_ARCHIVE_CHUNK_BYTES)
+        end = want.offset_bytes + min(
+            want.size_bytes, BUSY_CHUNK_BYTES if self._is_busy else MAX_ARCHIVE_CHUNK_BYTES
+        )
         if end >= len(data):
             del self._held[peer_id]
         self._send(

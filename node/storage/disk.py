@@ -150,9 +150,18 @@ class RealDisk:
         return room.f_bavail * room.f_frsize if room.f_blocks else UNTOLD_BYTES
 
     def read(self, name: str, offset_bytes: int = 0, size_bytes: int = -1) -> bytes:
-        with (self._path / name).open("rb") as file:
-            file.seek(offset_bytes)
-            data = file.read(size_bytes)
+        # No `Path` and no buffer: a page of history makes a hundred small reads, and each system call gives up the interpreter lock.
+        descriptor = os.open(f"{self._path}/{name}", os.O_RDONLY | os.O_CLOEXEC)
+        try:
+            if size_bytes < 0:
+                size_bytes = os.fstat(descriptor).st_size - offset_bytes
+            data = b""
+            while len(data) < size_bytes and (
+                more := os.pread(descriptor, size_bytes - len(data), offset_bytes + len(data))
+            ):
+                data += more
+        finally:
+            os.close(descriptor)
         self.read_bytes += len(data)
         return data
 

@@ -137,7 +137,8 @@ async def everything(past: Past, feed: str, index: int) -> dict[str, Any]:
     own += ["/api/v1/spaces/hq/availability?date=2026-12-01"]
     staff = [f"/api/v1/spaces/{space}/day?date=2026-12-0{day}" for space in ("hq", "york") for day in (1, 2)]
     staff += [
-        f"/api/v1/admin/reports/bookings?space_id=hq&{DECEMBER}&by={by}" for by in ("day", "seat", "lead")
+        f"/api/v1/admin/reports/bookings?space_id=hq&{DECEMBER}&by={by}"
+        for by in ("day", "seat", "lead", "zone", "group", "space")
     ]
     staff += [
         f"/api/v1/admin/reports/occupancy?space_id={space}&{DECEMBER}&by={by}"
@@ -268,6 +269,17 @@ async def test_people_are_forgotten_at_once_and_statistics_stay(past: Past, how:
     assert (booking["user_id"], booking.get("note")) == ("erased", None)
     assert "alice" not in str(await past.read("/api/v1/spaces/hq/day?date=2026-12-01", past.admin))
     assert await past.read(report, past.admin) == before
+
+
+async def test_a_report_reads_no_row_of_a_full_segment(past: Past) -> None:
+    replica, path = past.node.replica, f"/api/v1/admin/reports/bookings?{DECEMBER}"
+    before = await past.read(path, past.admin)
+    past.settle()
+    replica.store_archive()
+    assert await past.read(path, past.admin) == before
+    for segment in (0, 1):
+        await asyncio.to_thread(replica.disk.remove, segments.name_of(segment))
+    assert await past.read(path, past.admin) == before
 
 
 async def test_damage_is_a_503_and_booking_goes_on(past: Past) -> None:
