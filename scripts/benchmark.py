@@ -10,7 +10,20 @@ from pathlib import Path
 from typing import NoReturn
 
 HTTP_CASES = ("availability", "history", "book", "contend", "mix", "failure")
-CASES = ("core", *HTTP_CASES, "client", "login", "idle", "backlog", "catchup", "pauses", "backup", "page")
+HISTORY_CASES = ("growth", "coldstart", "archive")
+CASES = (
+    "core",
+    *HTTP_CASES,
+    "client",
+    "login",
+    "idle",
+    "backlog",
+    "catchup",
+    "pauses",
+    "backup",
+    *HISTORY_CASES,
+    "page",
+)
 PAIRED_CASES = HTTP_CASES[:-1]
 PEERS = ("aiohttp", "postgres", "etcd")
 PEERS_NOT_BUILT = ("rqlite",)
@@ -22,6 +35,8 @@ DEFAULT_SECONDS = 10
 MAX_BOOKINGS = 2_000_000
 MIN_BOOKINGS = 10_000  # fewer are fetched before anybody could look
 DEFAULT_BOOKINGS = 200_000
+DEFAULT_PAST = 500_000  # two pages of history for each person
+MAX_PAST = 50_000_000
 
 HELP = """\
 cases (all of them unless --case names some):
@@ -40,7 +55,9 @@ cases (all of them unless --case names some):
                 is cut off half way, goes on, and installs it
   pauses        mix on nodes that hold --bookings bookings: pauses of the garbage collector, lateness of the event loop
   backup        mix on such nodes, before and while the leader makes a scheduled backup; then a restore drill
-
+  growth        memory and disk for each of --bookings live and of --past archived bookings; instructions of a booking
+  coldstart     from the start of three nodes with as many until all are ready; like growth also --against a commit
+  archive       with --past archived bookings: pages of history, reports of a year, snapshots, a new member
   page          the web page in Chromium: the first render of 200 seats × 14 hours, and changes of other people as they
                 are seen; left out where there is no Chromium
 
@@ -127,6 +144,16 @@ def parse(arguments: list[str]) -> argparse.Namespace:
         help="in the snapshot of catchup, in the state of pauses and backup (default: %(default)s)",
     )
     parser.add_argument(
+        "--past",
+        type=int,
+        default=DEFAULT_PAST,
+        metavar="N",
+        help="archived bookings (default: %(default)s); 10000000 take 5 GB and a quarter of an hour",
+    )
+    parser.add_argument(
+        "--keep-past", action="store_true", help="keep them in data/bench-past for the next run"
+    )
+    parser.add_argument(
         "--json", type=lambda text: Path(text).absolute(), metavar="FILE", help="write the figures too"
     )
     parser.add_argument(
@@ -142,6 +169,10 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     chosen = parser.parse_args(arguments)
     others = len(chosen.against) + len(set(chosen.peers) - {"aiohttp"})
     chosen.paired = others > 0
+    if chosen.case and set(chosen.case) <= set(HISTORY_CASES) and others == len(chosen.against):
+        chosen.paired = False  # these cases run the other commits themselves
+    if not DEFAULT_PAST <= chosen.past <= MAX_PAST:
+        parser.error(f"--past: from {DEFAULT_PAST} to {MAX_PAST} expected")
     chosen.case = chosen.case or list(PAIRED_CASES if chosen.paired else CASES)
     if not 1 <= chosen.rounds <= MAX_ROUNDS:
         parser.error(f"--rounds: from 1 to {MAX_ROUNDS} expected")

@@ -104,7 +104,7 @@ class Index:
     # Writing.
 
     def add(self, view: ArchiveView, first: int, rows: list[Row], *, check: bool = False) -> None:
-        """Enter redacted rows, from number `first` on. Readers see them after `commit`. `check`: only see that they are there."""
+        """Enter redacted rows of a segment, from number `first` on. Readers see them after `commit`. `check`: only see that they are there."""
         ids, owned, days = [], [], set()
         taken: dict[tuple[str, int], dict[str, int]] = defaultdict(lambda: defaultdict(int))
         base = segments.block_start(view, first)

@@ -26,6 +26,8 @@ from scripts.tools.benchmarks import (
 )
 from scripts.tools.benchmarks.catchup import CatchupFigures
 from scripts.tools.benchmarks.core import CoreFigures
+from scripts.tools.benchmarks.history import costs
+from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.library import LibraryFigures
 from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.page_figures import PageFigures
@@ -60,6 +62,7 @@ def main() -> int:
     backlog_violations: list[str] = []
     idle_percent: list[float] = []
     login_figures: list[login.LoginFigures] = []
+    history: list[Figure] = []
     pause_violations: list[str] = []
     series: list[paired.Series] = []
     paired_violations: list[str] = []
@@ -105,6 +108,8 @@ def main() -> int:
             if "backup" in chosen.case:
                 (folder / "backup").mkdir()
                 backup_figures = [uvloop.run(backup.run(folder / "backup", chosen.seconds, chosen.bookings))]
+            if set(chosen.case) & set(benchmark.HISTORY_CASES):
+                history = uvloop.run(costs.run(folder, chosen))
             if "page" in chosen.case:
                 (folder / "page").mkdir()
                 page_figures = _page(folder / "page")
@@ -122,7 +127,7 @@ def main() -> int:
         library_figures,
         page_figures,
         pause_figures,
-        report.targets_of(http_figures, core_figures, page_figures, pause_figures),
+        report.targets_of(http_figures, core_figures, page_figures, pause_figures) + report.goals_of(history),
         [
             *(text for run in core_figures for text in run.violations),
             *(text for case in http_figures for text in case.violations),
@@ -137,6 +142,7 @@ def main() -> int:
         backlog_rounds=backlog_rounds,
         idle_percent=idle_percent,
         login=login_figures,
+        history=history,
     )
     print(report.tables(told))
     if chosen.json is not None:

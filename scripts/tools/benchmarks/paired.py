@@ -98,7 +98,7 @@ async def _start(stack: ExitStack, name: str, folder: Path, *, is_peer: bool) ->
         servers = stack.enter_context({"postgres": clusters.postgres, "etcd": clusters.etcd}[name](folder))
         users = [User(f"u{number}", "", b"Authorization: Bearer u%d\r\n" % number) for number in range(USERS)]
     else:
-        source = None if name == OURS else _export(name, folder / "source")
+        source = None if name == OURS else export(name, folder / "source")
         servers = stack.enter_context(Nodes(folder, cases.SPACES, source))
         users = await people.sign_in(servers.addresses)
     world = cases.World(users)
@@ -106,7 +106,7 @@ async def _start(stack: ExitStack, name: str, folder: Path, *, is_peer: bool) ->
     return _System(name, servers, world)
 
 
-def _export(commit: str, folder: Path) -> Path:
+def export(commit: str, folder: Path) -> Path:
     """The files of a commit. They run with the packages of this tree."""
     archive = subprocess.run(["git", "archive", "--end-of-options", commit], cwd=ROOT, capture_output=True)
     if archive.returncode:

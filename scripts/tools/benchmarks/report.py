@@ -15,6 +15,7 @@ from scripts.tools.benchmarks import backlog, paired
 from scripts.tools.benchmarks.backup import BackupFigures
 from scripts.tools.benchmarks.catchup import CatchupFigures
 from scripts.tools.benchmarks.core import CoreFigures
+from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.library import LibraryFigures
 from scripts.tools.benchmarks.login import LoginFigures
 from scripts.tools.benchmarks.over_http import Figures, quantile
@@ -73,6 +74,7 @@ class Report(Struct):
     backlog_rounds: list[backlog.Round] = []
     idle_percent: list[float] = []
     login: list[LoginFigures] = []
+    history: list[Figure] = []
 
 
 def machine(sync_ms: list[float], load_before: float, work_before_ms: float) -> Machine:
@@ -131,6 +133,15 @@ def targets_of(
     return found
 
 
+def goals_of(history: list[Figure]) -> list[Target]:
+    """Of the figures that have one."""
+    return [
+        Target(each.name, f"≤ {each.goal:g} {each.unit}", each.text, each.value <= each.goal)
+        for each in history
+        if each.goal is not None
+    ]
+
+
 def tables(report: Report) -> str:
     """The figures as text, in columns."""
     here = report.machine
@@ -146,6 +157,11 @@ def tables(report: Report) -> str:
     if report.series:
         heads, *rows = paired.rows(report.series)
         lines += ["", *_columns(heads, rows)]
+    if report.history:
+        lines += [
+            "",
+            *_columns(("with a past", "measured"), [(each.name, each.text) for each in report.history]),
+        ]
     if report.core:
         rows = [
             (
@@ -301,6 +317,7 @@ def conclusion(report: Report) -> str:
         + len(report.login)
         + len(report.backup)
         + bool(report.pauses)
+        + bool(report.history)
         + bool(report.page)
     )
     if report.violations:

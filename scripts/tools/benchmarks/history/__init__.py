@@ -1,0 +1,1 @@
+"""The cases `growth`, `coldstart` and `archive`: what years of past bookings cost."""

@@ -1,0 +1,108 @@
+"""The people and bookings of a chain with 2,000 desks.
+
+Seats and people are drawn at random, which is the worst case for compression and for the index. Bookings have no notes and no check-ins.
+As a script it puts bookings into the state of stopped nodes. It imports nothing of the archive, so it also runs in the tree of an earlier commit.
+"""
+
+from __future__ import annotations
+
+import random
+import shutil
+import sys
+import time
+import uuid
+from collections.abc import Callable, Iterator
+from itertools import count, islice
+from pathlib import Path
+from unittest.mock import patch
+
+from msgspec.structs import replace
+
+from deskraft.node.config.cluster_file import Config, load_config
+from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, BookingStatus
+from deskraft.statemachine.state import State
+from scripts.tools.benchmarks import million
+
+SPACE_IDS = ("east", "west")
+SEAT_IDS = [f"D{number:04}" for number in range(1_000)]
+PER_DAY = 9_000  # ten million in three years
+SLOT_CELLS = 24
+STARTS = range(60, 204, SLOT_CELLS)  # 08:00 to 20:00 in Moscow
+DAY_MS = CELLS_PER_DAY * CELL_MS
+PEOPLE = [str(uuid.uuid5(uuid.NAMESPACE_OID, str(number))) for number in range(5_000)]
+STATUSES: list[BookingStatus] = ["cancelled", "cancelled", "released"]
+STATUSES += ["confirmed"] * 17
+NEWCOMERS = [str(uuid.uuid5(uuid.NAMESPACE_URL, str(number))) for number in range(15)]
+PAGE = 50  # bookings; each newcomer has as many
+AHEAD_ENTRIES = 1_000
+
+
+def today() -> int:
+    """In days since 1970."""
+    return int(time.time() * 1000) // DAY_MS
+
+
+def bookings(number: int, end_day: int) -> Iterator[Booking]:
+    """That many, on the days before `end_day`; each was made up to two weeks ahead."""
+    return islice(_from_day(end_day + number // -PER_DAY), number)
+
+
+def _from_day(first: int) -> Iterator[Booking]:
+    chance = random.Random(first)
+    places = [(space, seat, start) for space in SPACE_IDS for seat in SEAT_IDS for start in STARTS]
+    for day in count(first):
+        for made_ms, (space, seat, start), owner, status in zip(
+            sorted(chance.choices(range((day - 14) * DAY_MS, day * DAY_MS), k=PER_DAY)),
+            chance.sample(places, PER_DAY),
+            chance.choices(PEOPLE, k=PER_DAY),
+            chance.choices(STATUSES, k=PER_DAY),
+            strict=True,
+        ):
+            text, cell = f"{made_ms:012x}{chance.getrandbits(76):019x}", day * CELLS_PER_DAY + start
+            name = f"{text[:8]}-{text[8:12]}-7{text[12:15]}-{text[15:19]}-{text[19:]}"
+            gone_ms = 0 if status == "confirmed" else (cell + (3 if status == "released" else -9)) * CELL_MS
+            yield Booking(
+                name,
+                space,
+                seat,
+                owner,
+                cell,
+                cell + SLOT_CELLS,
+                status,
+                made_ms,
+                gone_ms,
+                f"1.{made_ms % 999_999}",
+            )
+
+
+def populate(state: State, live: int) -> None:
+    """Add the people, with the administrator's password, and that many confirmed bookings from tomorrow on. No outcome is remembered."""
+    admin = state.accounts.users[state.accounts.users_by_login["admin"]]
+    for kind, ids in (("old", PEOPLE), ("new", NEWCOMERS)):
+        for number, user_id in enumerate(ids):
+            login = f"{kind}-{number}"
+            state.accounts.put_user(replace(admin, id=user_id, login=login, login_key=login, role="user"))
+    owners = iter(NEWCOMERS * PAGE)
+    for each in islice((each for each in _from_day(today() + 1) if each.status == "confirmed"), live):
+        days = state.occupancy.seat(each.space_id, each.seat_id)
+        assert days is not None
+        assert state.occupancy.claim(days, each.start_cell, each.end_cell)
+        made_ms = state.now_ms - each.created_at_ms % DAY_MS
+        state.bookings.add(replace(each, user_id=next(owners, each.user_id), created_at_ms=made_ms))
+
+
+def age(config: Config, change: Callable[[State], None]) -> None:
+    """Give all members, which are stopped, the snapshot of their state after `change`."""
+    first, *others = config.nodes
+    index = min(million.last_index_of(config, node_id) for node_id in config.nodes)
+    # A patch, because `age` of earlier commits takes no such argument.
+    with patch.object(million, "populate", lambda state, *_: change(state)):
+        million.age(config, first, index, AHEAD_ENTRIES, 0, [])
+    for node_id in others:
+        shutil.copy(
+            max(million.directory_of(config, first).glob("snapshot-*")), million.directory_of(config, node_id)
+        )
+
+
+if __name__ == "__main__":
+    age(load_config(Path(sys.argv[1])), lambda state: populate(state, int(sys.argv[2])))

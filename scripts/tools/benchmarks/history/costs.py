@@ -1,0 +1,181 @@
+"""Memory, disk and start of clusters that differ only in their bookings. The page cache is not dropped."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import os
+import shutil
+import sys
+import tempfile
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+from deskraft.demo import say
+from deskraft.statemachine.state import State
+from scripts.tools.benchmarks import cases, million, paired
+from scripts.tools.benchmarks.catchup import settled
+from scripts.tools.benchmarks.history import chain, instructions, past, serving
+from scripts.tools.benchmarks.history.figure import Figure
+from scripts.tools.benchmarks.over_http import until_ready
+from scripts.tools.benchmarks.people import Asker
+from scripts.tools.benchmarks.processes import ROOT, Nodes
+
+LIVE = 50_000  # beside the archived ones
+SHORT_PAST = 10_000
+REST_SECONDS = 2.0  # before memory is read: the index is open by then
+SPACES = [{**cases.SPACES[0], "id": name, "seats": chain.SEAT_IDS} for name in chain.SPACE_IDS]
+
+
+class Start(NamedTuple):
+    """Of three nodes at once; bytes are those of one."""
+
+    seconds: float
+    resident_bytes: float
+    snapshot_bytes: int
+
+
+async def run(folder: Path, chosen: argparse.Namespace) -> list[Figure]:
+    """The figures of the chosen cases. Raises RuntimeError when something is violated."""
+    found = []
+    async for figure in _figures(folder, chosen):
+        if figure.name.partition(":")[0] in chosen.case:
+            say(f"{figure.name}: {figure.text}")
+            found.append(figure)
+    return found
+
+
+async def _figures(folder: Path, chosen: argparse.Namespace) -> AsyncIterator[Figure]:
+    files = (ROOT / "data" / "bench-past" if chosen.keep_past else folder) / str(chosen.past)
+    say(f"writing and indexing {chosen.past:,} past bookings")
+    archive = past.written(files, chosen.past)
+    past.index(files, archive)
+    empty = None
+    if {"growth", "coldstart"} & set(chosen.case):
+        for number, commit in enumerate([*chosen.against, ""]):
+            source = paired.export(commit, folder / f"source-{number}") if commit else ROOT
+            empty, full = [await _start_with(folder, source, live) for live in (0, chosen.bookings)]
+            seconds, memory, disk = (
+                (more - less) / chosen.bookings for more, less in zip(full, empty, strict=True)
+            )
+            each = f"each of {chosen.bookings:,} live bookings, {commit or paired.OURS}"
+            yield Figure(f"growth: memory for {each}", memory, "B", None if commit else 450)
+            yield Figure(f"growth: snapshot for {each}", disk, "B")
+            yield Figure(f"coldstart: for {each}", seconds * 1e6, "µs")
+    if "growth" in chosen.case:
+        size = sum(path.stat().st_size for path in files.glob("archive-*"))
+        yield Figure("growth: disk for each past booking, with the index", size / archive.rows, "B", 250)
+        for figure in _instructions(folder, files, archive.rows):
+            yield figure
+    without = await _start_with(folder, ROOT, LIVE) if "growth" in chosen.case else None
+    async with _stopped(folder, ROOT) as nodes:
+        _give(nodes, files, archive)
+        start = await _start(nodes)
+        if empty is not None:
+            yield Figure("coldstart: without bookings", empty.seconds, "s")
+            yield Figure(
+                f"coldstart: more with {archive.rows:,} past and {LIVE:,} live",
+                start.seconds - empty.seconds,
+                "s",
+                3,
+            )
+            yield Figure("growth: memory without bookings", empty.resident_bytes / 1e6, "MB")
+        if without is not None:
+            yield Figure(
+                f"growth: memory with {archive.rows:,} past and {LIVE:,} live",
+                start.resident_bytes / 1e6,
+                "MB",
+            )
+            more = (start.resident_bytes - without.resident_bytes) / archive.rows
+            # Nearly all of it is for the quotas of the last weeks, so the goal says nothing of a short past.
+            yield Figure(
+                "growth: memory for each past booking", more, "B", 8 if archive.rows >= 10**7 else None
+            )
+        if "archive" in chosen.case:
+            async for figure in serving.figures(nodes, archive, chosen.seconds):
+                yield figure
+
+
+def _instructions(folder: Path, files: Path, rows: int) -> list[Figure]:
+    if not shutil.which("valgrind"):
+        say("growth: instructions are left out, there is no valgrind")
+        return []
+    past.written(folder / "short", SHORT_PAST)
+    few = instructions.counted(folder / "short", SHORT_PAST, folder / "few.out")
+    many = instructions.counted(files, rows, folder / "many.out")
+    return [
+        Figure(f"growth: applying a booking after {SHORT_PAST:,}", few, "instructions"),
+        Figure(f"growth: more instructions after {rows:,}", 100 * (many / few - 1), "%", 2),
+    ]
+
+
+@asynccontextmanager
+async def _stopped(folder: Path, source: Path) -> AsyncIterator[Nodes]:
+    with Nodes(Path(tempfile.mkdtemp(dir=folder)), SPACES, source) as nodes:
+        asker, admin = Asker(nodes.addresses[0]), await serving.log_in(nodes, "admin")
+        async with asyncio.timeout(serving.WAIT_SECONDS):
+            while source == ROOT:
+                if (await asker.ask("GET", "/api/v1/cluster", None, admin.header))[1]["version"] > 1:
+                    break
+                await asyncio.sleep(serving.POLL_SECONDS)
+        asker.close()
+        await settled(nodes)
+        for number in range(len(nodes.addresses)):
+            nodes.kill(number)
+        async with asyncio.timeout(None) as limit:
+            watch = asyncio.create_task(_end_on_trouble(nodes, limit))
+            try:
+                yield nodes
+            finally:
+                watch.cancel()
+                if dead := nodes.dead():
+                    raise RuntimeError(dead[0])
+                if nodes.interrupted():
+                    raise KeyboardInterrupt
+
+
+async def _end_on_trouble(nodes: Nodes, limit: asyncio.Timeout) -> None:
+    while not (nodes.dead() or nodes.interrupted()):  # noqa: ASYNC110 - of other processes
+        await asyncio.sleep(1.0)
+    limit.reschedule(0)
+
+
+def _give(nodes: Nodes, files: Path, archive: past.Past) -> None:
+    def change(state: State) -> None:
+        chain.populate(state, LIVE)
+        past.adopt(state, archive)
+        past.add_usage(state, archive)
+
+    chain.age(nodes.config, change)
+    for node_id in nodes.config.nodes:
+        past.give_files(files, million.directory_of(nodes.config, node_id))
+    os.sync()  # else the journals' syncs wait for these copies
+
+
+async def _start_with(folder: Path, source: Path, live: int) -> Start:
+    async with _stopped(folder, source) as nodes:
+        command = [
+            sys.executable,
+            chain.__file__,
+            str(nodes.config.data_dir.parent / "cluster.yml"),
+            str(live),
+        ]
+        aged = await asyncio.create_subprocess_exec(*command, env={**os.environ, "PYTHONPATH": str(source)})
+        if await aged.wait():
+            raise RuntimeError("that commit cannot be given bookings: take a later one")
+        return await _start(nodes)
+
+
+async def _start(nodes: Nodes) -> Start:
+    size, began = serving.snapshot_bytes(nodes, 0), time.perf_counter()
+    for number in range(len(nodes.addresses)):
+        nodes.restart(number)
+    for address in nodes.addresses:
+        await until_ready(address, serving.WAIT_SECONDS)
+    seconds = time.perf_counter() - began
+    await asyncio.sleep(REST_SECONDS)
+    return Start(seconds, median(nodes.resident_mb()) * 1e6, size)

@@ -1,0 +1,54 @@
+"""The instructions of applying a booking, counted by valgrind in a process of its own.
+
+A whole node cannot be counted to 2 %: its heartbeats and the size of its batches depend on time.
+"""
+
+from __future__ import annotations
+
+import gc
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from deskraft.statemachine.commands import OpenSession, RegisterUser, encode_batch
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.benchmarks.history import chain, past
+from scripts.tools.model.builders import World, new_space
+
+
+def counted(archive: Path, rows: int, output: Path) -> float:
+    """For each booking, in a state that has this archive."""
+    tool = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={output}"]
+    command = [*tool, sys.executable, "-m", __name__, str(archive), str(rows)]
+    subprocess.run(command, env={**os.environ, "PYTHONHASHSEED": "0"}, check=True)
+    return int(re.findall(r"^totals: (\d+)", output.read_text(), re.MULTILINE)[0]) / len(chain.SEAT_IDS)
+
+
+def _instrument(switch: str) -> None:
+    subprocess.run(["callgrind_control", "-i", switch, str(os.getpid())], check=True, capture_output=True)
+
+
+def _book(archive: past.Past) -> None:
+    world = World(spaces=(new_space(seats=tuple(chain.SEAT_IDS)),))
+    world.do(RaiseVersion(2))
+    state = world.state
+    past.adopt(state, archive)
+    entries: list[bytes] = []
+    for seat in chain.SEAT_IDS:
+        world.do(RegisterUser(user := chain.PEOPLE[len(entries)], seat.lower(), seat, "hash"))
+        world.do(OpenSession(f"s-{user}", user, "hash", "", chain.DAY_MS))
+        entries.append(
+            encode_batch(world.now_ms, [world.envelope(world.booking(seat, seat), session=f"s-{user}")])
+        )
+    gc.freeze()  # as a node does
+    _instrument("on")
+    for entry in entries:
+        state.apply(state.index + 1, entry)
+    _instrument("off")
+    assert len(state.bookings.by_id) == len(entries)
+
+
+if __name__ == "__main__":
+    _book(past.written(Path(sys.argv[1]), int(sys.argv[2])))
