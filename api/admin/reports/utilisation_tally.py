@@ -25,7 +25,7 @@ from deskraft.statemachine.records import CELL_MINUTES, CELL_SECONDS, CELLS_PER_
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import SeatDays
 
-SLICE_SECONDS = 0.003
+SLICE_SECONDS = 0.001  # a timer may wait for two of them
 HOURS = 24
 MAX_REMEMBERED_DAYS = 2048
 
