@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import subprocess
+import sys
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any
@@ -43,6 +45,16 @@ def test_a_peer_or_a_commit_makes_a_run_paired(capsys: pytest.CaptureFixture[str
         with pytest.raises(SystemExit):
             parse([*words, "--case", "core"])
         assert "a paired run has these cases" in capsys.readouterr().err
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(900)
+def test_nodes_serve_a_generated_past() -> None:
+    """The case itself checks the histories, the total of a year, and that a transfer goes on after a kill."""
+    command = [sys.executable, "-m", "scripts.tools.benchmarks", "--case", "archive", "--seconds", "2"]
+    ran = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert ran.returncode == 0, ran.stderr
+    assert "archive: a new member without load" in ran.stdout
 
 
 def test_ratios_are_taken_within_each_round() -> None:
