@@ -196,7 +196,7 @@ def build_app(
         loop_lag=LoopLag(),
         origins=Origins(replica, config),
         browser_cookies=BrowserCookies(secret, config.cluster),
-        chores=ConcurrencyLimits(),
+        concurrency=ConcurrencyLimits(),
         feed_secrets=FeedSecrets(secret),
         invitation_secrets=DerivedSecrets(secret, INVITATION),
         token_secrets=DerivedSecrets(secret, TOKEN),
@@ -216,8 +216,8 @@ def build_app(
     if config.web.metrics is not None:
         calls = tuple(call for call in calls if call.path != METRICS_PATH)
     for path, here in _by_path(calls).items():
-        gate = Dispatcher(services, path, here, in_clear=path in PROBES)
-        app.router.add_route("*", path, gate.handle, expect_handler=gate.meet_expectation)
+        dispatcher = Dispatcher(services, path, here, in_clear=path in PROBES)
+        app.router.add_route("*", path, dispatcher.handle, expect_handler=dispatcher.meet_expectation)
     nowhere = Dispatcher(services, "other", ())
     app.router.add_route("*", "/{tail:.*}", nowhere.handle, expect_handler=nowhere.meet_expectation)
     app.cleanup_ctx.append(_close_services)

@@ -11,14 +11,14 @@ from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
-from deskraft.api.health import INSIDERS, refuse_strangers
+from deskraft.api.health import INSIDERS, require_local_or_admin
 from deskraft.node.runtime import machine
 from deskraft.wire.cluster import CertificateView, DiagnosisView
 
 
 async def diagnosis(context: RequestContext, _: None) -> web.Response:
     """What this node measures, without asking anybody."""
-    refuse_strangers(context)
+    require_local_or_admin(context)
     services = context.services
     replica, secret = services.replica, services.secret
     statistics, backups = replica.statistics(), services.backups

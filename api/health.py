@@ -92,7 +92,7 @@ def url_of(context: RequestContext, member: MemberStatus) -> str:
 async def sightings(context: RequestContext, _: None) -> web.Response:
     """What this node has seen happen to the cluster."""
     services = context.services
-    refuse_strangers(context)
+    require_local_or_admin(context)
     seen = [
         SightingView(instant_of_ms(each.at_ms), each.kind, each.member_id, each.term)
         for each in services.replica.sightings()
@@ -135,7 +135,7 @@ async def prometheus(context: RequestContext, _: None) -> web.Response:
     """Counters and gauges."""
     services = context.services
     if services.config.web.metrics is None:
-        refuse_strangers(context)
+        require_local_or_admin(context)
     text = metrics.render(
         services.metrics,
         services.passwords,
@@ -149,7 +149,7 @@ async def prometheus(context: RequestContext, _: None) -> web.Response:
     return content_answer(text.encode(), metrics.MEDIA_TYPE, services.replica.applied_index)
 
 
-def refuse_strangers(context: RequestContext) -> None:
+def require_local_or_admin(context: RequestContext) -> None:
     """Let programs of this machine pass, and administrators as far as this node knows. Raises `Refusal`."""
     if is_from_this_machine(context.request):
         return

@@ -70,7 +70,7 @@ class Services:
     loop_lag: LoopLag
     origins: Origins
     browser_cookies: BrowserCookies
-    chores: ConcurrencyLimits
+    concurrency: ConcurrencyLimits
     feed_secrets: FeedSecrets
     invitation_secrets: DerivedSecrets
     token_secrets: DerivedSecrets

@@ -62,7 +62,7 @@ _PAGES = {"/": ("index.html", "The web page"), "/docs": ("docs.html", "A reader 
 _READER = ("docs.js", "docs.css")  # the reader's alone; the page does without
 # The other styles come with `others.js`.
 _FIRST_STYLES = ("base.css", "screens/bell/style.css", "screens/book/style.css")
-_PROBLEMS_OF_STRANGERS = frozenset({
+_ANONYMOUS_PROBLEMS = frozenset({
     "invalid-login", "login-taken", "outcome-unknown", "overloaded", "password-change-needed", "too-many-attempts", "unauthenticated", "unavailable",
     "unreachable", "user-blocked", "weak-password", "wrong-credentials",
 })  # fmt: skip
@@ -143,8 +143,8 @@ class Site:
             version = _hash("".join(sources.values()).encode())
             self._addresses = {name: self._add(name, text, version) for name, text in sources.items()}
             pages["index.html"] = pages["index.html"].replace(_OTHERS, "")
-        told = escape(json.dumps(self._languages(sources), ensure_ascii=False, separators=(",", ":")))
-        pages["index.html"] = pages["index.html"].replace(_LANGUAGES, f'data-languages="{told}"')
+        markup = escape(json.dumps(self._languages(sources), ensure_ascii=False, separators=(",", ":")))
+        pages["index.html"] = pages["index.html"].replace(_LANGUAGES, f'data-languages="{markup}"')
         styles = [name for name in self._addresses if name.endswith(".css") and name not in _READER]
         links = "\n".join(
             f'<link rel="stylesheet" href="/web/{name}">' for name in (["style.css"] if bundled else styles)
@@ -199,7 +199,7 @@ class Site:
 
 def _is_late(key: str) -> bool:
     """Whether words are for people who are logged in: `others.js` brings them, which comes as soon as somebody wants to log in."""
-    return key.startswith("problem.") and key.removeprefix("problem.") not in _PROBLEMS_OF_STRANGERS
+    return key.startswith("problem.") and key.removeprefix("problem.") not in _ANONYMOUS_PROBLEMS
 
 
 def _hash(body: bytes) -> str:
@@ -222,12 +222,12 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
     def front(
         program: str, members: str, language: str, reads: tuple[str, ...], outline: str, *, demo: bool
     ) -> File:
-        told = f'lang="{language}" data-program="{escape(program)}" data-members="{escape(members)}"{_DEMO * demo}'
+        markup = f'lang="{language}" data-program="{escape(program)}" data-members="{escape(members)}"{_DEMO * demo}'
         links = "\n".join(
             f'<link rel="preload" href="{escape(path)}" as="fetch" crossorigin>' for path in reads
         )
         text = site.pages["/"].replace(_PRELOADS_GO_HERE, links)
-        text = text.replace('lang="en" data-program="" data-members=""', told)
+        text = text.replace('lang="en" data-program="" data-members=""', markup)
         text = text.replace(_WORDS_GO_HERE, site.words.get(language, ""))
         return _html(text.replace(_OUTLINE_GOES_HERE, outline))
 

@@ -59,9 +59,9 @@ def items(
         while (item := self.run(_next(items))) is not _END:
             yield item
 
-    told = inspect.signature(method)
-    returned = str(told.return_annotation).removeprefix("Async")
-    blocking.__signature__ = told.replace(return_annotation=returned)  # type: ignore[attr-defined]  # read by `inspect`
+    signature = inspect.signature(method)
+    returned = str(signature.return_annotation).removeprefix("Async")
+    blocking.__signature__ = signature.replace(return_annotation=returned)  # type: ignore[attr-defined]  # read by `inspect`
     return blocking
 
 

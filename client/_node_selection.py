@@ -32,9 +32,8 @@ NEAR_MS = 5.0  # of a budget of 200: a difference that nobody feels
 NEAR_SHARE = 0.3
 ROUNDS_TO_MOVE = 2
 
-_HOST = re.compile(
-    r"[a-z0-9._-]+|[0-9a-f:.]+(%[a-z0-9]+)?"
-)  # as `urlsplit` gives it: lower case, no brackets
+# as `urlsplit` gives it: lower case, no brackets
+_HOST = re.compile(r"[a-z0-9._-]+|[0-9a-f:.]+(%[a-z0-9]+)?")
 
 
 class ServerListError(ValueError):
@@ -192,14 +191,14 @@ class NodeSelection:
 
     # --- who is there ----------------------------------------------------------------------------------
 
-    def learn(self, teller: str, members: Mapping[str, str], *, forget: bool = True) -> None:
-        """Record the URL or `host:port` of each member as reported by `teller`. `forget` drops discovered
+    def learn(self, source: str, members: Mapping[str, str], *, forget: bool = True) -> None:
+        """Record the URL or `host:port` of each member as reported by `source`. `forget` drops discovered
         members that have left.
 
         A loopback address is accepted only from a server on loopback. From a remote one it would name an
         unrelated local program.
         """
-        told = urlsplit(teller)
+        source_url = urlsplit(source)
         known = dict.fromkeys(self._given, "")
         for member, address in members.items():
             url = self.member_url(address)
@@ -207,7 +206,7 @@ class NodeSelection:
                 parts = urlsplit(_checked(url))
             except ServerListError:
                 continue
-            if _is_loopback(parts.hostname) and not _is_loopback(told.hostname):
+            if _is_loopback(parts.hostname) and not _is_loopback(source_url.hostname):
                 continue
             known[url] = member
         if not forget:
@@ -224,9 +223,9 @@ class NodeSelection:
         server.member = member
         return server
 
-    def member_url(self, told: str) -> str:
+    def member_url(self, source_url: str) -> str:
         """The URL of a discovered member. HTTPS if any configured server uses it, so that tokens are never downgraded."""
-        scheme, _, address = told.rpartition("://")
+        scheme, _, address = source_url.rpartition("://")
         if any(url.startswith("https:") for url in self._given):
             scheme = "https"
         return f"{scheme or 'http'}://{address}"

@@ -156,9 +156,9 @@ class BaseClient:
         if time.monotonic() < self._learn_at or (self._learning is not None and not self._learning.done()):
             return
         self._learn_at = time.monotonic() + LEARN_EVERY_SECONDS
-        self._learning = asyncio.create_task(self._look_around(server))
+        self._learning = asyncio.create_task(self._discover_members(server))
 
-    async def _look_around(self, server: str) -> None:
+    async def _discover_members(self, server: str) -> None:
         """Discover the members with one request, and measure their latency if it is unknown or may have changed."""
         known = self._servers.urls
         try:

@@ -13,7 +13,7 @@ from msgspec import Struct
 MAX_MESSAGE_CHARACTERS = 1024 * 1024  # a node's are a thousandth of it; more is no Deskraft node
 
 
-class Message(Struct, frozen=True):
+class ServerSentEvent(Struct, frozen=True):
     """One message. `id` is the last one that was given, with this message or before it."""
 
     kind: str
@@ -38,7 +38,7 @@ class MessageReader:
         self._size = 0
         self._id = last_id
 
-    def feed(self, piece: bytes) -> list[Message]:
+    def feed(self, piece: bytes) -> list[ServerSentEvent]:
         """The messages that are whole with this piece. Raises TooLong."""
         text = self._decoder.decode(piece)
         if self._after_return and text:
@@ -70,8 +70,8 @@ class MessageReader:
         elif name == "id" and "\0" not in value:
             self._id = value
 
-    def _end(self) -> Message | None:
+    def _end(self) -> ServerSentEvent | None:
         kind, data = self._kind or "message", self._data
         self._kind, self._data, self._size = "", [], 0
         self.last_id = self._id
-        return Message(kind, "\n".join(data), self.last_id) if data else None
+        return ServerSentEvent(kind, "\n".join(data), self.last_id) if data else None

@@ -113,9 +113,8 @@ class _Course:
         self.call = call
         self.gives_up_at = gives_up_at
         self.reasons: dict[str, str] = {}
-        self.misdirected: set[str] = (
-            set()
-        )  # servers that no repetition will reach: another protocol, an untrusted certificate
+        # servers that no repetition will reach: another protocol, an untrusted certificate
+        self.misdirected: set[str] = set()
         self.maybe_done = False
         self.overloaded: Refused | None = None
 

@@ -160,7 +160,7 @@ class Membership(BaseClient):
 
         Raises Refused: "forgotten", "not-applied-yet".
         """
-        return decoded(await self._told_by(server, f"/api/v1/cluster/receipts/{index}"), Receipt)
+        return decoded(await self._get_from(server, f"/api/v1/cluster/receipts/{index}"), Receipt)
 
     async def sightings(self, server: str | None = None) -> Sightings:
         """What one given server (or the first that answers) has seen happen to the cluster; others may have seen other things.
@@ -169,7 +169,7 @@ class Membership(BaseClient):
         """
         path = "/api/v1/cluster/sightings"
         if server is not None:
-            return decoded(await self._told_to_insiders(server, path), Sightings)
+            return decoded(await self._get_restricted(server, path), Sightings)
         try:  # without renewing a token first: this is asked when there is no leader who could
             answer = await self._decided(msgspec.structs.replace(self._who(), path=path), signed=False)
         except Refused:
@@ -183,27 +183,27 @@ class Membership(BaseClient):
 
         Raises Refused, or NoNodeAnswers. Needs no leader: then the session is shown as it is.
         """
-        return decoded(await self._told_to_insiders(server, "/api/v1/cluster/diagnosis"), Diagnosis)
+        return decoded(await self._get_restricted(server, "/api/v1/cluster/diagnosis"), Diagnosis)
 
     async def metrics(self, server: str) -> str:
         """The metrics of one given server, as Prometheus reads them. For the same people.
 
         Raises Refused: "not-found" where they have an address of their own.
         """
-        return (await self._told_to_insiders(server, "/metrics")).body.decode()
+        return (await self._get_restricted(server, "/metrics")).body.decode()
 
     async def check_stream(self, url: str) -> None:
         """Whether events come live through any address, as that of a proxy. Raises NoNodeAnswers with the reason when they do not."""
         await self._caller.first_bytes(url, Call("GET", "/api/v1/events"), FIRST_BYTES_SECONDS)
 
-    async def _told_to_insiders(self, server: str, path: str) -> Answer:
+    async def _get_restricted(self, server: str, path: str) -> Answer:
         call = msgspec.structs.replace(self._who(), path=path)
         answer = await self._caller.ask_one(server, call, LEARN_TIMEOUT_SECONDS)
         if answer.status >= 500:
             raise NoNodeAnswers({server: answer.problem().detail})
         return self._accepted(answer)
 
-    async def _told_by(self, server: str | None, path: str) -> Answer:
+    async def _get_from(self, server: str | None, path: str) -> Answer:
         call = Call("GET", path)
         if server is None:
             return await self._decided(call, signed=False)

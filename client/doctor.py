@@ -149,17 +149,17 @@ def _lagging(nodes: Mapping[str, Node]) -> Iterator[Finding]:
 
 def _differences(nodes: Mapping[str, Node]) -> Iterator[Finding]:
     """What has to be the same on all members."""
-    told = {member_id: node.diagnosis for member_id, node in nodes.items() if node.diagnosis is not None}
-    secrets = {member_id: ",".join(each.secrets) for member_id, each in told.items()}
+    reported = {member_id: node.diagnosis for member_id, node in nodes.items() if node.diagnosis is not None}
+    secrets = {member_id: ",".join(each.secrets) for member_id, each in reported.items()}
     if len(set(secrets.values())) > 1:
         text = "the secret files differ: " + "; ".join(f"{id_} has {kids}" for id_, kids in secrets.items())
         fix = "Copy the right file to every member, then: deskraft cluster reload"
         yield Finding("fault", "", "secret", text, fix)
-    without = [member_id for member_id, each in told.items() if not each.backup_keys]
+    without = [member_id for member_id, each in reported.items() if not each.backup_keys]
     if without:
         fix = "deskraft init makes a recovery key and adds to the secret file. Copy that to every member, then: deskraft cluster reload"
         yield Finding("warning", ", ".join(without), "secret", "cannot make backups: no backup key", fix)
-    zones = {member_id: each.timezone_data for member_id, each in told.items() if each.timezone_data}
+    zones = {member_id: each.timezone_data for member_id, each in reported.items() if each.timezone_data}
     if len(set(zones.values())) > 1:
         text = "the time zone databases differ: " + ", ".join(f"{id_} {name}" for id_, name in zones.items())
         fix = "Update the package tzdata on the older ones and restart them: opening hours may be an hour off there"
@@ -182,9 +182,9 @@ def _upgrade(nodes: Mapping[str, Node]) -> Iterator[Finding]:
 
 def _backups(nodes: Mapping[str, Node], now: datetime) -> Iterator[Finding]:
     """Whether scheduled backups come, whichever node made the last one."""
-    told = [node.diagnosis for node in nodes.values() if node.diagnosis is not None]
-    every = timedelta(minutes=max((each.backup_every_minutes for each in told), default=0))
-    made = [each.last_backup_at for each in told if each.last_backup_at is not None]
+    reported = [node.diagnosis for node in nodes.values() if node.diagnosis is not None]
+    every = timedelta(minutes=max((each.backup_every_minutes for each in reported), default=0))
+    made = [each.last_backup_at for each in reported if each.last_backup_at is not None]
     if every and (not made or now - max(made) > 2 * every):
         text = (
             f"the last backup was made on {max(made):%Y-%m-%d %H:%M} UTC"
@@ -195,55 +195,55 @@ def _backups(nodes: Mapping[str, Node], now: datetime) -> Iterator[Finding]:
         yield Finding("warning", "", "backup", text, fix)
 
 
-def _machine(member_id: str, told: Diagnosis, now: datetime) -> Iterator[Finding]:
+def _machine(member_id: str, reported: Diagnosis, now: datetime) -> Iterator[Finding]:
     """What one node has measured."""
 
     def finding(level: Level, about: str, found: str, fix: str) -> Finding:
         return Finding(level, member_id, about, found, fix)
 
-    ahead = told.clock_ahead_seconds
+    ahead = reported.clock_ahead_seconds
     if abs(ahead) > CLOCK_WARNING_SECONDS:
         level: Level = "fault" if abs(ahead) >= CLOCK_FAULT_SECONDS else "warning"
         text = f"its clock is {abs(ahead):.1f} s {'ahead of' if ahead > 0 else 'behind'} the others"
         yield finding(level, "clock", text, "Have the machine keep time: timedatectl set-ntp true")
-    for certificate in told.certificates:
+    for certificate in reported.certificates:
         left = certificate.ends_at - now
         if left < timedelta(days=CERTIFICATE_DAYS):
             level = "fault" if left < timedelta() else "warning"
             text = f"the certificate of {certificate.setting} {'ended' if left < timedelta() else 'ends'} on {certificate.ends_at:%Y-%m-%d}"
             fix = "Renew it (deskraft cluster certs renew, for your own authority), then: deskraft cluster reload"
             yield finding(level, "certificate", text, fix)
-    if told.disk_free_bytes < told.disk_reserve_bytes:
-        text = f"its disk has {_mib(told.disk_free_bytes)} MiB left, less than the reserve of {_mib(told.disk_reserve_bytes)}"
+    if reported.disk_free_bytes < reported.disk_reserve_bytes:
+        text = f"its disk has {_mib(reported.disk_free_bytes)} MiB left, less than the reserve of {_mib(reported.disk_reserve_bytes)}"
         fix = "Make room or enlarge the disk. Never touch the files of the node"
         yield finding("fault", "disk", text, fix)
-    if told.sync_seconds > SLOW_SYNC_SECONDS:
-        text = f"a sync of its disk takes {told.sync_seconds * 1000:.0f} ms on average: each booking waits for one"
+    if reported.sync_seconds > SLOW_SYNC_SECONDS:
+        text = f"a sync of its disk takes {reported.sync_seconds * 1000:.0f} ms on average: each booking waits for one"
         yield finding("warning", "disk", text, "Give the node a disk of its own, or a faster one (SSD)")
-    if told.stalls > STALLS:
-        text = f"it stood still for more than 0.2 s {told.stalls} times in five minutes"
+    if reported.stalls > STALLS:
+        text = f"it stood still for more than 0.2 s {reported.stalls} times in five minutes"
         yield finding("warning", "speed", text, "Give it a core of its own, without a CPU limit or swap")
-    if told.open_files > FULL_SHARE * told.max_open_files or told.max_open_files < FEW_FILES:
-        level = "fault" if told.open_files > FULL_SHARE * told.max_open_files else "warning"
-        text = f"it may have {told.max_open_files} files and connections open, and has {told.open_files}"
+    if reported.open_files > FULL_SHARE * reported.max_open_files or reported.max_open_files < FEW_FILES:
+        level = "fault" if reported.open_files > FULL_SHARE * reported.max_open_files else "warning"
+        text = (
+            f"it may have {reported.max_open_files} files and connections open, and has {reported.open_files}"
+        )
         yield finding(level, "files", text, "LimitNOFILE=65536 in its unit, or ulimit -n, then restart it")
-    if told.memory_bytes > FULL_SHARE * told.max_memory_bytes:
-        text = f"it holds {_mib(told.memory_bytes)} of {_mib(told.max_memory_bytes)} MiB of memory"
+    if reported.memory_bytes > FULL_SHARE * reported.max_memory_bytes:
+        text = f"it holds {_mib(reported.memory_bytes)} of {_mib(reported.max_memory_bytes)} MiB of memory"
         yield finding(
             "fault", "memory", text, "Give the machine or the container more, before the kernel ends the node"
         )
-    elif (wanted := 2 * (IDLE_BYTES + told.bookings * BOOKING_BYTES)) > told.max_memory_bytes:
-        text = f"it has {_mib(told.max_memory_bytes)} MiB of memory, and {told.bookings} bookings call for {_mib(wanted)}"
+    elif (wanted := 2 * (IDLE_BYTES + reported.bookings * BOOKING_BYTES)) > reported.max_memory_bytes:
+        text = f"it has {_mib(reported.max_memory_bytes)} MiB of memory, and {reported.bookings} bookings call for {_mib(wanted)}"
         yield finding(
             "warning", "memory", text, "Give it more: catching up by a snapshot holds the data twice"
         )
-    if told.backup_trouble:
+    if reported.backup_trouble:
         fix = "Mend what it names, and look at the schedule: deskraft cluster backups"
-        yield finding("fault", "backup", f"its last backup failed: {told.backup_trouble}", fix)
-    if told.unknown_timezones:
-        text = (
-            f"its time zone database lacks {', '.join(told.unknown_timezones)}: it cannot serve these spaces"
-        )
+        yield finding("fault", "backup", f"its last backup failed: {reported.backup_trouble}", fix)
+    if reported.unknown_timezones:
+        text = f"its time zone database lacks {', '.join(reported.unknown_timezones)}: it cannot serve these spaces"
         yield finding("fault", "time zones", text, "Update the package tzdata and restart the node")
 
 

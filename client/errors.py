@@ -48,8 +48,8 @@ class NoNodeAnswers(DeskraftError):  # noqa: N818 - named for what the user sees
 
     def __init__(self, reasons: Mapping[str, str], summary: str = "no node answers") -> None:
         self.reasons = dict(reasons)
-        told = "; ".join(f"{server}: {reason}" for server, reason in self.reasons.items())
-        super().__init__(f"{summary} ({told})" if told else summary)
+        message = "; ".join(f"{server}: {reason}" for server, reason in self.reasons.items())
+        super().__init__(f"{summary} ({message})" if message else summary)
 
 
 class OutcomeUnknown(NoNodeAnswers):

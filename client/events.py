@@ -23,7 +23,7 @@ from msgspec import Struct
 
 from deskraft.client._node_selection import REFUSED_PENALTY_SECONDS
 from deskraft.client._session import BaseClient
-from deskraft.client._sse import Message, MessageReader, TooLong
+from deskraft.client._sse import MessageReader, ServerSentEvent, TooLong
 from deskraft.client._transport import FIRST_PAUSE_SECONDS, MAX_PAUSE_SECONDS, Call
 from deskraft.client.errors import BadAnswer, NoNodeAnswers
 from deskraft.wire import events
@@ -44,7 +44,7 @@ class Reset(Struct, frozen=True):
     reason: str
 
 
-_told = msgspec.json.Decoder(Told)
+_event_decoder = msgspec.json.Decoder(Told)
 _reset = msgspec.json.Decoder(Reset)
 
 
@@ -132,7 +132,7 @@ class Events(BaseClient):
 
     async def _listen(
         self, url: str, query: dict[str, str], reader: MessageReader, course: _Course
-    ) -> AsyncIterator[Message]:
+    ) -> AsyncIterator[ServerSentEvent]:
         """The messages of one connection, until it ends."""
         if reader.last_id:
             query = {**query, "last_event_id": reader.last_id}
@@ -170,8 +170,8 @@ def _query(spaces: tuple[str, ...], types: tuple[str, ...]) -> dict[str, str]:
     return {name: ",".join(words) for name, words in (("space", spaces), ("type", types)) if words}
 
 
-def _read(url: str, message: Message) -> Told | Reset:
+def _read(url: str, message: ServerSentEvent) -> Told | Reset:
     try:
-        return (_reset if message.kind == "reset" else _told).decode(message.data)
+        return (_reset if message.kind == "reset" else _event_decoder).decode(message.data)
     except msgspec.DecodeError as error:
         raise BadAnswer(f"{url}: not an event of a Deskraft node: {error}") from error

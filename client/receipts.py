@@ -41,7 +41,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     seen = await client.cluster()
     # Behind a proxy a member answers at an address other than its own, so ask every known server for its id.
     known = list(dict.fromkeys([*client.servers, *client.member_urls(seen).values()]))
-    told = dict(
+    reported = dict(
         zip(
             known, await asyncio.gather(*(_ask(client.cluster_as_seen_by(url)) for url in known)), strict=True
         )
@@ -49,7 +49,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     answers: dict[str, Cluster] = {}
     servers: dict[str, str] = {}
     faults: list[str] = []
-    for url, answer in told.items():
+    for url, answer in reported.items():
         if not isinstance(answer, Cluster):
             continue
         if answer.founding != seen.founding and answer.founding and seen.founding:
@@ -59,7 +59,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     for id_, url in client.member_urls(seen).items():
         if id_ not in answers:
             faults.append(
-                f"{id_} does not answer: {told[url] if isinstance(told[url], str) else 'another member answers there'}"
+                f"{id_} does not answer: {reported[url] if isinstance(reported[url], str) else 'another member answers there'}"
             )
     if not answers:
         return Compared(seen.cluster, 0, {}, faults)

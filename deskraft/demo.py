@@ -149,9 +149,9 @@ class Record:
             raise LaunchError(f"another demo is using {data_dir}") from None
         self._file.seek(0)
         text = self._file.read()
-        told = json.loads(text) if text else {}
-        self.nodes: list[str] = told.get("nodes", [])
-        self.ready_once: bool = told.get("ready_once", False)
+        saved = json.loads(text) if text else {}
+        self.nodes: list[str] = saved.get("nodes", [])
+        self.ready_once: bool = saved.get("ready_once", False)
 
     def write(self) -> None:
         """Keep it."""
@@ -296,11 +296,11 @@ def wait_until_ready(children: list[Child], nodes: Mapping[str, NodeAddress], si
         if signals.count:
             return False
         if waiting and time.monotonic() > give_up_at:
-            told = "\n".join(
+            saved = "\n".join(
                 f"  {node_id}: {reasons[node_id]}; the end of {child.log}:\n{tail(child.log)}"
                 for node_id, child in waiting.items()
             )
-            raise LaunchError(f"not ready after {READY_SECONDS:.0f} s:\n{told}")
+            raise LaunchError(f"not ready after {READY_SECONDS:.0f} s:\n{saved}")
         if waiting:
             time.sleep(POLL_SECONDS)
     return True

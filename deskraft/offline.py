@@ -205,15 +205,15 @@ def _folders(data_dir: Path) -> list[Path]:
 def _end_with(examined: list[Examined]) -> None:
     proved = all(each.proved for each in examined)
     if context.wants_json():
-        context.print_json({"proved": proved, "examined": [each.told() for each in examined]})
+        context.print_json({"proved": proved, "examined": [each.summary() for each in examined]})
     else:
-        _tell(examined)
+        _print_examined(examined)
         terminal.echo("PROVED." if proved else "NOT PROVED.", err=not proved)
     if not proved:
         sys.exit(context.EXIT_REFUSED)
 
 
-def _tell(examined: list[Examined]) -> None:
+def _print_examined(examined: list[Examined]) -> None:
     for each in examined:
         terminal.echo(each.line())
         for note in each.notes:
@@ -337,7 +337,7 @@ def recover(data_dirs: tuple[Path, ...], config_path: Path, yes: bool) -> None:
         examined, survivor = best_survivor([folder for each in data_dirs for folder in _folders(each)])
         _refuse_running(config, survivor)
         if not context.wants_json():
-            _tell(examined)
+            _print_examined(examined)
             terminal.echo(_prospect(survivor))
         if not yes and not _agreed(config, survivor):
             context.show(_outlook(survivor), hint="Nothing was changed. To go on, repeat it with --yes.")
@@ -345,7 +345,7 @@ def recover(data_dirs: tuple[Path, ...], config_path: Path, yes: bool) -> None:
         recovered = make_cluster(survivor, config)
     except (StorageError, OSError) as error:
         if isinstance(error, UnfitError):
-            _tell(error.examined)
+            _print_examined(error.examined)
         terminal.echo(f"Refused: {error}", err=True)
         sys.exit(context.EXIT_REFUSED)
     made, folders = recovered.made, [str(folder) for folder in recovered.directories]

@@ -38,8 +38,8 @@ class AdminRequests:
         """Index of the configuration by which it is so. Raises ChangeRefusedError, UnavailableError, OutcomeUnknownError."""
         deadline = self._loop.time() + timeout_seconds
         if change.kind == "replace" and not change.disk:
-            seat = self._driver.core.applied_placed.configuration.by_id.get(change.member_id)
-            change = msgspec.structs.replace(change, disk="" if seat is None else seat.incarnation)
+            entry = self._driver.core.applied_membership.configuration.by_id.get(change.member_id)
+            change = msgspec.structs.replace(change, disk="" if entry is None else entry.incarnation)
         unsure = False  # whether an earlier attempt may have come to be
         why = "no leader is known"
         while (left := deadline - self._loop.time()) > 0:
@@ -53,7 +53,7 @@ class AdminRequests:
             elif answer.code == NOT_LEADER:
                 unsure, why = unsure or answer.detail == CHANGED_MEANWHILE, answer.detail
             elif unsure and change.kind == "remove" and answer.code == "unknown-member":
-                return self._driver.core.applied_placed.index  # our own earlier attempt did it
+                return self._driver.core.applied_membership.index  # our own earlier attempt did it
             else:
                 raise ChangeRefusedError(answer.code, answer.detail)
             await asyncio.sleep(PAUSE_SECONDS)

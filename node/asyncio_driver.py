@@ -29,7 +29,7 @@ from deskraft.node.observed_events import ObservedEvents
 from deskraft.node.pipeline import OnJournal, OnThread, Pause, Pipeline, Sequence, Work
 from deskraft.node.raft.admission import NoPlaceError
 from deskraft.node.raft.core import Core
-from deskraft.node.raft.effects import Answer, Changed, Fail, ReadReady
+from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import Configuration, Introduction, Verdict
 from deskraft.node.raft.messages import Message
@@ -53,7 +53,7 @@ TICK_SECONDS = 0.01
 # Also the time between the heartbeats of an idle leader: a quarter of the shortest election timeout.
 IDLE_TICK_SECONDS = 0.1
 REDIAL_AFTER_SECONDS = 3.0
-TELL_MISSING_SECONDS = 3.0
+WARN_MISSING_SECONDS = 3.0
 CLOSE_SECONDS = 1.5  # for writes in progress at shutdown; none was acknowledged
 SWITCH_INTERVAL_SECONDS = 0.0005  # the journal thread must not wait 5 ms for the interpreter after each sync
 
@@ -81,7 +81,7 @@ PROGRAM = Program(_release(), MIN_VERSION, fingerprints(VERSIONS, **WIRE_TYPES))
 class Owner(Protocol):
     """Who drives a driver: gets the effects that concern this node's own clients."""
 
-    def perform(self, effect: Answer | Fail | ReadReady | Changed) -> None:
+    def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         """An effect whose journal frames are durable."""
         ...
 
@@ -122,7 +122,7 @@ class Driver:
         self.leader_changes = 0
         self._idle_timer: asyncio.TimerHandle | None = None
         self._unreachable_since: dict[str, float] = {}
-        self._missing_told_at: float | None = time.monotonic() + TELL_MISSING_SECONDS
+        self._warn_missing_at: float | None = time.monotonic() + WARN_MISSING_SECONDS
         if warning:
             log.warning("%s", warning)
         self.measurements = Measurements()
@@ -147,7 +147,7 @@ class Driver:
             certificate=certificate,
         )
         self.other_rules: set[str] = set()  # members that refuse this one, because their programs differ
-        self._links_looked_at = -1
+        self._links_checked_at = -1
         self._flags_seen: list[str] = []
         self._tend_links()
         if opened.log.torn_bytes:
@@ -242,7 +242,7 @@ class Driver:
         """See `Port`."""
         self._mesh.flush()
 
-    def perform(self, effect: Answer | Fail | ReadReady | Changed) -> None:
+    def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         """See `Port`."""
         self._owner.perform(effect)
 
@@ -291,18 +291,18 @@ class Driver:
             self._leader_seen = leader
             self.leader_changes += 1
             log.info("term %d: %s leads", leader[1], leader[0])
-        self._look_at_peers(core)
-        self._tell_who_is_missing(core)
+        self._check_peers(core)
+        self._warn_of_missing_peers(core)
         self._owner.turned(applied)
 
-    def _tell_who_is_missing(self, core: Core) -> None:
+    def _warn_of_missing_peers(self, core: Core) -> None:
         """Once, some time after the start: a cluster is not born without all of its nodes."""
-        if self._missing_told_at is not None and time.monotonic() > self._missing_told_at:
-            self._missing_told_at = None
+        if self._warn_missing_at is not None and time.monotonic() > self._warn_missing_at:
+            self._warn_missing_at = None
             if waits := core.birth.why_waiting():
                 log.warning("%s", waits)
 
-    def _look_at_peers(self, core: Core) -> None:
+    def _check_peers(self, core: Core) -> None:
         now = time.monotonic()
         for peer_id in core.others:
             reachable = core.reachable(peer_id)
@@ -360,8 +360,8 @@ class Driver:
             self._flags_seen = core.state.cluster_flags
             self._mesh.follow_log(required=PEER_TLS in self._flags_seen)
         version = core.configuration_version
-        if version != self._links_looked_at:
-            self._links_looked_at = version
+        if version != self._links_checked_at:
+            self._links_checked_at = version
             addresses = {
                 peer_id: self._config.reaches(peer_id) or parse_address(raft)
                 for peer_id, raft in self.core.addresses().items()
@@ -373,22 +373,22 @@ class Driver:
             self._mesh.rejudge()
 
     def _on_accepted(self, peer_id: str, introduction: Introduction) -> None:
-        self._tell(self.core.introduced, peer_id, introduction)
+        self._feed_core(self.core.introduced, peer_id, introduction)
 
     def _on_greeted(self, peer_id: str, verdict: Verdict) -> None:
         (self.other_rules.add if verdict.code == OTHER_RULES else self.other_rules.discard)(peer_id)
-        self._tell(self.core.greeted, peer_id, verdict)
+        self._feed_core(self.core.greeted, peer_id, verdict)
 
     def _on_link_up(self, peer_id: str) -> None:
-        self._tell(self.core.link_up, peer_id)
+        self._feed_core(self.core.link_up, peer_id)
 
     def _on_link_down(self, peer_id: str) -> None:
-        self._tell(self.core.link_down, peer_id)
+        self._feed_core(self.core.link_down, peer_id)
 
     def _on_peer_silent(self, peer_id: str) -> None:
-        self._tell(self.core.peer_silent, peer_id)
+        self._feed_core(self.core.peer_silent, peer_id)
 
-    def _tell(self, step: Callable[P, None], *args: P.args, **kwargs: P.kwargs) -> None:
+    def _feed_core(self, step: Callable[P, None], *args: P.args, **kwargs: P.kwargs) -> None:
         """An input of the core, and a turn soon."""
         self.pipeline.fail_stop(step, *args, **kwargs)
         self.pipeline.wake()

@@ -35,7 +35,7 @@ _KEYS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
 class Folder:
     """On this machine."""
 
-    look_seconds = 0.0  # between two listings while no backup is due
+    poll_seconds = 0.0  # between two listings while no backup is due
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -66,7 +66,7 @@ class Folder:
 class Bucket:
     """`s3://bucket/prefix`, with the methods of `Folder`."""
 
-    look_seconds = 300.0  # listings cost money
+    poll_seconds = 300.0  # listings cost money
 
     def __init__(self, url: str, config: S3Config | None) -> None:
         if config is None:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from deskraft.node import upgrades
 from deskraft.node.asyncio_driver import Driver
 from deskraft.node.config.cluster_file import Bootstrap
-from deskraft.node.delivery.runner import Ground
+from deskraft.node.delivery.runner import OutboxHost
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.records.backups import SeedBackups
@@ -20,7 +20,7 @@ log = logging.getLogger("deskraft.member")
 
 
 async def run(
-    member: Ground, driver: Driver, bootstrap: Bootstrap | None, every_seconds: float, wake: asyncio.Event
+    member: OutboxHost, driver: Driver, bootstrap: Bootstrap | None, every_seconds: float, wake: asyncio.Event
 ) -> None:
     """Until the member ends. What cannot be done now, or needs a later version, is looked at again; at once when `wake` is set."""
 
@@ -41,7 +41,7 @@ async def run(
             async with asyncio.timeout(every_seconds):
                 await wake.wait()
         wake.clear()
-        if not member.tells:
+        if not member.is_active_leader:
             continue
         if (version := upgrades.due(driver.core)) is not None:
             await propose(RaiseVersion(version), f"event=version-raised version={version}")

@@ -18,7 +18,7 @@ from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.measured_core import Measurements
 from deskraft.node.observed_events import ObservedEvent
-from deskraft.node.raft.effects import Answer, Changed, Fail, ReadReady
+from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.membership import Change, MemberEntry, Role
 from deskraft.node.raft.program import Program
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES, Failure
@@ -133,10 +133,10 @@ class Member:
 
     # What the driver reports.
 
-    def perform(self, effect: Answer | Fail | ReadReady | Changed) -> None:
+    def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         """See `Owner.perform`."""
         match effect:
-            case Answer(request_id, outcome):
+            case CommandResult(request_id, outcome):
                 future = self._futures.pop(request_id, None)
                 if future is not None and not future.done():
                     future.set_result(outcome)
@@ -220,11 +220,11 @@ class Member:
     @property
     def founding(self) -> str:
         """The id that the cluster got at its birth or restore."""
-        return self._driver.core.applied_placed.configuration.founding
+        return self._driver.core.applied_membership.configuration.founding
 
     @property
-    def tells(self) -> bool:
-        """Whether the outbox is this member's: see `node.delivery.runner.Ground`."""
+    def is_active_leader(self) -> bool:
+        """Whether the outbox is this member's: see `node.delivery.runner.OutboxHost`."""
         core = self._driver.core
         return core.own_term_applied() and not core.draining and not self.failed.done()
 
@@ -365,14 +365,14 @@ class Member:
         core = self._driver.core
         term = core.journal.term_at(core.applied_index)
         assert term is not None, "the last applied entry is always kept"
-        now_ms, placed = core.now_ms(), core.applied_placed
-        head = BackupHead(self._config.cluster, self.node_id, now_ms, core.applied_index, term, placed)
+        now_ms, membership = core.now_ms(), core.applied_membership
+        head = BackupHead(self._config.cluster, self.node_id, now_ms, core.applied_index, term, membership)
         return head, core.state.freeze()
 
     def status(self) -> ClusterStatus:
         """See `Replica.status`."""
         core = self._driver.core
-        placed = core.applied_placed
+        membership = core.applied_membership
         return ClusterStatus(
             cluster=self._config.cluster,
             node_id=self.node_id,
@@ -382,9 +382,9 @@ class Member:
             commit_index=core.guard.commit_index,
             applied_index=core.applied_index,
             digest=core.state.digest.hex(),
-            members=[self._member_status(member) for member in placed.configuration.members],
-            configuration_index=placed.index,
-            founding=placed.configuration.founding,
+            members=[self._member_status(member) for member in membership.configuration.members],
+            configuration_index=membership.index,
+            founding=membership.configuration.founding,
             version=core.state.version,
             upgrades_held=core.state.upgrades_held,
         )

@@ -1,6 +1,6 @@
 """Recent changes of leader and of peer reachability, as this process observed them.
 
-For diagnosis only. The last SIGHTINGS_KEPT are kept in memory, so members may differ and a restart clears
+For diagnosis only. The last OBSERVED_EVENTS_KEPT are kept in memory, so members may differ and a restart clears
 them. A peer that was never reachable gets no `silent` event.
 """
 
@@ -12,16 +12,16 @@ from typing import Literal
 
 from msgspec import Struct
 
-SIGHTINGS_KEPT = 64
+OBSERVED_EVENTS_KEPT = 64
 
-SightingKind = Literal["started", "leads", "no-leader", "silent", "heard"]
+ObservedEventKind = Literal["started", "leads", "no-leader", "silent", "heard"]
 
 
 class ObservedEvent(Struct, frozen=True):
     """One change, at `at_ms` by the cluster's clock as this member read it. `member_id` is None where nobody leads."""
 
     at_ms: int
-    kind: SightingKind
+    kind: ObservedEventKind
     member_id: str | None
     term: int
 
@@ -31,7 +31,7 @@ class ObservedEvents:
 
     def __init__(self, node_id: str, now_ms: Callable[[], int]) -> None:
         self._now_ms = now_ms
-        self._kept: deque[ObservedEvent] = deque(maxlen=SIGHTINGS_KEPT)
+        self._kept: deque[ObservedEvent] = deque(maxlen=OBSERVED_EVENTS_KEPT)
         self._leader: tuple[str | None, int] = (None, 0)
         self._heard: dict[str, bool] = {}
         self._note("started", node_id, 0)
@@ -57,5 +57,5 @@ class ObservedEvents:
         """What is remembered."""
         return list(reversed(self._kept))
 
-    def _note(self, kind: SightingKind, member_id: str | None, term: int) -> None:
+    def _note(self, kind: ObservedEventKind, member_id: str | None, term: int) -> None:
         self._kept.append(ObservedEvent(self._now_ms(), kind, member_id, term))

@@ -39,7 +39,7 @@ from deskraft.node.archive.transfer import POLL_SECONDS
 from deskraft.node.errors import FailStopError
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
-from deskraft.node.raft.effects import Answer, Changed, Effect, Fail, ReadReady, Send
+from deskraft.node.raft.effects import Changed, CommandResult, Effect, Fail, ReadReady, Send
 from deskraft.node.raft.erased_entries import settled_ms
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import RaftLog
@@ -47,7 +47,7 @@ from deskraft.node.sequences import OnJournal, OnThread, Pause, Sequence, Work
 from deskraft.node.snapshot_transfer import SnapshotFetcher, SnapshotSender
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk import Disk
-from deskraft.node.storage.disk_space import LOOK_SECONDS, Measured, Room
+from deskraft.node.storage.disk_space import MEASURE_SECONDS, Measured, Room
 from deskraft.node.storage.disk_watch import DOUBT_SECONDS, LIMITS, PROBE_SECONDS, DiskWatch, Limits
 from deskraft.node.storage.erasure import Forgetting
 from deskraft.node.storage.snapshot_files import (
@@ -89,7 +89,7 @@ class Port(Protocol):
         """Let the messages go."""
         ...
 
-    def perform(self, effect: Answer | Fail | ReadReady | Changed) -> None:
+    def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         """An effect for this node's own clients whose frames are durable."""
         ...
 
@@ -145,7 +145,7 @@ class Pipeline:
         self.log = opened.log
         self.core = self._make_core(opened.journal, opened.state, opened.head)
         self.room = Room(disk, opened.log.segment_bytes, monotonic, port.alarm)
-        self._room_looked_at = monotonic()  # infinite while somebody looks
+        self._space_checked_at = monotonic()  # infinite while somebody looks
         self.forgetting = Forgetting(disk)
         self.sender = SnapshotSender(disk, self._send_now)
         self.fetcher = SnapshotFetcher(disk, self._send_now, self.room)
@@ -197,9 +197,9 @@ class Pipeline:
         self._release()
         if core.busy:
             self.wake()
-        self._look_after_journal(core)
-        self._look_after_snapshots(core)
-        self._look_at_room(core)
+        self._maintain_journal(core)
+        self._maintain_snapshots(core)
+        self._check_disk_space(core)
         self.archive.tick(self.forgetting.through_ms)
         if (view := core.consistency.take_view()) is not None:
             self._port.run(self._hash_state(core, view))
@@ -360,7 +360,7 @@ class Pipeline:
             self._watch.begun(sequence)
         return work
 
-    def _look_after_journal(self, core: Core) -> None:
+    def _maintain_journal(self, core: Core) -> None:
         """Have the next segment prepared, and know whether the disk of a leader answers though nobody writes."""
         if self.log.wants_spare() and not self._preparing:
             self._preparing = True
@@ -374,7 +374,7 @@ class Pipeline:
         yield OnThread(self.log.try_to_prepare_spare)
         self._preparing = False
 
-    def _look_after_snapshots(self, core: Core) -> None:
+    def _maintain_snapshots(self, core: Core) -> None:
         if self._held and not self._writing:
             held = self.sender.held_indexes(core, self._monotonic())
             if not self._held <= held:
@@ -409,11 +409,11 @@ class Pipeline:
             self._port.run(self._write_snapshot(forget))
         return shortage
 
-    def _look_at_room(self, core: Core) -> None:
+    def _check_disk_space(self, core: Core) -> None:
         """Check the free disk space, and report to peers whether the reserve is intact."""
         now = self._monotonic()
-        if now >= self._room_looked_at + LOOK_SECONDS:
-            self._room_looked_at = float("inf")
+        if now >= self._space_checked_at + MEASURE_SECONDS:
+            self._space_checked_at = float("inf")
             self._port.run(self._measure_room())
         core.reserves.said(core.node_id, self.room.low, now, self.room.free_bytes >> 20)
         if core.guard.leading and core.may_grow() != self._grows:
@@ -428,7 +428,7 @@ class Pipeline:
     def _measure_room(self) -> Sequence:
         measured: Measured = yield OnThread(self.room.measure)
         self.room.note(measured)
-        self._room_looked_at = self._monotonic()
+        self._space_checked_at = self._monotonic()
 
     def _write_snapshot(self, forget: bool) -> Sequence:
         try:
@@ -441,7 +441,9 @@ class Pipeline:
         self.fetcher.drop_overtaken(core)  # its unfinished file may have the name of ours
         index = core.applied_index
         journal = core.journal
-        head = SnapshotHead(journal.entry_at(index - 1), journal.entry_at(index), journal.placed_at(index))
+        head = SnapshotHead(
+            journal.entry_at(index - 1), journal.entry_at(index), journal.membership_at(index)
+        )
         forgets_ms = settled_ms(journal, core.state, index) if forget else 0
         repeating = journal.repeating_frame(index - 1) if forget else b""
         if not self.log.takes(repeating):

@@ -31,7 +31,7 @@ from deskraft.statemachine.archive.rows import ArchiveView
 from deskraft.statemachine.records.backups import BackupSchedule
 from deskraft.statemachine.state import FrozenState, State
 
-LOOK_SECONDS = 5.0
+POLL_SECONDS = 5.0
 TRY_AGAIN_SECONDS = 300.0
 PAUSE_SECONDS = 0.002  # after each piece, for everybody else
 WRITE_BYTES = 1 << 20  # at a time, on another thread
@@ -43,7 +43,7 @@ T = TypeVar("T")
 log = logging.getLogger("deskraft.backups")
 
 
-class Ground(Protocol):
+class BackupHost(Protocol):
     """What it stands on: a member."""
 
     @property
@@ -62,8 +62,8 @@ class Ground(Protocol):
         ...
 
     @property
-    def tells(self) -> bool:
-        """See `node.delivery.runner.Ground`."""
+    def is_active_leader(self) -> bool:
+        """See `node.delivery.runner.OutboxHost`."""
         ...
 
     def now_ms(self) -> int:
@@ -86,12 +86,12 @@ class ScheduledBackups:
     this member failed, "" when it did not.
     """
 
-    def __init__(self, ground: Ground, secret: Keyring, cluster: str, s3: S3Config | None = None) -> None:
-        self._ground = ground
+    def __init__(self, host: BackupHost, secret: Keyring, cluster: str, s3: S3Config | None = None) -> None:
+        self._host = host
         self._secret = secret
         self._cluster = cluster
         self._s3 = s3
-        self._look_at = 0.0
+        self._poll_at = 0.0
         self._try_at = 0.0
         self._tried: BackupSchedule | None = None
         self.last_made_at = 0
@@ -100,7 +100,7 @@ class ScheduledBackups:
     def use(self, s3: S3Config | None) -> None:
         """The configuration was read again: what has failed is tried at once."""
         self._s3 = s3
-        self._try_at = self._look_at = 0.0
+        self._try_at = self._poll_at = 0.0
 
     async def run(self) -> None:
         """Take turns until cancelled."""
@@ -110,32 +110,32 @@ class ScheduledBackups:
             except Exception as error:
                 self._failed(f"this node failed: {type(error).__name__}")
                 log.exception("a scheduled backup failed: this is a defect of the program")
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(POLL_SECONDS)
 
     async def turn(self) -> None:
         """Make a backup if one is due and this member leads."""
-        schedule = next(iter(self._ground.state.backup_schedule), None)
+        schedule = next(iter(self._host.state.backup_schedule), None)
         if schedule != self._tried:  # another one may go well
-            self._tried, self._try_at, self._look_at, self.trouble = schedule, 0.0, 0.0, ""
+            self._tried, self._try_at, self._poll_at, self.trouble = schedule, 0.0, 0.0, ""
             self.last_made_at = 0
         if schedule is None:
             return
         now = asyncio.get_running_loop().time()
         if now < self._try_at or (
-            now < self._look_at and not (self._ground.tells and self._is_due(schedule))
+            now < self._poll_at and not (self._host.is_active_leader and self._is_due(schedule))
         ):
             return
         try:
             location = location_of(schedule.folder, self._s3)
             made = await self._own(location)
-            self._look_at = now + location.look_seconds
+            self._poll_at = now + location.poll_seconds
             self.last_made_at = max(made.values(), default=0)
             if self._is_due(schedule):
-                if not self._ground.tells:
+                if not self._host.is_active_leader:
                     return
                 await self._make(location, schedule.folder)
                 await self._drop_old(location, schedule.keep)
-            elif self.trouble and self._ground.tells:  # it may have been this step that failed
+            elif self.trouble and self._host.is_active_leader:  # it may have been this step that failed
                 await self._drop_old(location, schedule.keep)
             self.trouble = ""
         except UnavailableError:
@@ -149,14 +149,14 @@ class ScheduledBackups:
         log.warning("event=backup-failed: %s", why)
 
     def _is_due(self, schedule: BackupSchedule) -> bool:
-        return self._ground.now_ms() >= (self.last_made_at + schedule.every_minutes * 60) * 1000
+        return self._host.now_ms() >= (self.last_made_at + schedule.every_minutes * 60) * 1000
 
     async def _make(self, location: Location, shown: str) -> None:
         """Raises UnavailableError, StorageError or OSError."""
         if not self._secret.backup_keys:
             raise StorageError("there is no backup key in the secret file: run deskraft init")
-        await self._ground.read_index(READ_INDEX_SECONDS)  # everything confirmed until now is in it
-        head, frozen = self._ground.backup()
+        await self._host.read_index(READ_INDEX_SECONDS)  # everything confirmed until now is in it
+        head, frozen = self._host.backup()
         name = name_of(head)
         part = await _blocking(lambda: location.part(f"{self._cluster}-{head.node_id}"))
         try:
@@ -195,14 +195,14 @@ class ScheduledBackups:
 
     async def _segment(self, view: ArchiveView, number: int) -> bytes:
         try:
-            return await self._ground.archive.segment(view, number)
+            return await self._host.archive.segment(view, number)
         except UnavailableError as error:  # a failure to report, unlike a lost leadership
             raise StorageError(str(error)) from None
 
     async def _own(self, location: Location) -> dict[str, int]:
         """What this very cluster has written. A name from the future neither puts the next backup off nor counts among those kept."""
-        made = await _blocking(partial(backups_in, location, self._cluster, self._ground.founding))
-        latest = self._ground.now_ms() // 1000 + AHEAD_SECONDS
+        made = await _blocking(partial(backups_in, location, self._cluster, self._host.founding))
+        latest = self._host.now_ms() // 1000 + AHEAD_SECONDS
         return {name: at for name, at in made.items() if at <= latest}
 
     async def _drop_old(self, location: Location, keep: int) -> None:

@@ -22,7 +22,7 @@ def waits_for(core: Core, version: int) -> list[str]:
     """The members, learners too, that cannot run that version, or are not here."""
     return [
         member.id
-        for member in core.journal.placed.configuration.members
+        for member in core.journal.membership.configuration.members
         if (program := program_of(core, member.id)) is None
         or version not in program.versions
         or not (member.id == core.node_id or (member.id in core.present and core.reachable(member.id)))

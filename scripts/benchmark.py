@@ -193,12 +193,13 @@ def postgres_programs() -> Path | None:
 def main() -> NoReturn:
     """Parse, install, and become the benchmark."""
     chosen = parse(sys.argv[1:])
+    # beside this file; of no use inside the environment
     from environment import (
         ROOT,
         SetupError,
         ensure,
         ensure_program,
-    )  # beside this file; of no use inside the environment
+    )
 
     if not sys.platform.startswith("linux"):
         print("scripts/bench: Linux is needed: the nodes' CPU time is read from /proc", file=sys.stderr)

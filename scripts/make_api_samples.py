@@ -80,9 +80,8 @@ class Step:
     user: str = ""  # whose access token goes along
     headers: dict[str, str] = field(default_factory=dict)
     raw: str | None = None  # a body as it is, instead of JSON
-    keep: dict[str, Callable[[Any, Any], str]] = field(
-        default_factory=dict
-    )  # (answer, headers) -> what later steps name
+    # (answer, headers) -> what later steps name
+    keep: dict[str, Callable[[Any, Any], str]] = field(default_factory=dict)
     stop: tuple[int, ...] = ()  # nodes killed before this request
     expect: int = 200
     # Asked again until it is this one: a lost quorum is also "outcome-unknown" now and then.
@@ -264,9 +263,8 @@ async def record() -> dict[str, str]:
                 for number in step.stop:
                     nodes[number].kill()
                 if step.stop:
-                    await asyncio.sleep(
-                        4.0
-                    )  # until the survivor has noticed, and its probes of reads have failed
+                    # until the survivor has noticed, and its probes of reads have failed
+                    await asyncio.sleep(4.0)
                 for _ in range(MAX_ATTEMPTS):
                     text = _demo(await _ask(step, cluster, nodes[step.node].url, known), cluster)
                     if f":{step.problem}" in text:

@@ -38,7 +38,7 @@ QUICK = [
     *(f"tests/{room}" for room in ("statemachine", "checking", "scenarios", "node", "docs")),
     *("tests/api/test_site.py", "tests/api/test_locales.py", "tests/api/test_browser.py"),
     "tests/scripts/test_types.py",
-    *("--ignore=tests/node/couriers", "--deselect=tests/docs/test_docs.py::test_the_samples_are_true"),
+    *("--ignore=tests/node/transports", "--deselect=tests/docs/test_docs.py::test_the_samples_are_true"),
     "--deselect=tests/docs/test_blocks.py::test_every_block_does_what_a_reader_expects",
 ]
 FOLLOW_SECONDS = 0.3

@@ -37,7 +37,7 @@ class ApplyContext:
         self,
         code: Code,
         alternatives: tuple[Alternative, ...] = (),
-        ground: Limit | Affected | Imported | None = None,
+        details: Limit | Affected | Imported | None = None,
     ) -> Outcome:
-        """A refusal, decided at this place in the log; `ground` is what it rests on."""
-        return Outcome(code, self.index, len(self.events), ground, alternatives)
+        """A refusal, decided at this place in the log; `details` is what it rests on."""
+        return Outcome(code, self.index, len(self.events), details, alternatives)

@@ -35,14 +35,14 @@ from deskraft.statemachine.limits import FEED_EVENTS_KEPT
 from deskraft.statemachine.records import ERASED
 from deskraft.statemachine.store.paged_list import Pages, View
 
-Place = tuple[int, int]  # index, position
-Told = tuple[int, int, Event]
+EventPosition = tuple[int, int]  # index, position
+LoggedEvent = tuple[int, int, Event]
 FeedRow = tuple[int, int, Event | None]  # of a snapshot; without an event, in front: lost through here
 
 _NAMING_USERS = ("user_id", "by_user_id", "admin_id")
 _RECORDS_OF_USERS = ("booking", "before", "waiter", "session")
 
-BEGINNING: Place = (0, 0)  # before every event: entries that change something have higher indexes
+BEGINNING: EventPosition = (0, 0)  # before every event: entries that change something have higher indexes
 
 
 class EventLog:
@@ -51,9 +51,9 @@ class EventLog:
     __slots__ = ("_rows", "erasures", "last", "lost_through")
 
     def __init__(self) -> None:
-        self._rows: Pages[Told] = Pages()
-        self.lost_through: Place = BEGINNING
-        self.last: Place | None = None  # of the newest event that is kept
+        self._rows: Pages[LoggedEvent] = Pages()
+        self.lost_through: EventPosition = BEGINNING
+        self.last: EventPosition | None = None  # of the newest event that is kept
         # Calls of `forget` on this member: events that somebody holds on to may name people no more.
         self.erasures = 0
 
@@ -61,7 +61,7 @@ class EventLog:
         return len(self._rows)
 
     @property
-    def first(self) -> Place | None:
+    def first(self) -> EventPosition | None:
         """The place of the oldest event that is kept."""
         row = self._rows.first()
         return None if row is None else (row[0], row[1])
@@ -71,7 +71,7 @@ class EventLog:
         for position, event in events:
             self.append((index, position, _without_names(event)))
 
-    def append(self, row: Told) -> None:
+    def append(self, row: LoggedEvent) -> None:
         """Add one event; the oldest makes room."""
         place = (row[0], row[1])
         assert place > (self.last or self.lost_through)
@@ -83,24 +83,24 @@ class EventLog:
             self.lost_through = oldest
             self._rows.drop_first()
 
-    def after(self, place: Place, limit: int) -> list[Told]:
+    def after(self, place: EventPosition, limit: int) -> list[LoggedEvent]:
         """The events after a position, oldest first. `lost_through` shows whether any in between were evicted."""
         if self.last is None or place >= self.last:
             return []
         return self._rows.slice(self._count_through(place), limit)
 
-    def count_after(self, place: Place) -> int:
+    def count_after(self, place: EventPosition) -> int:
         """How many of the kept events come after a place."""
         return len(self._rows) - self._count_through(place)
 
-    def has(self, place: Place) -> bool:
+    def has(self, place: EventPosition) -> bool:
         """Whether a reader can stand there: at an event, at the beginning, or where the window was cut."""
         if place in (BEGINNING, self.lost_through):
             return True
         at = self._count_through(place)
         return at > 0 and self._rows.slice(at - 1, 1)[0][:2] == place
 
-    def _count_through(self, place: Place) -> int:
+    def _count_through(self, place: EventPosition) -> int:
         rows = self._rows
         return bisect_right(range(len(rows)), place, key=lambda at: rows.slice(at, 1)[0][:2])
 
@@ -108,11 +108,11 @@ class EventLog:
         """Take a user out of what is kept. Looks at all of it: accounts are erased once, and with a password's check."""
         self.erasures += 1
 
-        def change(told: Told) -> Told:
-            event = told[2]
+        def change(logged: LoggedEvent) -> LoggedEvent:
+            event = logged[2]
             if user_id not in _USERS_OF[type(event)](event):
-                return told
-            return told[0], told[1], _anonymous(event, user_id)
+                return logged
+            return logged[0], logged[1], _anonymous(event, user_id)
 
         self._rows.rewrite(change)
 
@@ -120,15 +120,15 @@ class EventLog:
         """Take their users out of the events about bookings that ended before the cutoff cell of their space."""
         self.erasures += 1
 
-        def change(told: Told) -> Told:
-            booking = getattr(told[2], "booking", None)
+        def change(logged: LoggedEvent) -> LoggedEvent:
+            booking = getattr(logged[2], "booking", None)
             if (
                 booking is None
                 or booking.end_cell >= cutoffs.get(booking.space_id, 0)
                 or booking.user_id == ERASED
             ):
-                return told
-            return told[0], told[1], _anonymous(told[2], booking.user_id)
+                return logged
+            return logged[0], logged[1], _anonymous(logged[2], booking.user_id)
 
         self._rows.rewrite(change)
 
@@ -200,7 +200,7 @@ class EventLogView:
 
     __slots__ = ("_lost_through", "_rows")
 
-    def __init__(self, lost_through: Place, rows: View[Told]) -> None:
+    def __init__(self, lost_through: EventPosition, rows: View[LoggedEvent]) -> None:
         self._lost_through = lost_through
         self._rows = rows
 

@@ -93,7 +93,7 @@ def import_people(
         if person.groups:
             administration.put_groups(tables, context, user.id, person.groups)
             context.record(GroupsChanged(user.id, person.groups, actor_id, context.now_ms))
-    return _told(tables, context, actor_id, "people-imported", position, words)
+    return _record_import(tables, context, actor_id, "people-imported", position, words)
 
 
 def judge_people(tables: Tables, command: ImportPeople) -> list[str]:
@@ -157,7 +157,7 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
             at += len(part.seats)
             if fresh:
                 _put_seats(tables, context, actor_id, part.space_id, fresh)
-    return _told(tables, context, actor_id, "seats-imported", position, words)
+    return _record_import(tables, context, actor_id, "seats-imported", position, words)
 
 
 def judge_seats(tables: Tables, command: ImportSeats) -> list[str]:
@@ -249,7 +249,7 @@ def import_bookings(
     for item, word in zip(items, words, strict=True) if not summary(words).refused else ():
         if word == ADDED:
             _enter(tables, context, actor_id, item)
-    return _told(tables, context, actor_id, "bookings-imported", position, words)
+    return _record_import(tables, context, actor_id, "bookings-imported", position, words)
 
 
 def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBookings) -> list[str] | Code:
@@ -261,7 +261,7 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
         if _is_there(tables, item):
             words.append(UNCHANGED)
             continue
-        fault = placement.validate_placement(tables, context, want) or _fault_of_person(tables, item)
+        fault = placement.validate_placement(tables, context, want) or _validate_person(tables, item)
         if fault in baskets.RESOLVE_AGAIN:
             return fault
         if fault is None:
@@ -287,7 +287,7 @@ def _is_item_sound(item: BookFor) -> bool:
     )
 
 
-def _fault_of_person(tables: Tables, item: BookFor) -> Code | None:
+def _validate_person(tables: Tables, item: BookFor) -> Code | None:
     if item.guest:
         return None
     user = tables.accounts.users.get(item.user_id)
@@ -322,13 +322,13 @@ def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor) 
         history.note_made(tables, booking, actor_id)
 
 
-def _told(
+def _record_import(
     tables: Tables, context: ApplyContext, actor_id: str, what: str, position: int, words: list[str]
 ) -> Outcome:
     """The answer; with a record in the audit when anything was changed."""
     found = summary(words)
     if found.refused:
-        return context.refuse("import-refused", ground=found)
+        return context.refuse("import-refused", details=found)
     if found.added or found.changed:
         detail = f"{found.added} added, {found.changed} changed"
         audit.record(tables, context.index, position, actor_id, what, "", detail)

@@ -55,9 +55,8 @@ def schemas(version: int, **more: Any) -> dict[str, str]:
     tables = [name for name in TABLES if _is_of(version, name)]
     rows = {f"table {name}": TABLES[name].row_type for name in tables}
     kinds = {"batch": Batch, "envelope": Envelope, "header": Header, "rows": Rows, "trailer": Trailer}
-    apart = {
-        kind: _tag(kind) for kind in tagged.values() if _tag(kind)
-    }  # described separately: their tag will do
+    # described separately: their tag will do
+    apart = {kind: _tag(kind) for kind in tagged.values() if _tag(kind)}
     named = {**tagged, **rows, **kinds}
     # Together, so that what they share is read once.
     described = msgspec.inspect.multi_type_info(named.values())

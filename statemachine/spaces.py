@@ -137,7 +137,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     _settle(tables, context, actor, touched, command.consent)
     serve_all(tables, context, anew)
     cancelled = len(touched) if command.consent.then == "cancel" else 0
-    detail = _told(touched, cancelled, command.consent.reason)
+    detail = _describe(touched, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, what, space.id, detail)
     if retired:
         administration.dismiss_staff(tables, context, actor, space.id)
@@ -176,9 +176,8 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         _seats_with(space.seats, details), context.revision,
     )  # fmt: skip
     tables.put_space(revised)
-    tables.spaces.put_rules(
-        rules_of(tables, space.id)
-    )  # from now on bookings look at what administrators have set
+    # from now on bookings look at what administrators have set
+    tables.spaces.put_rules(rules_of(tables, space.id))
     tables.put_seat_details(details)
     rebase_waiters(tables, space)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
@@ -186,7 +185,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     offer_seat(tables, context, details, freed)
     cancelled = len(touched) if command.consent.then == "cancel" else 0
     what = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"
-    detail = _told(touched, cancelled, command.consent.reason)
+    detail = _describe(touched, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, what, f"{space.id}/{details.seat_id}", detail)
     change = SpaceChange(space.id, details.seat_id, revised.revision, len(touched), cancelled)
     return Outcome("ok", context.index, position, change)
@@ -296,9 +295,9 @@ def _refusal_of_maker(
 def _refusal_of_consent(context: ApplyContext, touched: list[Booking], consent: Consent) -> Outcome | None:
     token = token_of(touched)
     if token != consent.token:
-        return context.refuse("affected-changed", ground=Affected(len(touched), token))
+        return context.refuse("affected-changed", details=Affected(len(touched), token))
     if len(touched) > MAX_AFFECTED:
-        return context.refuse("too-many-affected", ground=Limit(MAX_AFFECTED))
+        return context.refuse("too-many-affected", details=Limit(MAX_AFFECTED))
     return None
 
 
@@ -341,7 +340,7 @@ def _ranges_of(details: SeatDetails) -> Ranges:
     return [(each.start_cell, each.end_cell) for each in details.outages]
 
 
-def _told(touched: list[Booking], cancelled: int, reason: str) -> str:
+def _describe(touched: list[Booking], cancelled: int, reason: str) -> str:
     if not touched:
         return reason
     fate = f"{cancelled} bookings cancelled" if cancelled else f"{len(touched)} bookings kept"

@@ -370,7 +370,7 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     DropLetters: (sinks.drop_letters, True),
     SetNotifications: (notifications.set_notifications, True),
     PutMailText: (mail_texts.put_mail_text, True),
-    TellReports: (notifications.tell_reports, False),
+    TellReports: (notifications.announce_reports, False),
     ConfirmAddress: (notifications.confirm_address, True),
     DeclineAddress: (address_consent.decline_address, False),
     RaiseVersion: (upgrades.raise_version, False),

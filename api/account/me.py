@@ -109,7 +109,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     user = context.user_of(state, identity)
     profile, where = profile_view(state, user), _sessions(context, state, user)
-    told = notifications_view(state, user.id)
+    notification_settings = notifications_view(state, user.id)
     replica = context.services.replica
     found, cursor = await bookings_of_user(replica, user.id).page(
         MAX_EXPORTED_BOOKINGS, ALL_BOOKINGS, context.query.get("cursor")
@@ -140,7 +140,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     )
     view = ExportView(
         profile,
-        told,
+        notification_settings,
         where,
         bookings,
         series,

@@ -42,7 +42,7 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     services = context.services
     if not services.secret.backup_keys:
         raise Refusal("no-backup-key")
-    if services.chores.backup:
+    if services.concurrency.backup:
         raise Refusal(
             "overloaded",
             "Another backup is being fetched from this node. Ask another node, or try again later.",
@@ -57,16 +57,16 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     answer = content_answer(b"", MEDIA_TYPE, head.index, extra=extra)
     answer.headers["Cache-Control"] = "no-store"
     answer.body = _paced(
-        services.chores,
+        services.concurrency,
         backups.stream(head, frozen, services.secret.backup_keys, services.replica.archive.segment),
     )
     return answer
 
 
-async def _paced(chores: ConcurrencyLimits, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+async def _paced(concurrency: ConcurrencyLimits, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
     loop = asyncio.get_running_loop()
     give_up_at = loop.time() + MAX_BACKUP_SECONDS
-    chores.backup = True
+    concurrency.backup = True
     try:
         async for piece in pieces:
             if loop.time() > give_up_at:
@@ -77,7 +77,7 @@ async def _paced(chores: ConcurrencyLimits, pieces: AsyncIterator[bytes]) -> Asy
     except UnavailableError as error:
         raise ConnectionError(f"the backup was cut short: {error}") from None
     finally:
-        chores.backup = False
+        concurrency.backup = False
 
 
 CALLS = (

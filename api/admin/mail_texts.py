@@ -14,7 +14,7 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.schemas.mail_texts import MailTextBody
 from deskraft.node.delivery.mail_content import sample, usual_words, with_footer
 from deskraft.node.delivery.mail_mime import html_of, plain_of
-from deskraft.node.delivery.mail_templates import fault_of
+from deskraft.node.delivery.mail_templates import validate_template
 from deskraft.statemachine.records.mail_texts import MailText, PutMailText, TextKind
 from deskraft.statemachine.records.notifications import Language
 from deskraft.wire.mail_texts import MailPreviewView, MailTextsView, MailTextView
@@ -64,7 +64,7 @@ async def preview(context: RequestContext, body: MailTextBody) -> web.Response:
 
 
 def _checked(body: MailTextBody) -> MailText:
-    faults = [(f"/{name}", fault_of(getattr(body, name))) for name in ("subject", "opening")]
+    faults = [(f"/{name}", validate_template(getattr(body, name))) for name in ("subject", "opening")]
     errors = [(pointer, fault) for pointer, fault in faults if fault is not None]
     if errors:
         raise Refusal("invalid-body", errors=errors)

@@ -90,9 +90,9 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     user = await administrator(context)
     replica = context.services.replica
 
-    async def carry_out(aim: RecordedTarget) -> LeaderView:
+    async def carry_out(target: RecordedTarget) -> LeaderView:
         leader_id = replica.status().leader_id
-        if body.to is None and leader_id and aim.leader not in ("", leader_id):
+        if body.to is None and leader_id and target.leader not in ("", leader_id):
             return LeaderView(leader_id)  # somebody else leads since it was asked for
         with _audited(user, "transfer", body.to or "-"):
             leader_id = await replica.transfer_leadership(body.to, context.remaining_seconds())
@@ -100,8 +100,8 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
         return LeaderView(leader_id)
 
     act = RecordedAction("asked-to-transfer-leadership", "leadership-transferred", body.to or "")
-    aim = RecordedTarget(leader=replica.status().leader_id or "")
-    view = await once(context, body, act, aim, carry_out, LeaderView)
+    target = RecordedTarget(leader=replica.status().leader_id or "")
+    view = await once(context, body, act, target, carry_out, LeaderView)
     return json_answer(view, context.index)
 
 
@@ -141,27 +141,27 @@ async def _change(context: RequestContext, user: User, body: Body, change: Chang
     status = replica.status()
     member = next((each for each in status.members if each.id == change.member_id), None)
     disk = change.disk or (member and member.incarnation) or ""
-    aim = RecordedTarget(
+    target = RecordedTarget(
         status.configuration_index, disk if change.kind == "replace" else "", member is not None
     )
 
-    async def carry_out(aim: RecordedTarget) -> ChangeView:
-        wanted = msgspec.structs.replace(change, disk=aim.disk)
+    async def carry_out(target: RecordedTarget) -> ChangeView:
+        wanted = msgspec.structs.replace(change, disk=target.disk)
         try:
             with _audited(user, change.kind, change.member_id):
                 result = await replica.change_members(wanted, context.remaining_seconds())
         except Refusal as refusal:
-            if change.kind == "remove" and refusal.code == "unknown-member" and aim.known:
+            if change.kind == "remove" and refusal.code == "unknown-member" and target.known:
                 # It is gone since this was asked for.
                 return ChangeView(replica.status().configuration_index, True)
             raise
-        changed = result.index > aim.entry
+        changed = result.index > target.entry
         _note(user, change.kind, change.member_id, "ok" if changed else "so-already", result.index)
         context.index = max(result.index, replica.applied_index)
         return ChangeView(result.index, changed)
 
     act = RecordedAction(*_RECORDS[change.kind], change.member_id)
-    view = await once(context, body, act, aim, carry_out, ChangeView)
+    view = await once(context, body, act, target, carry_out, ChangeView)
     status_code = 201 if view.changed and change.kind == "add" else 200
     extra = (("Location", "/api/v1/cluster"),) if status_code == 201 else ()
     return json_answer(view, context.index, status=status_code, extra=extra)

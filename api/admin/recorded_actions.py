@@ -64,14 +64,14 @@ async def once(
     context: RequestContext,
     body: Body,
     act: RecordedAction,
-    aim: RecordedTarget,
+    target: RecordedTarget,
     carry_out: Callable[[RecordedTarget], Awaitable[V]],
     kind: type[V],
 ) -> V:
     """Carry out the act, or answer as it ended the first time. `context.index` is then that of the answer."""
     key = context.idempotency_key()
     identity = context.identity()
-    note = NoteAct(act.asked, act.subject, msgspec.json.encode(aim).decode())
+    note = NoteAct(act.asked, act.subject, msgspec.json.encode(target).decode())
     asked = await context.execute(
         note, scope=identity.user_id, key=key, body=body, session_id=identity.session_id
     )
@@ -81,11 +81,11 @@ async def once(
     if key is not None:
         state = await context.read_state()  # an outcome that is repeated may be older than the end of the act
         first = state.audit.at(asked.index, asked.position)
-        aim = aim if first is None else msgspec.json.decode(first.detail, type=RecordedTarget)
-        if (told := _answer(state, context, done_key, kind)) is not None:
-            return told
+        target = target if first is None else msgspec.json.decode(first.detail, type=RecordedTarget)
+        if (recorded := _answer(state, context, done_key, kind)) is not None:
+            return recorded
     context.stage = "writing"
-    view = await carry_out(aim)
+    view = await carry_out(target)
     return await _ended(context, act, view, done_key, kind)
 
 

@@ -49,7 +49,9 @@ async def take_up(services: Services) -> ReloadView:
         try:
             read, secret, certificates = await asyncio.to_thread(_read, services)
             outbox = with_passwords(read.config.outbox)
-            couriers = transports_of(read.config.cluster, outbox, services.secret, read.config.web.public_url)
+            transports = transports_of(
+                read.config.cluster, outbox, services.secret, read.config.web.public_url
+            )
         except (ConfigError, SecretError) as error:
             raise _refused(str(error)) from None
         except Mistake as mistake:
@@ -77,7 +79,7 @@ async def take_up(services: Services) -> ReloadView:
         if services.backups is not None:
             services.backups.use(read.config.s3)
         if services.outbox is not None:
-            services.outbox.replace(couriers)  # also when nothing differs: the files that they name may
+            services.outbox.replace(transports)  # also when nothing differs: the files that they name may
         log.info("event=reloaded changed=%s restart=%s", _listed(changed), _listed(read.restart))
         if "outbox.webhook_allow" in changed:
             former = services.webhooks

@@ -21,7 +21,13 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, story_of
 from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands.delivery import DropLetters, Place, RemoveSink, ReplayLetters, SetSink
+from deskraft.statemachine.commands.delivery import (
+    DropLetters,
+    EventPosition,
+    RemoveSink,
+    ReplayLetters,
+    SetSink,
+)
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records.delivery import Letters, Sink
 from deskraft.statemachine.state import State
@@ -70,7 +76,7 @@ async def letters(context: RequestContext, _: None) -> web.Response:
     """A page of dead letters."""
     state, _user = await administrated(context)
     found = _found(context, state)
-    after: Place = (-1, 0)
+    after: EventPosition = (-1, 0)
     if "cursor" in context.query:
         given = place_from(context.query["cursor"])
         if given is None:
@@ -102,7 +108,7 @@ async def drop(context: RequestContext, body: LettersBody) -> web.Response:
 
 
 async def _to_letters(
-    context: RequestContext, body: LettersBody, made: Callable[[tuple[Place, ...]], Command]
+    context: RequestContext, body: LettersBody, made: Callable[[tuple[EventPosition, ...]], Command]
 ) -> web.Response:
     places = () if body.ids is UNSET else tuple(_place(each, at) for at, each in enumerate(body.ids))
     outcome = await context.carry_out(made(places), body)
@@ -110,7 +116,7 @@ async def _to_letters(
     return json_answer(CountView(outcome.result.count), context.index)
 
 
-def _place(event_id: str, at: int) -> Place:
+def _place(event_id: str, at: int) -> EventPosition:
     place = place_from(event_id)
     if place is None:  # the pattern lets a line end through
         raise Refusal("invalid-body", errors=[(f"/ids/{at}", "is not the id of an event")])

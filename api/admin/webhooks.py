@@ -28,7 +28,7 @@ from deskraft.node.delivery.chat_messages import test_line
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.delivery.security_stream import SECURITY_TYPE
 from deskraft.node.delivery.transports import Delivered
-from deskraft.node.delivery.transports.webhook import Message, PostFailedError, chat_message, result_of
+from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookMessage, chat_message, result_of
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.delivery import (
     CreateWebhook,
@@ -137,7 +137,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     if not keys:
         raise Refusal("signing-key-lost")
     event_id = f"test-{uuid7(now_ms)}"
-    message = Message(event_id, now_ms, _test_event(context, sink.id, event_id, now_ms))
+    message = WebhookMessage(event_id, now_ms, _test_event(context, sink.id, event_id, now_ms))
     if webhook.chat:
         message = chat_message(webhook, event_id, now_ms, test_line(webhook.language or "en"))
     loop = asyncio.get_running_loop()

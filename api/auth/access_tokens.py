@@ -65,17 +65,17 @@ class TokenUses:
 
     def __init__(self, replica: Replica) -> None:
         self._replica = replica
-        self._telling: dict[str, asyncio.Task[None]] = {}  # by token
+        self._recording: dict[str, asyncio.Task[None]] = {}  # by token
 
     def note(self, token: AccessToken) -> asyncio.Task[None] | None:
         """A token has opened something. The write, if this begins one."""
-        if self._replica.now_ms() - token.used_at_ms < TOKEN_USE_NOTED_MS or token.id in self._telling:
+        if self._replica.now_ms() - token.used_at_ms < TOKEN_USE_NOTED_MS or token.id in self._recording:
             return None
-        task = self._telling[token.id] = asyncio.create_task(self._tell(token.id))
-        task.add_done_callback(lambda _: self._telling.pop(token.id, None))
+        task = self._recording[token.id] = asyncio.create_task(self._record_use(token.id))
+        task.add_done_callback(lambda _: self._recording.pop(token.id, None))
         return task
 
-    async def _tell(self, token_id: str) -> None:
+    async def _record_use(self, token_id: str) -> None:
         # What fails is tried again when the token is used again.
         with contextlib.suppress(UnavailableError, OutcomeUnknownError, OverloadedError):
             await self._replica.execute(
@@ -89,5 +89,5 @@ class TokenUses:
 
     def close(self) -> None:
         """Tell nothing more."""
-        for task in tuple(self._telling.values()):
+        for task in tuple(self._recording.values()):
             task.cancel()

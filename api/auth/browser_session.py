@@ -53,7 +53,7 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
     """The cookies and the first token of a new session."""
     secure, cookies = _page_is_secure(context), context.services.browser_cookies
     device_token = context.services.device_tokens.issue(session.user_id, session.id)
-    return _told(
+    return _session_response(
         context,
         session,
         set_cookie(cookie_name(cookies.session_name, secure), cookies.issue(session.id), SESSION_MS, secure),
@@ -97,7 +97,7 @@ async def token_answer(context: RequestContext, session: Session, *cookies: tupl
     replica = context.services.replica
     lifetime_ms = idle_ms(replica.state, session.user_id)
     if replica.now_ms() - session.rotated_at_ms < lifetime_ms // PROLONG_SHARE:
-        return _told(context, session)
+        return _session_response(context, session)
     outcome = await context.execute(
         RotateSession(session.id, session.generation, lifetime_ms),
         scope=f"session:{session.id}",
@@ -108,10 +108,10 @@ async def token_answer(context: RequestContext, session: Session, *cookies: tupl
     if not outcome.ok:
         raise Refusal(outcome.code)
     assert isinstance(outcome.result, Session)
-    return _told(context, outcome.result, *cookies)
+    return _session_response(context, outcome.result, *cookies)
 
 
-def _told(context: RequestContext, session: Session, *cookies: tuple[str, str]) -> web.Response:
+def _session_response(context: RequestContext, session: Session, *cookies: tuple[str, str]) -> web.Response:
     services = context.services
     state = services.replica.state
     access = services.access_tokens.issue(session, services.replica.now_ms())

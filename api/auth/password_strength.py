@@ -32,9 +32,8 @@ MAX_STAND_INS = 6
 _STAND_INS = frozenset("4@8({[<369!1|0$5+7%2")
 _ONE_FOR_ALL = str.maketrans("@{[<!|$+", "4(((1157")
 
-_KEYS = str.maketrans(
-    "ёйцукенгшщзхъфывапролджэячсмитьбю", "`qwertyuiop[]asdfghjkl;'zxcvbnm,."
-)  # of the Russian layout, in lower case
+# of the Russian layout, in lower case
+_KEYS = str.maketrans("ёйцукенгшщзхъфывапролджэячсмитьбю", "`qwertyuiop[]asdfghjkl;'zxcvbnm,.")
 _SOUNDS = str.maketrans(
     {
         **dict(zip("абвгдезийклмнопрстуфхцыэ", "abvgdeziyklmnoprstufhcye", strict=True)),

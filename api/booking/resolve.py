@@ -166,17 +166,17 @@ def refusal_of(context: RequestContext, outcome: Outcome, pointer: str = "/items
     """A refusal with the free places that came with it, those of each wish when there are several."""
     state = context.services.replica.state
     if isinstance(outcome.result, BasketResult):
-        placed = [
+        results = [
             PlacedView(each.code, views_of(each.alternatives, state), *limit_fields(each))
             for each in outcome.result.items
         ]
         errors = [
-            (f"{pointer}/{number}", each.code) for number, each in enumerate(placed) if each.code != "ok"
+            (f"{pointer}/{number}", each.code) for number, each in enumerate(results) if each.code != "ok"
         ]
         first = next(each for each in outcome.result.items if each.code == outcome.code)
         limit = Limit(first.limit, first.until_ms, first.next_cell, first.left, first.groups)
         detail, members = _limited(outcome.code, limit, state)
-        return Refusal(outcome.code, detail, errors=errors, members=members | {"items": placed})
+        return Refusal(outcome.code, detail, errors=errors, members=members | {"items": results})
     detail, members = "", {}
     if isinstance(outcome.result, Limit):
         detail, members = _limited(outcome.code, outcome.result, state)

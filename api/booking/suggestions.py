@@ -39,8 +39,8 @@ from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.wire.bookings import SuggestionsView, SuggestionView
 
 MAX_SUGGESTED = 10
-MAX_LOOKED_AT = 20_000  # seats, of all spaces together
-BOOKINGS_LOOKED_AT = 50  # the last of a user, to know their habits
+MAX_SCANNED = 20_000  # seats, of all spaces together
+BOOKINGS_SCANNED = 50  # the last of a user, to know their habits
 HABIT = 2  # bookings of a seat that make it a usual one
 
 
@@ -127,9 +127,9 @@ class Habits(NamedTuple):
 async def _recent(replica: Replica, user_id: str) -> list[Booking]:
     """A user's last bookings, newest first. Suggestions go on without the archived ones while those cannot be read."""
     try:
-        return (await bookings_of_user(replica, user_id).page(BOOKINGS_LOOKED_AT, ALL_BOOKINGS))[0]
+        return (await bookings_of_user(replica, user_id).page(BOOKINGS_SCANNED, ALL_BOOKINGS))[0]
     except UnavailableError:
-        return (await bookings_of_user(replica, user_id).page(BOOKINGS_LOOKED_AT, None))[0]
+        return (await bookings_of_user(replica, user_id).page(BOOKINGS_SCANNED, None))[0]
 
 
 def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int) -> Habits:
@@ -168,12 +168,12 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
         spaces = [each for each in state.spaces.by_id.values() if not is_retired(state, each.id)]
     now_ms = context.services.replica.now_ms()
     found: list[tuple[Distance, tuple[int, int], int, int, SuggestionView]] = []
-    looked_at = 0
+    scanned = 0
     recent = await _recent(context.services.replica, reader_id)
     for space in spaces:
-        if looked_at >= MAX_LOOKED_AT:
+        if scanned >= MAX_SCANNED:
             break
-        looked_at += len(space.seats)
+        scanned += len(space.seats)
         await asyncio.sleep(0)  # others have their turn
         try:
             start_cell, slots = _time_in(context, state, space, now_ms)

@@ -32,15 +32,15 @@ REFUSED = (401, 403, 429)
 log = logging.getLogger("deskraft.access")
 
 
-class Told(NamedTuple):
+class RequestInfo(NamedTuple):
     """What the dispatcher records about a request. `id` is also in the response."""
 
     id: str
     route: str
 
 
-_BROKEN = Told("-", "-")  # HTTP that cannot be read never reaches a dispatcher, and has no headers
-TOLD = web.RequestKey("told", Told)
+_BROKEN = RequestInfo("-", "-")  # HTTP that cannot be read never reaches a dispatcher, and has no headers
+REQUEST_INFO = web.RequestKey("told", RequestInfo)
 PERSON = web.RequestKey("person", str)  # the id of the user whom the access token speaks for
 _ID = web.RequestKey("id", str)
 
@@ -68,7 +68,7 @@ class AccessLog:
         """Whether the access log is on."""
         return self.config.access_log != "off"
 
-    def tells(self, route: str, status: int) -> bool:
+    def should_log(self, route: str, status: int) -> bool:
         """Whether such a response is logged. "Not ready" in reply to a probe does not count as a failure."""
         kind = self.config.access_log
         if kind == "errors":
@@ -77,15 +77,15 @@ class AccessLog:
 
     def note(self, request: web.BaseRequest, response: web.StreamResponse, seconds: float) -> None:
         """Buffer the line of a finished request, if the dispatcher marked it for logging."""
-        told = request.get(TOLD, _BROKEN)
-        if told is _BROKEN and self.config.access_log != "all":
+        info = request.get(REQUEST_INFO, _BROKEN)
+        if info is _BROKEN and self.config.access_log != "all":
             return
         if len(self._lines) >= MAX_WAITING:
             self._left_out += 1
             return
-        address = request.remote if told is _BROKEN else client_of(request, self.config).address
+        address = request.remote if info is _BROKEN else client_of(request, self.config).address
         line = (
-            f"event=request id={told.id} method={request.method[:MAX_METHOD_CHARACTERS]} route={told.route} status={response.status} "
+            f"event=request id={info.id} method={request.method[:MAX_METHOD_CHARACTERS]} route={info.route} status={response.status} "
             f"ms={seconds * 1000:.0f} bytes={response.body_length} address={address or '-'} "
             f"person={request.get(PERSON, '-')} index={response.headers.get(INDEX_HEADER, 0)}"
         )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from deskraft.api.core.responses import Answer
+from deskraft.api.core.responses import ContentResponse
 
 MIN_BYTES = 1_400  # fits into one packet as it is
 
@@ -25,11 +25,13 @@ def takes_gzip(request: web.Request) -> bool:
 def is_shortened(request: web.Request, answer: web.Response) -> bool:
     """Whether the response will be compressed. If so its ETag is weak, and `shorten` must be called before sending it."""
     answer.headers.add("Vary", "Accept-Encoding")
-    return isinstance(answer, Answer) and len(answer.content.body) >= MIN_BYTES and takes_gzip(request)
+    return (
+        isinstance(answer, ContentResponse) and len(answer.content.body) >= MIN_BYTES and takes_gzip(request)
+    )
 
 
 def shorten(answer: web.Response) -> None:
     """Compress the response."""
-    if isinstance(answer, Answer):
+    if isinstance(answer, ContentResponse):
         answer.body = answer.content.short
         answer.headers["Content-Encoding"] = "gzip"

@@ -13,8 +13,8 @@ from deskraft.api.core.problems import Refusal
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.replica import Replica
 
-LOOK_EVERY_SECONDS = 1.0
-LOOK_AGAIN_SECONDS = 0.05  # for an unknown origin; bounds the work that untrusted clients cause
+REFRESH_EVERY_SECONDS = 1.0
+MIN_REFRESH_SECONDS = 0.05  # for an unknown origin; bounds the work that untrusted clients cause
 
 _LOOPBACK_NAMES = {"127.0.0.1": "localhost", "[::1]": "localhost"}
 
@@ -31,18 +31,18 @@ class Origins:
         self._schemes = _schemes(config)
         self._record: tuple[str, ...] = ()
         self._origins: frozenset[str] = frozenset()
-        self._looked_at = float("-inf")
+        self._checked_at = float("-inf")
 
     def current(self) -> frozenset[str]:
-        """All of them, not older than LOOK_EVERY_SECONDS."""
-        self._look(LOOK_EVERY_SECONDS)
+        """All of them, not older than REFRESH_EVERY_SECONDS."""
+        self._refresh(REFRESH_EVERY_SECONDS)
         return self._origins
 
     def allows(self, origin: str) -> bool:
         """Whether a page from there may read this node's answers."""
         if origin in self.current():
             return True
-        self._look(LOOK_AGAIN_SECONDS)
+        self._refresh(MIN_REFRESH_SECONDS)
         return origin in self._origins
 
     def refuse_wrong_host(self, called: str) -> None:
@@ -61,11 +61,11 @@ class Origins:
         if not known and not self.allows(f"http://{host}") and not self.allows(f"https://{host}"):
             raise Refusal("wrong-host")
 
-    def _look(self, age_seconds: float) -> None:
+    def _refresh(self, age_seconds: float) -> None:
         now = time.monotonic()
-        if now - self._looked_at < age_seconds:
+        if now - self._checked_at < age_seconds:
             return
-        self._looked_at = now
+        self._checked_at = now
         record = tuple(member.api for member in self._replica.status().members)
         if record != self._record:
             self._record = record

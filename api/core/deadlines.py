@@ -23,19 +23,19 @@ class Deadlines:
         self._running[deadline] = None
         if self._timer is None:
             loop = asyncio.get_running_loop()
-            self._timer = loop.call_at(deadline.ends_at, self._look, loop)
+            self._timer = loop.call_at(deadline.ends_at, self._tick, loop)
 
     def end(self, deadline: Deadline) -> None:
         """A block has ended. The timer stays: mostly there is another one soon."""
         self._running.pop(deadline, None)
 
-    def _look(self, loop: asyncio.AbstractEventLoop) -> None:
+    def _tick(self, loop: asyncio.AbstractEventLoop) -> None:
         self._timer = None
         now = loop.time()
         while self._running:
             oldest = next(iter(self._running))
             if oldest.ends_at > now:
-                self._timer = loop.call_at(oldest.ends_at, self._look, loop)
+                self._timer = loop.call_at(oldest.ends_at, self._tick, loop)
                 return
             del self._running[oldest]
             oldest.expire()

@@ -20,7 +20,7 @@ from aiohttp.http_exceptions import BadHttpMessage
 
 from deskraft.api.auth.space_bounds import refuse_other_spaces
 from deskraft.api.booking.day_grid import UnknownZoneError
-from deskraft.api.core.access_log import TOLD, Told, id_of
+from deskraft.api.core.access_log import REQUEST_INFO, RequestInfo, id_of
 from deskraft.api.core.compression import is_shortened, shorten
 from deskraft.api.core.deadlines import Deadline
 from deskraft.api.core.endpoint import Endpoint
@@ -91,9 +91,9 @@ class Dispatcher:
             response.headers.extend(call.deprecated.headers)
         if "Origin" in request.headers:
             self._allow_origin(request, response)
-        if services.access_log.tells(self._route, response.status):
-            told = request[TOLD] = Told(id_of(request), self._route)
-            response.headers[REQUEST_HEADER] = told.id
+        if services.access_log.should_log(self._route, response.status):
+            info = request[REQUEST_INFO] = RequestInfo(id_of(request), self._route)
+            response.headers[REQUEST_HEADER] = info.id
         if services.replica.stopping:
             response.force_close()  # the next request of this connection belongs to another node
         method = request.method if request.method in self._calls else "other"

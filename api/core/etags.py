@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from deskraft.api.core.responses import Answer, empty_answer
+from deskraft.api.core.responses import ContentResponse, empty_answer
 
 _OF_THE_BODY = frozenset({"Content-Type", "Content-Length", "Content-Disposition", "Content-Encoding"})
 
@@ -20,7 +20,7 @@ def tagged(request: web.Request, answer: web.Response, *, shared: bool, weak: bo
     `shared`: public, so a browser may store and revalidate it; other responses are not stored. `weak`: it
     will be compressed.
     """
-    if answer.status != 200 or not isinstance(answer, Answer) or not isinstance(answer.body, bytes):
+    if answer.status != 200 or not isinstance(answer, ContentResponse) or not isinstance(answer.body, bytes):
         return answer
     headers = answer.headers
     tag = headers.get("ETag") or f'"{answer.content.tag}"'

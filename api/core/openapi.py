@@ -19,12 +19,13 @@ from deskraft.api.factors.step_up_calls import JUDGED_BY_LOG
 from deskraft.wire.problems import ProblemView
 
 _IN_PATH = re.compile(r"\{(\w+)\}")
+# an unknown parameter, an index that is not reached
 _ALWAYS = (
     "invalid-parameter",
     "unavailable",
     "wrong-host",
     "https-only",
-)  # an unknown parameter, an index that is not reached
+)
 _BODY_PROBLEMS = (
     "broken-json", "bad-request", "request-timeout", "body-too-large", "unsupported-media-type", "invalid-body",
 )  # fmt: skip

@@ -40,7 +40,7 @@ _JSON_HEADERS = _prepared_data("application/json")
 _PROBLEM_HEADERS = _prepared_data(problems.MEDIA_TYPE)
 
 
-class Answer(web.Response):
+class ContentResponse(web.Response):
     """A response whose body may come from the cache."""
 
     def __init__(self, content: Content, status: int, headers: CIMultiDict[str]) -> None:
@@ -62,7 +62,7 @@ def raw_json_answer(
     headers = CIMultiDict(_JSON_HEADERS)
     headers[INDEX_HEADER] = str(index)
     headers.extend(extra)
-    return Answer(body if isinstance(body, Content) else Content(body), status, headers)
+    return ContentResponse(body if isinstance(body, Content) else Content(body), status, headers)
 
 
 def problem_answer(refusal: problems.Refusal, index: int) -> web.Response:
@@ -88,4 +88,4 @@ def content_answer(
     headers[INDEX_HEADER] = str(index)
     headers["Cache-Control"] = "no-cache"
     headers.extend(extra)
-    return Answer(Content(body), 200, headers)
+    return ContentResponse(Content(body), 200, headers)

@@ -10,14 +10,14 @@ import msgspec
 from msgspec import Struct
 
 from deskraft.node.delivery.cloudevents import EventStory, cloud_event, place_text, seen_by, story_of
-from deskraft.statemachine.event_log import EventLog, Place, Told
+from deskraft.statemachine.event_log import EventLog, EventPosition, LoggedEvent
 
 MAX_REMEMBERED_EVENTS = 4_096
 
 _encode = msgspec.json.Encoder().encode
 
 
-class View(Struct, frozen=True):
+class EventFilter(Struct, frozen=True):
     """What a reader asked for, and as whom: the empty `user_id` is anybody. Empty `spaces` and `types`: all."""
 
     user_id: str = ""
@@ -38,15 +38,15 @@ class EncodedEvent:
 
     __slots__ = ("_cluster", "_full", "_public", "event", "place", "story")
 
-    def __init__(self, cluster: str, told: Told) -> None:
+    def __init__(self, cluster: str, logged: LoggedEvent) -> None:
         self._cluster = cluster
-        self.place: Place = (told[0], told[1])
-        self.event = told[2]
-        self.story = story_of(told[2])
+        self.place: EventPosition = (logged[0], logged[1])
+        self.event = logged[2]
+        self.story = story_of(logged[2])
         self._full = b""
         self._public = b""
 
-    def text(self, view: View) -> bytes:
+    def text(self, view: EventFilter) -> bytes:
         """The CloudEvent as the reader sees it, or nothing when there is nothing to see or it was not asked for."""
         story = self.story
         seen = seen_by(story, view.user_id, administrator=view.administrator, staff_of=view.staff_of)
@@ -58,7 +58,7 @@ class EncodedEvent:
         self._public = self._public or _encode(cloud_event(self._cluster, self.place, story, seen))
         return self._public
 
-    def message(self, view: View) -> bytes:
+    def message(self, view: EventFilter) -> bytes:
         """The same as a server-sent event (WHATWG HTML, 9.2): `id` first, so that a cut after it loses nothing."""
         text = self.text(view)
         return b"id: %s\ndata: %s\n\n" % (place_text(self.place).encode(), text) if text else b""
@@ -69,40 +69,40 @@ class EventEncoder:
 
     def __init__(self, cluster: str) -> None:
         self._cluster = cluster
-        self._young: dict[Place, EncodedEvent] = {}
-        self._old: dict[Place, EncodedEvent] = {}
+        self._young: dict[EventPosition, EncodedEvent] = {}
+        self._old: dict[EventPosition, EncodedEvent] = {}
 
-    def after(self, feed: EventLog, place: Place, limit: int) -> list[EncodedEvent]:
+    def after(self, feed: EventLog, place: EventPosition, limit: int) -> list[EncodedEvent]:
         """The next events after a position."""
-        return [self._tale(told) for told in feed.after(place, limit)]
+        return [self._encoded_event(logged) for logged in feed.after(place, limit)]
 
     def page(
-        self, feed: EventLog, place: Place, view: View, limit: int, examined: int
-    ) -> tuple[list[bytes], Place]:
+        self, feed: EventLog, place: EventPosition, view: EventFilter, limit: int, examined: int
+    ) -> tuple[list[bytes], EventPosition]:
         """Up to `limit` encoded events after a position, scanning about `examined` at most; and the position reached."""
         texts: list[bytes] = []
         while len(texts) < limit and examined > 0:
-            tales = self.after(feed, place, min(limit, examined))
-            if not tales:
+            encoded_events = self.after(feed, place, min(limit, examined))
+            if not encoded_events:
                 break
-            examined -= len(tales)
-            for tale in tales:
-                place = tale.place
-                if text := tale.text(view):
+            examined -= len(encoded_events)
+            for encoded in encoded_events:
+                place = encoded.place
+                if text := encoded.text(view):
                     texts.append(text)
                     if len(texts) == limit:
                         break
         return texts, place
 
-    def _tale(self, told: Told) -> EncodedEvent:
-        place = (told[0], told[1])
-        tale = self._young.get(place)
-        if tale is not None and tale.event is told[2]:
-            return tale
-        tale = self._old.get(place)
-        if tale is None or tale.event is not told[2]:  # an erasure has put another event there
-            tale = EncodedEvent(self._cluster, told)
+    def _encoded_event(self, logged: LoggedEvent) -> EncodedEvent:
+        place = (logged[0], logged[1])
+        encoded = self._young.get(place)
+        if encoded is not None and encoded.event is logged[2]:
+            return encoded
+        encoded = self._old.get(place)
+        if encoded is None or encoded.event is not logged[2]:  # an erasure has put another event there
+            encoded = EncodedEvent(self._cluster, logged)
         if len(self._young) >= MAX_REMEMBERED_EVENTS:
             self._old, self._young = self._young, {}
-        self._young[place] = tale
-        return tale
+        self._young[place] = encoded
+        return encoded

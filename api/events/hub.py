@@ -23,10 +23,10 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from msgspec import structs
 
 from deskraft.api.core.problems import Refusal
-from deskraft.api.events.encoder import EncodedEvent, EventEncoder, View
+from deskraft.api.events.encoder import EncodedEvent, EventEncoder, EventFilter
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.replica import Replica, UnavailableError
-from deskraft.statemachine.event_log import BEGINNING, EventLog, Place
+from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
 
 MAX_STREAMS = 10_000
 MAX_STREAMS_PER_USER = 20
@@ -62,8 +62,8 @@ class Stream:
     def __init__(
         self,
         transport: asyncio.Transport,
-        view: View,
-        place: Place,
+        view: EventFilter,
+        place: EventPosition,
         alive: Callable[[], bool],
         *,
         chunked: bool,
@@ -93,11 +93,11 @@ class Stream:
 class _Batch:
     """The next events after a place, and whom they are about."""
 
-    __slots__ = ("tales", "users")
+    __slots__ = ("encoded_events", "users")
 
-    def __init__(self, tales: list[EncodedEvent]) -> None:
-        self.tales = tales
-        self.users = {user for tale in tales for user in tale.story.users}
+    def __init__(self, encoded_events: list[EncodedEvent]) -> None:
+        self.encoded_events = encoded_events
+        self.users = {user for encoded in encoded_events for user in encoded.story.users}
 
 
 class EventHub:
@@ -107,7 +107,7 @@ class EventHub:
         self.limit = MAX_STREAMS
         self.limit_per_user = 0  # 0: MAX_STREAMS_PER_USER
         self.cut_off = 0  # slow readers, ever
-        self.teller = EventEncoder(cluster)
+        self.encoder = EventEncoder(cluster)
         self._replica = replica
         self._open: dict[Stream, None] = {}
         self._by_user: dict[str, dict[Stream, None]] = {}
@@ -204,10 +204,10 @@ class EventHub:
             await asyncio.gather(applied, behind, return_exceptions=True)  # all there was to hear is heard
         self._somebody_is_behind.clear()
 
-    async def _pass(self, until: Place | None, now: float) -> bool:
+    async def _pass(self, until: EventPosition | None, now: float) -> bool:
         """Take every stream one batch further; whether one of them is not at the end that there was."""
-        pieces: dict[tuple[Place, View], bytes] = {}
-        batches: dict[Place, _Batch] = {}
+        pieces: dict[tuple[EventPosition, EventFilter], bytes] = {}
+        batches: dict[EventPosition, _Batch] = {}
         behind = False
         for number, stream in enumerate(list(self._open), 1):
             if number % STREAMS_A_TURN == 0:
@@ -223,10 +223,10 @@ class EventHub:
     def _serve(
         self,
         stream: Stream,
-        until: Place | None,
+        until: EventPosition | None,
         now: float,
-        batches: dict[Place, _Batch],
-        pieces: dict[tuple[Place, View], bytes],
+        batches: dict[EventPosition, _Batch],
+        pieces: dict[tuple[EventPosition, EventFilter], bytes],
     ) -> bool:
         if stream.transport.is_closing():
             self._forget(stream)
@@ -252,8 +252,8 @@ class EventHub:
         place = stream.place
         batch = batches.get(place)
         if batch is None:
-            tales = self.teller.after(feed, place, BATCH_EVENTS)
-            batch = batches[place] = _Batch([tale for tale in tales if tale.place <= until])
+            encoded_events = self.encoder.after(feed, place, BATCH_EVENTS)
+            batch = batches[place] = _Batch([encoded for encoded in encoded_events if encoded.place <= until])
         view = stream.others_view
         if stream.view.user_id in batch.users:
             view = stream.view
@@ -263,8 +263,8 @@ class EventHub:
         name = (place, view)
         piece = pieces.get(name)
         if piece is None:
-            piece = pieces[name] = b"".join([tale.message(view) for tale in batch.tales])
-        stream.place = batch.tales[-1].place
+            piece = pieces[name] = b"".join([encoded.message(view) for encoded in batch.encoded_events])
+        stream.place = batch.encoded_events[-1].place
         if piece:
             stream.write(piece, now)
         return stream.place < until
@@ -292,23 +292,23 @@ class EventHub:
                 del self._by_user[stream.view.user_id]
 
 
-def here(feed: EventLog) -> Place:
+def here(feed: EventLog) -> EventPosition:
     """The newest position of the event log."""
     return feed.last or feed.lost_through
 
 
-def place_message(place: Place) -> bytes:
+def place_message(place: EventPosition) -> bytes:
     """A message that only sets the reader's position."""
     return b"id: %s\n\n" % place_text(place).encode()
 
 
-def reset_message(reason: str, place: Place) -> bytes:
+def reset_message(reason: str, place: EventPosition) -> bytes:
     """Signals that events are missing: the reader must reload its data. The stream continues from `place`."""
     text = place_text(place)
     return f'id: {text}\nevent: reset\ndata: {{"reason":"{reason}","id":"{text}"}}\n\n'.encode()
 
 
-def first_message(place: Place | None, feed: EventLog) -> tuple[Place, bytes]:
+def first_message(place: EventPosition | None, feed: EventLog) -> tuple[EventPosition, bytes]:
     """The start position and first message of a stream that resumes after `place` (None: now)."""
     hello = f"retry: {RETRY_MS}\n".encode()
     if place is None or place == here(feed):

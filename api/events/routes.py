@@ -18,12 +18,12 @@ from deskraft.api.core.endpoint import LIMIT, Endpoint, Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, raw_json_answer
-from deskraft.api.events.encoder import View
+from deskraft.api.events.encoder import EventFilter
 from deskraft.api.events.hub import Stream, first_message
 from deskraft.api.serializers import staff_of
 from deskraft.node.delivery.cloudevents import place_from, place_text
 from deskraft.statemachine.accounts.factor_checks import must_enrol
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.records import User
 from deskraft.statemachine.state import State
 from deskraft.wire.events import EventsView
@@ -47,7 +47,7 @@ async def events(context: RequestContext, _: None) -> web.Response:
     return _stream(context, state, view, identity, place)
 
 
-async def _place_asked_for(context: RequestContext) -> Place | None:
+async def _place_asked_for(context: RequestContext) -> EventPosition | None:
     """The place after which the stream goes on; None: now. One that is no place at all is unknown like any other."""
     text = context.request.headers.get("Last-Event-ID") or context.query.get("last_event_id")
     if not text:
@@ -61,7 +61,7 @@ async def _place_asked_for(context: RequestContext) -> Place | None:
     return place
 
 
-def _view(context: RequestContext, state: State, identity: Identity | None) -> View:
+def _view(context: RequestContext, state: State, identity: Identity | None) -> EventFilter:
     query = context.query
     user_id, administrator = "", False
     desks: tuple[str, ...] = ()
@@ -72,7 +72,7 @@ def _view(context: RequestContext, state: State, identity: Identity | None) -> V
     for space_id in spaces:
         if space_id not in state.spaces.by_id:
             raise Refusal("unknown-space")
-    return View(user_id, administrator, desks, spaces, query.get("type", ()))
+    return EventFilter(user_id, administrator, desks, spaces, query.get("type", ()))
 
 
 def _rights(state: State, user: User, identity: Identity) -> tuple[bool, tuple[str, ...]]:
@@ -83,7 +83,11 @@ def _rights(state: State, user: User, identity: Identity) -> tuple[bool, tuple[s
 
 
 def _stream(
-    context: RequestContext, state: State, view: View, identity: Identity | None, place: Place | None
+    context: RequestContext,
+    state: State,
+    view: EventFilter,
+    identity: Identity | None,
+    place: EventPosition | None,
 ) -> web.Response:
     services, request = context.services, context.request
     services.streams.admit(view.user_id)
@@ -117,16 +121,16 @@ def _stream(
     return answer
 
 
-def _page(context: RequestContext, state: State, view: View) -> web.Response:
+def _page(context: RequestContext, state: State, view: EventFilter) -> web.Response:
     query, feed = context.query, state.feed
-    place: Place | None = query.get("after")
+    place: EventPosition | None = query.get("after")
     reset = False
     if place is None:
         place = feed.lost_through
     elif place < feed.lost_through or not feed.has(place):
         place, reset = feed.lost_through, True
     limit = query.get("limit", DEFAULT_PAGE_EVENTS)
-    texts, position = context.services.streams.teller.page(feed, place, view, limit, MAX_EXAMINED_EVENTS)
+    texts, position = context.services.streams.encoder.page(feed, place, view, limit, MAX_EXAMINED_EVENTS)
     more = feed.last is not None and position < feed.last
     text = place_text(position)
     following = f'"{text}"' if more else "null"
@@ -145,7 +149,7 @@ def _page(context: RequestContext, state: State, view: View) -> web.Response:
     return raw_json_answer(body, context.index, extra=extra)
 
 
-def _parse_place(text: str) -> Place:
+def _parse_place(text: str) -> EventPosition:
     place = place_from(text)
     if place is None:
         raise parameter_refusal("after", "must be the id of an event, `index.position`, or 0")
@@ -160,10 +164,12 @@ def _words(name: str) -> Parameter:
         return tuple(sorted(words))
 
     if name == "space":
-        told = "Only what happens in these spaces: ids with commas between them."
+        description = "Only what happens in these spaces: ids with commas between them."
     else:
-        told = "Only these types, each whole or as it begins (`deskraft.booking`), with commas between them."
-    return Parameter(name, told, {"type": "string", "maxLength": MAX_FILTER_CHARACTERS}, parse)
+        description = (
+            "Only these types, each whole or as it begins (`deskraft.booking`), with commas between them."
+        )
+    return Parameter(name, description, {"type": "string", "maxLength": MAX_FILTER_CHARACTERS}, parse)
 
 
 CALLS = (

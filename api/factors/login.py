@@ -161,9 +161,8 @@ async def _open_session(context: RequestContext, body: FactorLogInBody) -> Sessi
             context.note_failure("log-in-failed", user.id, outcome.code)
         raise Refusal(outcome.code)
     if outcome.result.created_at_ms + PENDING_MS <= context.services.replica.now_ms():
-        raise Refusal(
-            "ticket-ended"
-        )  # a key is remembered for a day; a recorded request must not work so long
+        # a key is remembered for a day; a recorded request must not work so long
+        raise Refusal("ticket-ended")
     return outcome.result
 
 

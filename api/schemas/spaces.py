@@ -38,7 +38,7 @@ Title = Annotated[str, Meta(min_length=1, max_length=MAX_TITLE_CHARACTERS)]
 Option = Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS, pattern="^[^,]+$", description="No commas.")]
 SlotMinutes = Annotated[int, Meta(ge=5, le=1440, multiple_of=5)]
 Reason = Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="Why; told to those who are affected.")]
-Place = Annotated[int, Meta(ge=0, le=MAX_PLACE, description="On the plan, in its own unit.")]
+Coordinate = Annotated[int, Meta(ge=0, le=MAX_PLACE, description="On the plan, in its own unit.")]
 ReleaseMinutes = Annotated[
     int,
     Meta(
@@ -78,8 +78,8 @@ class NewSeatBody(Body, frozen=True, omit_defaults=True):
     label: Title | None = None
     zone: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] = ""
     attributes: Attributes = ()
-    x: Place | None = None
-    y: Place | None = None
+    x: Coordinate | None = None
+    y: Coordinate | None = None
     fields: FieldValues = field(default_factory=dict)
     floor: Floor = ""
     turn: Turn = 0
@@ -245,8 +245,8 @@ class SeatChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     label: Title | UnsetType = UNSET
     zone: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] | UnsetType = UNSET
     attributes: Attributes | UnsetType = UNSET
-    x: Place | UnsetType | None = UNSET
-    y: Place | UnsetType | None = UNSET
+    x: Coordinate | UnsetType | None = UNSET
+    y: Coordinate | UnsetType | None = UNSET
     retired: bool | UnsetType = UNSET
     outages: Annotated[list[OutageBody], Meta(max_length=MAX_OUTAGES)] | UnsetType = UNSET
     fields: FieldValues | UnsetType = UNSET

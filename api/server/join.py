@@ -1,7 +1,7 @@
 """Joining: a member that is not in cluster.yml fetches the membership from the running cluster.
 
 With an empty directory the node asks the given addresses for `GET /api/v1/cluster` and begins with the newest record that it receives,
-provided that the record names it at the addresses where it is to listen and expects its disk (an open seat). The record is only a starting
+provided that the record names it at the addresses where it is to listen and expects its disk (an open member). The record is only a starting
 point: the authoritative one comes with the log, over links that the secret authenticates. With existing data nobody is asked: the directory
 knows what it joined, and a node must start while all others are down.
 
@@ -78,20 +78,20 @@ async def config_of(join: Join) -> Config:
     """The configuration to start with. Raises JoinError."""
     known = _known(join.data_dir)
     if known is None:
-        cluster, placed = await _told(join)
+        cluster, membership = await _fetch_membership(join)
     elif known.birth is None:
         raise JoinError(
             EXIT_FAILED, "the directory was made before members could join: start it with its cluster.yml"
         )
     else:
-        cluster, placed = known.cluster, known.birth
+        cluster, membership = known.cluster, known.birth
     if join.file is not None and join.file.cluster != cluster:
         text = f"--config is of the cluster {join.file.cluster!r}; this member belongs to {cluster!r}"
         raise JoinError(EXIT_USAGE, text)
     own = (join.node_id, join.address)
     try:
         return joining_config(
-            cluster, placed, own, join.data_dir, join.secret_file, join.file, wants_vote=join.wants_vote
+            cluster, membership, own, join.data_dir, join.secret_file, join.file, wants_vote=join.wants_vote
         )
     except Mistake as mistake:
         raise JoinError(EXIT_FAILED, f"the record of the members cannot be used: {mistake.text}") from None
@@ -136,7 +136,7 @@ def _known(data_dir: Path) -> _Known | None:
         raise JoinError(EXIT_FAILED, f"{_IDENTITY} is damaged: {error}") from None
 
 
-async def _told(join: Join) -> tuple[str, ConfigurationAt]:
+async def _fetch_membership(join: Join) -> tuple[str, ConfigurationAt]:
     """The cluster's name and its newest record, once it names this node. Raises JoinError."""
     log.info("event=joining node=%s via=%s program=%s", join.node_id, ",".join(join.servers), PROGRAM.name)
     began = progress_at = time.monotonic()
@@ -148,7 +148,7 @@ async def _told(join: Join) -> tuple[str, ConfigurationAt]:
             now = time.monotonic()
             if newest is not None:
                 if _names(newest, join):
-                    return newest.cluster, _placed(newest)
+                    return newest.cluster, _membership_of(newest)
                 unlisted_since = now if unlisted_since is None else unlisted_since
                 if now - unlisted_since >= UNLISTED_SECONDS:
                     raise JoinError(EXIT_USAGE, _how_to_add(join))
@@ -204,12 +204,12 @@ def _how_to_add(join: Join) -> str:
     )
 
 
-def _placed(record: ClusterStatus) -> ConfigurationAt:
-    seats = (
+def _membership_of(record: ClusterStatus) -> ConfigurationAt:
+    entries = (
         MemberEntry(each.id, each.raft, each.api, bool(each.voter), each.incarnation or "")
         for each in record.members
     )
-    configuration = Configuration(record.founding, tuple(sorted(seats, key=lambda seat: seat.id)))
+    configuration = Configuration(record.founding, tuple(sorted(entries, key=lambda entry: entry.id)))
     return ConfigurationAt(record.configuration_index, configuration)
 
 

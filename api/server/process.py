@@ -73,7 +73,7 @@ STEP_ASIDE_SECONDS = 0.3  # in which answers end the connections that are in use
 KEEPALIVE_SECONDS = 75.0
 BACKLOG_CONNECTIONS = 1024
 MAX_LINE_BYTES = 8190
-LOOK_AT_CERTIFICATES_SECONDS = 86_400.0
+CHECK_CERTIFICATES_SECONDS = 86_400.0
 FILES_KEPT_BACK = 256  # for the journal, snapshots and peers, whatever clients do
 
 log = logging.getLogger("deskraft.node")
@@ -119,7 +119,9 @@ async def serve(
         if password and not _has_data(data_dir) and (mistake := password_mistake(config.bootstrap, password)):
             return _refuse(EXIT_USAGE, mistake)
     try:
-        couriers = transports_of(config.cluster, with_passwords(config.outbox), secret, config.web.public_url)
+        transports = transports_of(
+            config.cluster, with_passwords(config.outbox), secret, config.web.public_url
+        )
         certificates = Certificates.load(config, node_id)
         check_s3(config.s3)
         tracing = _tracing(config, node_id)
@@ -135,7 +137,16 @@ async def serve(
     )  # fmt: skip
     with trimmed_heap(), Collector() as collector:
         return await _open_and_serve(
-            config, node_id, data_dir, secret, certificates, couriers, collector, watchdog, password, tracing
+            config,
+            node_id,
+            data_dir,
+            secret,
+            certificates,
+            transports,
+            collector,
+            watchdog,
+            password,
+            tracing,
         )
 
 
@@ -145,7 +156,7 @@ async def _open_and_serve(
     data_dir: Path,
     secret: Keyring,
     certificates: Certificates,
-    couriers: dict[SinkKind, SinkTransport],
+    transports: dict[SinkKind, SinkTransport],
     collector: Collector,
     watchdog: Watchdog | None,
     password: str,
@@ -179,7 +190,7 @@ async def _open_and_serve(
         member.failed.add_done_callback(lambda _: watchdog.node_ends())
     member.measurements.tracing = tracing
     timed = member.measurements.outbox_lag.observe
-    outbox = OutboxRunner(member, couriers, config.cluster, random.Random(), timed, member.archive)  # noqa: S311 - jitter
+    outbox = OutboxRunner(member, transports, config.cluster, random.Random(), timed, member.archive)  # noqa: S311 - jitter
     backups = ScheduledBackups(member, secret, config.cluster, config.s3)
     beside = [loop.create_task(outbox.run()), loop.create_task(backups.run())]
     for task in beside:
@@ -219,10 +230,10 @@ async def _opened(
             certificate=certificates.peers,
         )
     )
-    told = asyncio.create_task(stop.wait())
+    stop_requested = asyncio.create_task(stop.wait())
     async with answering(*address.listens_api, progress, certificates.api):
-        await asyncio.wait({opening, told}, return_when=asyncio.FIRST_COMPLETED)
-    told.cancel()
+        await asyncio.wait({opening, stop_requested}, return_when=asyncio.FIRST_COMPLETED)
+    stop_requested.cancel()
     if not opening.done():
         opening.cancel()
         await asyncio.wait({opening})
@@ -334,7 +345,7 @@ async def _warn_of_certificates(services: Services) -> None:
     while True:
         for line in services.certificates.ending():
             log.warning("event=certificate-ends: %s", line)
-        await asyncio.sleep(LOOK_AT_CERTIFICATES_SECONDS)
+        await asyncio.sleep(CHECK_CERTIFICATES_SECONDS)
 
 
 async def _serve_metrics(runner: web.AppRunner, address: tuple[str, int]) -> None:
@@ -344,21 +355,21 @@ async def _serve_metrics(runner: web.AppRunner, address: tuple[str, int]) -> Non
 
 async def _wait_for_the_end(member: Member, birth: asyncio.Task[None], stop: asyncio.Event) -> str | None:
     """None when the node was told to stop, or the line that says why it must."""
-    told = asyncio.create_task(stop.wait())
-    waiting: set[asyncio.Future[object]] = {told, birth, member.failed}  # type: ignore[arg-type]  # a set of any results
+    stop_requested = asyncio.create_task(stop.wait())
+    waiting: set[asyncio.Future[object]] = {stop_requested, birth, member.failed}  # type: ignore[arg-type]  # a set of any results
     try:
         while True:
             await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
             if member.failed.done():
                 return member.failed.result()
-            if told.done():
+            if stop_requested.done():
                 return None
             error = birth.exception()
             if error is not None:
                 return f"the cluster cannot be born: {error}"
             waiting.discard(birth)
     finally:
-        told.cancel()
+        stop_requested.cancel()
 
 
 async def _give_birth(config: Config, member: Member, app: web.Application, password: str) -> None:

@@ -19,7 +19,7 @@ from typing import NoReturn
 
 from deskraft.node.runtime.timers import until_next
 
-LOOK_SECONDS = 0.25
+POLL_SECONDS = 0.25
 LOOP_SECONDS = 10.0  # without a sign of the loop
 STOP_SECONDS = 9.5  # from the stop request or fatal error
 EXIT_FAILED = 1
@@ -51,22 +51,22 @@ class Watchdog:
 
     def _beat(self, loop: asyncio.AbstractEventLoop) -> None:
         self._beats += 1
-        loop.call_later(until_next(2 * LOOK_SECONDS), self._beat, loop)
+        loop.call_later(until_next(2 * POLL_SECONDS), self._beat, loop)
 
     def _watch(self) -> None:
         seen = silent = ending = 0
         pause = threading.Event()  # never set; `time.sleep` fails under libfaketime, which storms use
         while True:
-            pause.wait(LOOK_SECONDS)
+            pause.wait(POLL_SECONDS)
             silent = silent + 1 if self._beats == seen else 0
             seen = self._beats
             ending += self._ending
-            if ending * LOOK_SECONDS >= STOP_SECONDS:
+            if ending * POLL_SECONDS >= STOP_SECONDS:
                 self._end(
                     f"it has not come to its end within {STOP_SECONDS:g} s, most likely because of its disk"
                 )
                 return
-            if not ending and silent * LOOK_SECONDS >= LOOP_SECONDS:
+            if not ending and silent * POLL_SECONDS >= LOOP_SECONDS:
                 self._end(
                     f"its event loop has been standing still for {LOOP_SECONDS:g} s, most likely because of its disk"
                 )

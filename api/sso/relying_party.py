@@ -36,13 +36,14 @@ _KEY_TYPES = {
     for family, kind in (("RS", "RSA"), ("PS", "RSA"), ("ES", "EC"))
     for bits in (256, 384, 512)
 } | {"EdDSA": "OKP"}
+# PyJWT lets some errors of json and base64 through
 _UNREADABLE = (
     jwt.PyJWTError,
     ValueError,
     TypeError,
     KeyError,
     RecursionError,
-)  # PyJWT lets some errors of json and base64 through
+)
 
 T = TypeVar("T")
 Json = dict[str, Any]

@@ -54,14 +54,14 @@ class Known(_Text):
             found = asyncio.run(asyncio.wait_for(self._found(ctx, incomplete), COMPLETE_SECONDS))
         except (DeskraftError, LoginsError, TimeoutError, OSError, click.ClickException):
             return []  # a message would land in the middle of the line that is being typed
-        return [CompletionItem(value, help=told) for value, told in found]
+        return [CompletionItem(value, help=message) for value, message in found]
 
     async def _found(self, ctx: click.Context, incomplete: str) -> list[tuple[str, str]]:
         found: list[tuple[str, str]] = []
         async with context.new_client(context.servers(ctx), COMPLETE_SECONDS) as client:
-            async for value, told in self._find(client, ctx, incomplete):
+            async for value, message in self._find(client, ctx, incomplete):
                 if value.startswith(incomplete) and all(value != known for known, _ in found):
-                    found.append((value, told))
+                    found.append((value, message))
                 if len(found) == MAX_OFFERED:
                     break
         return found

@@ -125,15 +125,17 @@ def print_json(answer: Any) -> None:
     terminal.echo(msgspec.json.encode(answer).decode())
 
 
-def show(answer: object, *told: RenderableType | Callable[[], RenderableType | None], hint: str = "") -> None:
-    """Print a result: as JSON for programs, otherwise `told`, with next steps on standard error.
+def show(
+    answer: object, *renderables: RenderableType | Callable[[], RenderableType | None], hint: str = ""
+) -> None:
+    """Print a result: as JSON for programs, otherwise `renderables`, with next steps on standard error.
 
     The items are lines and tables, or functions that return one or print directly.
     """
     if wants_json():
         print_json(answer)
         return
-    for each in told:
+    for each in renderables:
         part = each() if callable(each) else each
         if isinstance(part, str):
             terminal.echo(part)
@@ -155,15 +157,15 @@ def run(work: Callable[[Client], Awaitable[T]], explain: Callable[[Refused], Non
         if wants_json():
             print_json(refused.problem)
         else:
-            terminal.echo(f"Refused: {_told(refused)}", err=True)
+            terminal.echo(f"Refused: {_describe(refused)}", err=True)
             if explain is not None:
                 explain(refused)
         sys.exit(EXIT_REFUSED)
     except (NoNodeAnswers, BadAnswer) as error:
         if wants_json():
             code = "outcome-unknown" if isinstance(error, OutcomeUnknown) else "no-node-answers"
-            told = {"type": f"urn:deskraft:problem:{code}", "title": code, "detail": str(error)}
-            print_json(told | ({"key": keys.first} if isinstance(error, OutcomeUnknown) else {}))
+            renderables = {"type": f"urn:deskraft:problem:{code}", "title": code, "detail": str(error)}
+            print_json(renderables | ({"key": keys.first} if isinstance(error, OutcomeUnknown) else {}))
         elif isinstance(error, OutcomeUnknown):
             reasons = "; ".join(f"{server}: {reason}" for server, reason in error.reasons.items())
             terminal.echo(f"Error: it is not known whether this was done ({reasons})", err=True)
@@ -183,7 +185,7 @@ def fail(message: str) -> NoReturn:
     sys.exit(EXIT_USAGE)
 
 
-def _told(refused: Refused) -> str:
+def _describe(refused: Refused) -> str:
     if refused.alternatives and refused.problem.title:
         return refused.problem.title  # the detail would only announce what is listed next
     if isinstance(refused, Unauthenticated) and refused.code != "wrong-credentials":
@@ -243,9 +245,8 @@ def typed(prompt: str) -> str:
         if line := sys.stdin.readline().strip():
             return line
         raise click.UsageError(f"a second factor is needed: type its code, pipe it in, or set {CODE_ENV}")
-    handler = signal.signal(
-        signal.SIGINT, signal.default_int_handler
-    )  # asyncio's own would not end the prompt
+    # asyncio's own would not end the prompt
+    handler = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         return str(click.prompt(prompt, err=True))
     finally:

@@ -51,13 +51,13 @@ _NEXT = {
 
 def advise(refused: Refused, **words: str) -> None:
     """One line that says what to do next, if there is something; `words` fill its gaps."""
-    told = _NEXT.get(refused.code)
-    if told is None:
+    message = _NEXT.get(refused.code)
+    if message is None:
         return
     try:
-        terminal.echo(told.format(**{"space": "", **words}) + context.server_option(), err=True)
+        terminal.echo(message.format(**{"space": "", **words}) + context.server_option(), err=True)
     except KeyError:  # the command at hand has no such word: what remains would not be a command
-        terminal.echo(told.partition(":")[0] + ".", err=True)
+        terminal.echo(message.partition(":")[0] + ".", err=True)
 
 
 def offer(

@@ -179,20 +179,20 @@ def failures(views: Sequence[NodeView]) -> list[str]:
 
 def warnings(views: Sequence[NodeView]) -> list[str]:
     """What no healthy cluster shows: two leaders of one term, two digests at one index, a mix of programs."""
-    told = []
+    messages = []
     leaders: dict[int, str] = {}
     digests: dict[int, tuple[str, str]] = {}
     for seen in (view.answer for view in views if view.answer is not None):
         if seen.role == "leader" and leaders.setdefault(seen.term, seen.node_id) != seen.node_id:
-            told.append(f"two leaders in term {seen.term}: {leaders[seen.term]} and {seen.node_id}")
+            messages.append(f"two leaders in term {seen.term}: {leaders[seen.term]} and {seen.node_id}")
         node_id, digest = digests.setdefault(seen.applied_index, (seen.node_id, seen.digest))
         if digest != seen.digest:
-            told.append(f"digests differ at index {seen.applied_index}: {node_id} and {seen.node_id}")
+            messages.append(f"digests differ at index {seen.applied_index}: {node_id} and {seen.node_id}")
     answers = [view.answer for view in views if view.answer is not None]
     programs = {each.program for seen in answers for each in seen.members if each.id == seen.node_id} - {""}
     if len(programs) > 1:
-        told.append(f"members run different programs ({', '.join(sorted(programs))}): finish the upgrade")
-    return told
+        messages.append(f"members run different programs ({', '.join(sorted(programs))}): finish the upgrade")
+    return messages
 
 
 def versions(seen: Cluster) -> list[str]:
@@ -207,15 +207,15 @@ def versions(seen: Cluster) -> list[str]:
         + (f" (runs {' to '.join(dict.fromkeys(ends))})" if ends else "")
         for (program, *ends), ids in alike.items()
     ]
-    told = [f"Version {seen.version}. Programs: {'; '.join(runs)}"]
+    messages = [f"Version {seen.version}. Programs: {'; '.join(runs)}"]
     waits_for = seen.next_version_waits_for
     if seen.upgrades_held:
-        told.append("An administrator holds this version: deskraft cluster upgrade --release")
+        messages.append("An administrator holds this version: deskraft cluster upgrade --release")
     elif waits_for:
-        told.append(
+        messages.append(
             f"Version {seen.version + 1} waits for {', '.join(waits_for)}: upgrade or start them, or remove who will not come back"
         )
-    return told
+    return messages
 
 
 def members_table(members: Iterable[Member], leader_id: str | None) -> Table:

@@ -214,9 +214,8 @@ class Index:
             if (left := batch.redacted(erased, redaction.cutoffs.get(batch.space_id, 0))) != batch:
                 execute("UPDATE batches SET data = ? WHERE id = ?", (columns.pack(left), number))
         self._writing.commit()
-        execute(
-            "VACUUM"
-        )  # `secure_delete` does not reach the copies that splitting a page leaves in its unused part
+        # `secure_delete` does not reach the copies that splitting a page leaves in its unused part
+        execute("VACUUM")
         with self._lock:
             if execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()[0]:
                 raise sqlite3.OperationalError("another program has it open")

@@ -64,9 +64,8 @@ class ArchiveKeeper:
         self._monotonic = monotonic
         self.sender = SegmentSender(disk, send, host.run)
         self.fetcher = SegmentFetcher(send, monotonic)
-        self._files = self._goal = (
-            core().state.archive.view()._replace(pending=())
-        )  # what they hold, and shall hold
+        # what they hold, and shall hold
+        self._files = self._goal = core().state.archive.view()._replace(pending=())
         self.damaged: dict[int, str] = {}  # by segment: why
         self.fetched = 0  # segments
         self._busy = False  # a file is being written

@@ -37,7 +37,7 @@ BATCHES_A_TURN = 32
 SCANNED_A_TURN = 512
 WAIT_SECONDS = 2.0  # for the index to catch up
 WAIT_ROWS = 100_000  # further behind, waiting is of no use
-LOOK_SECONDS = 1.0
+POLL_SECONDS = 1.0
 REDACT_EVERY_MS = 10 * 60_000  # at most: it rewrites the index
 CHECK_EVERY_MS = 10 * 60_000  # the index is compared with one segment
 
@@ -94,7 +94,7 @@ class ArchiveReader:
                 elif checked != (period := now_ms() // CHECK_EVERY_MS):
                     checked = period
                     await self._check(view, period % len(view.segments))
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(POLL_SECONDS)
 
     async def _check(self, view: ArchiveView, segment: int) -> None:
         try:

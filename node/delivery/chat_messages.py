@@ -48,7 +48,7 @@ _TEST: dict[Language, str] = {"en": "Deskraft: this is a test.", "ru": "Deskraft
 _MARKS = re.compile(r"([\\`*_{}\[\]()#+.!|~<>@-])")  # of Markdown, and what mentions somebody
 
 
-def is_told(event: Event) -> bool:
+def has_message(event: Event) -> bool:
     """Whether there is something to say about an event."""
     return type(event) in _WORDS
 

@@ -22,8 +22,8 @@ from typing import Any
 
 from msgspec import Struct
 
-from deskraft.statemachine import events as told
-from deskraft.statemachine.event_log import BEGINNING, Place
+from deskraft.statemachine import events as domain
+from deskraft.statemachine.event_log import BEGINNING, EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.events import accounts as people
 from deskraft.statemachine.events import delivery as outbox
@@ -89,7 +89,7 @@ def seen_by(
     return story.public
 
 
-def cloud_event(cluster: str, place: Place, story: EventStory, seen: EventStory | Seen) -> Data:
+def cloud_event(cluster: str, place: EventPosition, story: EventStory, seen: EventStory | Seen) -> Data:
     """The JSON format of CloudEvents 1.0, section 3, with the data inside."""
     return {
         "specversion": "1.0",
@@ -103,12 +103,12 @@ def cloud_event(cluster: str, place: Place, story: EventStory, seen: EventStory 
     }
 
 
-def place_text(place: Place) -> str:
+def place_text(place: EventPosition) -> str:
     """`index.position`: an event's id, the id of a stream's message, a cursor."""
     return f"{place[0]}.{place[1]}"
 
 
-def place_from(text: str) -> Place | None:
+def place_from(text: str) -> EventPosition | None:
     """The place that a text names, or None. "0" is the beginning; any other index without a position names none."""
     if text == "0":
         return BEGINNING
@@ -176,17 +176,17 @@ def _owners(user_id: str) -> tuple[str, ...]:
     return () if user_id in NOBODY else (user_id,)
 
 
-def _booked(event: told.SeatBooked) -> EventStory:
+def _booked(event: domain.SeatBooked) -> EventStory:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
     return _booking_story("confirmed", event, _seat_states(_state_of(event.booking, "taken")), more)
 
 
-def _cancelled(event: told.BookingCancelled) -> EventStory:
+def _cancelled(event: domain.BookingCancelled) -> EventStory:
     more = {"by_user_id": event.by_user_id, "reason": event.reason}
     return _booking_story("cancelled", event, _seat_states(_state_of(event.booking, "free")), more)
 
 
-def _moved(event: told.BookingMoved) -> EventStory:
+def _moved(event: domain.BookingMoved) -> EventStory:
     before = event.before
     public = _seat_states(_state_of(before, "free"), _state_of(event.booking, "taken"))
     spaces = tuple(dict.fromkeys((before.space_id, event.booking.space_id)))
@@ -194,32 +194,32 @@ def _moved(event: told.BookingMoved) -> EventStory:
     return _booking_story("moved", event, public, more, spaces)
 
 
-def _affected(event: told.BookingAffected) -> EventStory:
+def _affected(event: domain.BookingAffected) -> EventStory:
     return _booking_story("affected", event, more={"reason": event.reason})
 
 
-def _checked_in(event: told.BookingCheckedIn) -> EventStory:
+def _checked_in(event: domain.BookingCheckedIn) -> EventStory:
     return _booking_story("checked-in", event, more={"by_user_id": event.by_user_id})
 
 
-def _noted(event: told.BookingNoted) -> EventStory:
+def _noted(event: domain.BookingNoted) -> EventStory:
     return _booking_story("noted", event, more={"by_user_id": event.by_user_id})
 
 
-def _released(event: told.BookingReleased) -> EventStory:
+def _released(event: domain.BookingReleased) -> EventStory:
     return _booking_story("released", event, _seat_states(_state_of(event.booking, "free")))
 
 
-def _requested(event: told.BookingRequested) -> EventStory:
+def _requested(event: domain.BookingRequested) -> EventStory:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
     return _booking_story("requested", event, _seat_states(_state_of(event.booking, "taken")), more)
 
 
-def _approved(event: told.BookingApproved) -> EventStory:
+def _approved(event: domain.BookingApproved) -> EventStory:
     return _booking_story("approved", event, more={"by_user_id": event.by_user_id})
 
 
-def _declined(event: told.BookingDeclined) -> EventStory:
+def _declined(event: domain.BookingDeclined) -> EventStory:
     more = {"by_user_id": event.by_user_id or None, "reason": event.reason}
     return _booking_story("declined", event, _seat_states(_state_of(event.booking, "free")), more)
 
@@ -253,16 +253,16 @@ def _waiting_story(what: str, waiter: WaitlistEntry, at_ms: int, more: Data | No
     )
 
 
-def _joined(event: told.WaitingBegun) -> EventStory:
+def _joined(event: domain.WaitingBegun) -> EventStory:
     return _waiting_story("joined", event.waiter, event.at_ms)
 
 
-def _promoted(event: told.WaiterPromoted) -> EventStory:
+def _promoted(event: domain.WaiterPromoted) -> EventStory:
     got = {"booking_id": event.booking.id, "seat_id": event.booking.seat_id}
     return _waiting_story("promoted", event.waiter, event.at_ms, got)
 
 
-def _stopped_waiting(event: told.WaitingEnded) -> EventStory:
+def _stopped_waiting(event: domain.WaitingEnded) -> EventStory:
     return _waiting_story(event.reason, event.waiter, event.at_ms)
 
 
@@ -294,23 +294,23 @@ def _space_data(space: Space) -> Data:
     }
 
 
-def _space_created(event: told.SpaceCreated) -> EventStory:
+def _space_created(event: domain.SpaceCreated) -> EventStory:
     space = event.space
     return _public_story("space.created", f"spaces/{space.id}", event.at_ms, _space_data(space))
 
 
-def _space_revised(event: told.SpaceRevised) -> EventStory:
+def _space_revised(event: domain.SpaceRevised) -> EventStory:
     data = {**_space_data(event.space), "retired": event.rules.retired}
     return _public_story("space.revised", f"spaces/{event.space.id}", event.at_ms, data, event.by_user_id)
 
 
-def _check_in_set(event: told.CheckInSet) -> EventStory:
+def _check_in_set(event: domain.CheckInSet) -> EventStory:
     rule = event.rule
     data = {"space_id": rule.space_id, "grace_minutes": rule.grace_minutes}
     return _public_story("space.check-in-set", f"spaces/{rule.space_id}", event.at_ms, data, event.by_user_id)
 
 
-def _seat_revised(event: told.SeatRevised) -> EventStory:
+def _seat_revised(event: domain.SeatRevised) -> EventStory:
     details = event.details
     data = {
         "space_id": details.space_id,
@@ -350,8 +350,11 @@ def _kiosk_story(what: str, event: KioskAdded | KioskRemoved) -> EventStory:
 
 
 def _user_story(what: str, event: Any, *fields: str, owner: bool = True) -> EventStory:
-    told = {field: getattr(event, field) for field in fields}
-    data = {"user_id": event.user_id, **{k: list(v) if isinstance(v, tuple) else v for k, v in told.items()}}
+    domain = {field: getattr(event, field) for field in fields}
+    data = {
+        "user_id": event.user_id,
+        **{k: list(v) if isinstance(v, tuple) else v for k, v in domain.items()},
+    }
     users = _owners(event.user_id) if owner else ()
     return EventStory(f"deskraft.user.{what}", f"users/{event.user_id}", event.at_ms, data, users)
 
@@ -398,7 +401,7 @@ def _session_story(what: str, session: Session, at_ms: int) -> EventStory:
     return EventStory(f"deskraft.session.{what}", f"users/{session.user_id}", at_ms, data, users)
 
 
-def _session_ended(event: told.SessionEnded) -> EventStory:
+def _session_ended(event: domain.SessionEnded) -> EventStory:
     data = {"user_id": event.user_id, "reason": event.reason}
     users = _owners(event.user_id)
     return EventStory("deskraft.session.ended", f"users/{event.user_id}", event.at_ms, data, users)
@@ -450,7 +453,7 @@ def _address_confirmed(event: outbox.AddressConfirmed) -> EventStory:
 # --- the cluster ----------------------------------------------------------------------------------------------
 
 
-def _born(event: told.ClusterBorn) -> EventStory:
+def _born(event: domain.ClusterBorn) -> EventStory:
     return EventStory("deskraft.cluster.born", "cluster", event.at_ms, {"admin_id": event.admin_id})
 
 
@@ -468,27 +471,27 @@ def _act_noted(event: people.ActNoted) -> EventStory:
 
 
 _STORIES: dict[type, Callable[[Any], EventStory]] = {
-    told.SeatBooked: _booked,
-    told.BookingMoved: _moved,
-    told.BookingCancelled: _cancelled,
-    told.BookingAffected: _affected,
-    told.BookingCheckedIn: _checked_in,
-    told.BookingNoted: _noted,
-    told.BookingReleased: _released,
-    told.BookingRequested: _requested,
-    told.BookingApproved: _approved,
-    told.BookingDeclined: _declined,
+    domain.SeatBooked: _booked,
+    domain.BookingMoved: _moved,
+    domain.BookingCancelled: _cancelled,
+    domain.BookingAffected: _affected,
+    domain.BookingCheckedIn: _checked_in,
+    domain.BookingNoted: _noted,
+    domain.BookingReleased: _released,
+    domain.BookingRequested: _requested,
+    domain.BookingApproved: _approved,
+    domain.BookingDeclined: _declined,
     outbox.BookingReminded: _reminded,
     people.BookingsErased: _erased_bookings,
-    told.WaitingBegun: _joined,
-    told.WaiterPromoted: _promoted,
-    told.WaitingEnded: _stopped_waiting,
-    told.SpaceCreated: _space_created,
-    told.SpaceRevised: _space_revised,
-    told.CheckInSet: _check_in_set,
-    told.SeatRevised: _seat_revised,
-    told.UserRegistered: lambda event: _user_story("registered", event, "role"),
-    told.PasswordRehashed: lambda event: _user_story("password-rehashed", event, owner=False),
+    domain.WaitingBegun: _joined,
+    domain.WaiterPromoted: _promoted,
+    domain.WaitingEnded: _stopped_waiting,
+    domain.SpaceCreated: _space_created,
+    domain.SpaceRevised: _space_revised,
+    domain.CheckInSet: _check_in_set,
+    domain.SeatRevised: _seat_revised,
+    domain.UserRegistered: lambda event: _user_story("registered", event, "role"),
+    domain.PasswordRehashed: lambda event: _user_story("password-rehashed", event, owner=False),
     people.PasswordChanged: lambda event: _user_story("password-changed", event),
     people.PasswordReset: lambda event: _user_story("password-reset", event, "by_user_id"),
     people.UserBlocked: lambda event: _user_story("blocked", event, "by_user_id"),
@@ -516,9 +519,9 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     KioskAdded: lambda event: _kiosk_story("added", event),
     KioskRemoved: lambda event: _kiosk_story("removed", event),
     PictureChanged: _picture_changed,
-    told.SessionOpened: lambda event: _session_story("opened", event.session, event.at_ms),
-    told.SessionRotated: lambda event: _session_story("rotated", event.session, event.at_ms),
-    told.SessionEnded: _session_ended,
+    domain.SessionOpened: lambda event: _session_story("opened", event.session, event.at_ms),
+    domain.SessionRotated: lambda event: _session_story("rotated", event.session, event.at_ms),
+    domain.SessionEnded: _session_ended,
     outbox.NotificationsSet: _notifications_set,
     outbox.AddressConfirmed: _address_confirmed,
     outbox.ReportDue: _report_due,
@@ -526,7 +529,7 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     ColleagueBooked: _colleague_booked,
     RequestsWaiting: _requests_waiting,
     outbox.SinkChanged: _sink_changed,
-    told.ClusterBorn: _born,
+    domain.ClusterBorn: _born,
     SecurityNoted: lambda it: EventStory(
         "deskraft.audit.security-noted", "audit", it.at_ms, {"what": it.what}
     ),

@@ -14,7 +14,7 @@ NAMES = ("seat", "space", "when", "reason", "usual")
 _NAME = re.compile(r"\{(\w*)\}")
 
 
-def fault_of(template: str) -> str | None:
+def validate_template(template: str) -> str | None:
     """Why a template cannot be used, or None."""
     unknown = [name for name in _NAME.findall(template) if name not in NAMES]
     if unknown:

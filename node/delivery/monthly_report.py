@@ -1,7 +1,7 @@
 """The report that staff gets by mail about the month that is over: when it is due, and what it says.
 
 A month is a number, `12 * year + month - 1`, as the log knows no calendar. It is over when that is so in every zone but the last few: at noon UTC on
-the first. The leader then has the log tell everybody who wants a report (`statemachine.delivery.notifications.tell_reports`), once.
+the first. The leader then has the log tell everybody who wants a report (`statemachine.delivery.notifications.announce_reports`), once.
 """
 
 from __future__ import annotations
@@ -51,11 +51,13 @@ async def report_of(
     subject, opening, line = _WORDS[language]
     first = datetime(month // 12, month % 12 + 1, 1, tzinfo=UTC)
     name = format_date(first, "LLLL y", language)
-    facts = tuple(Fact(space.name, _told(line, rows.get(space.id, Figures()), language)) for space in spaces)
+    facts = tuple(
+        Fact(space.name, _describe(line, rows.get(space.id, Figures()), language)) for space in spaces
+    )
     return MailContent(language, subject.format(month=name[:1].upper() + name[1:]), opening, facts)
 
 
-def _told(line: str, figures: Figures, language: Language) -> str:
+def _describe(line: str, figures: Figures, language: Language) -> str:
     return line.format(
         bookings=figures.bookings,
         people=figures.people,

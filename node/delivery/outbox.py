@@ -32,7 +32,7 @@ from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, Sink
 from deskraft.node.delivery.transports import Delivery, Result
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.delivery import OpenSink, TellReports
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.records.delivery import Sink, SinkKind
 from deskraft.statemachine.state import State
@@ -45,8 +45,8 @@ REPORTS = "reports"  # instead of a sink, for the command that is about none
 REPORTS_SINCE = 2  # the version
 FROM_BEGINNING = frozenset({"broker", *SECURITY_KINDS})  # these are copies; old mails are of no use
 
-Wants = Callable[[Sink, Place, Event, State], bool]
-Render = Callable[[Place, Event], Mapping[str, Any]]
+Wants = Callable[[Sink, EventPosition, Event, State], bool]
+Render = Callable[[EventPosition, Event], Mapping[str, Any]]
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,6 @@
 """Runs the outbox on a member: tasks, timeouts, commands. Scheduling is in `node/delivery/outbox.py`.
 
-A defect in here or in a courier must not end a node that takes bookings: it is logged, what was under way is given up, and the outbox
+A defect in here or in a transport must not end a node that takes bookings: it is logged, what was under way is given up, and the outbox
 begins anew from the replicated cursors.
 """
 
@@ -22,7 +22,7 @@ from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Resul
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
 from deskraft.statemachine.commands import Command
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records.delivery import SinkKind
@@ -30,14 +30,14 @@ from deskraft.statemachine.state import State
 
 log = logging.getLogger("deskraft.outbox")
 
-LOOK_SECONDS = 0.05  # between two turns: the least time from a booking to its mail
+POLL_SECONDS = 0.05  # between two turns: the least time from a booking to its mail
 COMMAND_SECONDS = 2.0
 BEGIN_ANEW_SECONDS = 5.0  # after a defect
-TELL_MISSED_SECONDS = 60.0  # between two lines about the same sink
+WARN_MISSED_SECONDS = 60.0  # between two lines about the same sink
 SCOPE = "outbox:"  # under which the outcomes of its commands are remembered, for seconds
 
 
-class Ground(Protocol):
+class OutboxHost(Protocol):
     """What the outbox stands on: a member."""
 
     @property
@@ -46,7 +46,7 @@ class Ground(Protocol):
         ...
 
     @property
-    def tells(self) -> bool:
+    def is_active_leader(self) -> bool:
         """Whether this member leads, has applied an entry of its own term and is not about to hand over."""
         ...
 
@@ -77,8 +77,8 @@ class OutboxRunner:
 
     def __init__(
         self,
-        ground: Ground,
-        couriers: Mapping[SinkKind, SinkTransport],
+        host: OutboxHost,
+        transports: Mapping[SinkKind, SinkTransport],
         cluster: str,
         rng: random.Random,
         timed: Callable[[float], None] = lambda _: None,
@@ -86,8 +86,8 @@ class OutboxRunner:
     ) -> None:
         self._archive = archive
         self._timed = timed  # gets the seconds from each event to its delivery
-        self._ground = ground
-        self._couriers = couriers
+        self._host = host
+        self._transports = transports
         self._cluster = cluster
         self._rng = rng
         self.outbox = self._new_outbox()
@@ -99,15 +99,15 @@ class OutboxRunner:
         return Outbox(self._wants(), self._render, self._rng)
 
     def _wants(self) -> dict[SinkKind, Wants]:
-        return {kind: courier.wants for kind, courier in self._couriers.items()}
+        return {kind: transport.wants for kind, transport in self._transports.items()}
 
-    def replace(self, couriers: Mapping[SinkKind, SinkTransport]) -> None:
+    def replace(self, transports: Mapping[SinkKind, SinkTransport]) -> None:
         """Deliver by these from now on. Attempts that are under way end as they began."""
-        old, self._couriers = self._couriers, couriers
+        old, self._transports = self._transports, transports
         self.outbox.wants = self._wants()
         self._spawn(_close_after_use(old))
 
-    def _render(self, place: Place, event: Event) -> Data:
+    def _render(self, place: EventPosition, event: Event) -> Data:
         story = story_of(event)
         return cloud_event(self._cluster, place, story, story)
 
@@ -123,19 +123,19 @@ class OutboxRunner:
                     self._defect = None
                     self.outbox = self._new_outbox()
                     await asyncio.sleep(BEGIN_ANEW_SECONDS)
-                delivers = self.outbox.leading and self._ground.state.outbox.sinks
-                await asyncio.sleep(until_next(LOOK_SECONDS if delivers else 4 * LOOK_SECONDS))
+                delivers = self.outbox.leading and self._host.state.outbox.sinks
+                await asyncio.sleep(until_next(POLL_SECONDS if delivers else 4 * POLL_SECONDS))
         finally:
             await self._let_go()
 
     async def _turn(self) -> None:
         if self._defect is not None:
             raise self._defect  # what the task was about would be waited for without end
-        ground = self._ground
-        for action in self.outbox.turn(ground.tells, ground.state, ground.now_ms(), time.monotonic()):
+        host = self._host
+        for action in self.outbox.turn(host.is_active_leader, host.state, host.now_ms(), time.monotonic()):
             match action:
                 case Deliver():
-                    self._spawn(self._deliver(action, self._couriers[action.delivery.sink.kind]))
+                    self._spawn(self._deliver(action, self._transports[action.delivery.sink.kind]))
                 case Execute():
                     self._spawn(self._execute(action))
                 case Confirm():
@@ -143,7 +143,7 @@ class OutboxRunner:
                 case Abandon():
                     await self._let_go()
         if self.outbox.leading:
-            self._tell_what_is_missed()
+            self._warn_of_missed_events()
 
     def _spawn(self, coroutine: Coroutine[object, object, None]) -> None:
         task = asyncio.create_task(coroutine)
@@ -155,25 +155,25 @@ class OutboxRunner:
         if not task.cancelled() and (error := task.exception()) is not None:
             self._defect = error
 
-    async def _deliver(self, action: Deliver, courier: SinkTransport) -> None:
+    async def _deliver(self, action: Deliver, transport: SinkTransport) -> None:
         sink, flight = action.delivery.sink, action.flight
         result: Result
         try:
             async with asyncio.timeout(DELIVERY_SECONDS):
-                result = await courier.deliver(dataclasses.replace(action.delivery, archive=self._archive))
+                result = await transport.deliver(dataclasses.replace(action.delivery, archive=self._archive))
         except TimeoutError:
             result = Retry(f"no end within {DELIVERY_SECONDS:g} s")
         except Exception as error:
             log.exception("the courier of %s failed over event %s", sink.id, action.delivery.event_id)
             result = Retry(f"this node failed: {type(error).__name__}")
         if isinstance(result, Delivered):
-            self._timed(max(0, self._ground.now_ms() - action.delivery.event.at_ms) / 1000)
+            self._timed(max(0, self._host.now_ms() - action.delivery.event.at_ms) / 1000)
         self.outbox.delivered(flight, result, time.monotonic())
 
     async def _execute(self, action: Execute) -> None:
         good = False
         try:
-            outcome = await self._ground.execute(
+            outcome = await self._host.execute(
                 action.command,
                 scope=SCOPE,
                 key=None,
@@ -193,38 +193,38 @@ class OutboxRunner:
     async def _confirm(self) -> None:
         index: int | None = None
         with contextlib.suppress(UnavailableError):  # asked again with the next turn
-            index = await self._ground.read_index(COMMAND_SECONDS)
+            index = await self._host.read_index(COMMAND_SECONDS)
         self.outbox.confirmed(index)
 
-    def _tell_what_is_missed(self) -> None:
+    def _warn_of_missed_events(self) -> None:
         """A line in the log of the leader when a sink has fallen out of the kept feed."""
         now = time.monotonic()
-        for sink in self._ground.state.outbox.sinks.values():
-            missed, told_at = self._missed.get(sink.id, (sink.missed, float("-inf")))
-            if sink.missed > missed and sink.state == "active" and now - told_at > TELL_MISSED_SECONDS:
+        for sink in self._host.state.outbox.sinks.values():
+            missed, warned_at = self._missed.get(sink.id, (sink.missed, float("-inf")))
+            if sink.missed > missed and sink.state == "active" and now - warned_at > WARN_MISSED_SECONDS:
                 log.error("sink %s is too far behind: %d events were not delivered", sink.id, sink.missed)
-                missed, told_at = sink.missed, now
-            self._missed[sink.id] = (missed, told_at)
+                missed, warned_at = sink.missed, now
+            self._missed[sink.id] = (missed, warned_at)
 
     async def _let_go(self) -> None:
-        """End all attempts, and let the couriers' connections go."""
+        """End all attempts, and let the transports' connections go."""
         tasks = list(self._tasks)
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
-        await _close(self._couriers)
+        await _close(self._transports)
 
 
-async def _close_after_use(couriers: Mapping[SinkKind, SinkTransport]) -> None:
+async def _close_after_use(transports: Mapping[SinkKind, SinkTransport]) -> None:
     try:
         await asyncio.sleep(DELIVERY_SECONDS)
     finally:
-        await _close(couriers)
+        await _close(transports)
 
 
-async def _close(couriers: Mapping[SinkKind, SinkTransport]) -> None:
-    for kind, courier in couriers.items():
+async def _close(transports: Mapping[SinkKind, SinkTransport]) -> None:
+    for kind, transport in transports.items():
         try:
-            await courier.close()
+            await transport.close()
         except Exception:
             log.exception("the connections of the courier for %s could not be closed", kind)

@@ -10,7 +10,7 @@ from typing import Any
 
 from deskraft.node.delivery.cloudevents import instant
 from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import Place, Sink, SinkKind
+from deskraft.statemachine.records.delivery import EventPosition, Sink, SinkKind
 from deskraft.statemachine.records.security_log import Origin, SecurityRecord
 from deskraft.statemachine.state import State
 
@@ -25,12 +25,12 @@ def is_security_sink(sink: Sink) -> bool:
     )
 
 
-def has_record(_sink: Sink, place: Place, _event: Event, state: State) -> bool:
+def has_record(_sink: Sink, place: EventPosition, _event: Event, state: State) -> bool:
     """What such a sink wants."""
     return place in state.security.by_place
 
 
-def security_event(cloud: Mapping[str, Any], place: Place, state: State) -> dict[str, Any]:
+def security_event(cloud: Mapping[str, Any], place: EventPosition, state: State) -> dict[str, Any]:
     """The CloudEvent of a record, from that of its event. It has the same id, and so another source."""
     record = state.security.records.get(state.security.by_place.get(place, 0))
     what, data = ("expired", {}) if record is None else (record.what, fields_of(record, state, instant))

@@ -24,7 +24,7 @@ from dataclasses import dataclass
 from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.transports import Delivered, PermanentFailure, Rejected, Result, Retry
 from deskraft.statemachine.commands.delivery import Bury, HoldBack, Settle
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.limits import MAX_HELD_EVENTS, MAX_SETTLED_ROWS, MAX_WHY_CHARS
 from deskraft.statemachine.records.delivery import PendingRetry, Sink
@@ -39,7 +39,7 @@ AWAY_BASE_SECONDS, AWAY_CAP_SECONDS = 1.0, 60.0
 JITTER = (0.8, 1.2)  # of every pause, so that sinks that failed together do not come back together
 LAZY_EVENTS = 2_000
 
-Wants = Callable[[Sink, Place, Event, State], bool]
+Wants = Callable[[Sink, EventPosition, Event, State], bool]
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class Flight:
     """One attempt."""
 
     sink_id: str
-    place: Place
+    place: EventPosition
     event: Event
     subject: str
     attempt: int
@@ -67,11 +67,11 @@ class SinkScheduler:
         self._examined = sink.cursor
         self._passed = 0  # unwanted events since the cursor moved last
         self._ahead: dict[
-            Place, tuple[Event, str]
+            EventPosition, tuple[Event, str]
         ] = {}  # wanted, after the cursor, in order; with their subjects
-        self._flying: dict[Place, Flight] = {}
-        self._results: dict[Place, tuple[Flight, Result]] = {}  # that the log does not know yet
-        self._included: tuple[Place, ...] = ()  # those of them that are in the last settlement
+        self._flying: dict[EventPosition, Flight] = {}
+        self._results: dict[EventPosition, tuple[Flight, Result]] = {}  # that the log does not know yet
+        self._included: tuple[EventPosition, ...] = ()  # those of them that are in the last settlement
         self._settling = False
         self._width = 1
         self._away = 0  # times in a row that nobody was there
@@ -79,7 +79,7 @@ class SinkScheduler:
         self._trouble = sink.why if sink.troubled_ms else ""
         self._gone = ""
         self._held_known: tuple[int, int] = (-1, -1)
-        self._held_order: list[tuple[Place, str]] = []
+        self._held_order: list[tuple[EventPosition, str]] = []
 
     @property
     def in_flight(self) -> int:
@@ -116,16 +116,20 @@ class SinkScheduler:
             known = self._results.get(place)
             if subject in busy or (known is not None and isinstance(known[1], Delivered)):
                 continue
-            busy.add(
-                subject
-            )  # what comes behind waits, for a failure until it is settled; what came before does not
+            # what comes behind waits, for a failure until it is settled; what came before does not
+            busy.add(subject)
             if known is None and place not in self._flying:
                 starting.append(Flight(self.sink_id, place, event, subject, 1, self._revision))
         self._flying.update({flight.place: flight for flight in starting})
         return starting
 
     def _choose_held(
-        self, held: dict[Place, PendingRetry], busy: set[str], now_ms: int, starting: list[Flight], room: int
+        self,
+        held: dict[EventPosition, PendingRetry],
+        busy: set[str],
+        now_ms: int,
+        starting: list[Flight],
+        room: int,
     ) -> None:
         """The first of each subject that is due; whatever comes behind one of them is `busy` from then on."""
         for place, subject in self._held_order:
@@ -139,7 +143,7 @@ class SinkScheduler:
                 flight = Flight(self.sink_id, place, row.event, subject, row.attempts + 1, self._revision)
                 starting.append(flight)
 
-    def _catch_up(self, sink: Sink, held: dict[Place, PendingRetry]) -> None:
+    def _catch_up(self, sink: Sink, held: dict[EventPosition, PendingRetry]) -> None:
         """Forget what the state knows by now."""
         if sink.revision != self._revision:  # disabled, resumed: both in one turn, perhaps
             self._revision, self._gone = sink.revision, ""
@@ -203,7 +207,7 @@ class SinkScheduler:
         if self._settling:
             return None
         sink = state.outbox.sinks[self.sink_id]
-        sheet = _Sheet(self._rng, now_ms, MAX_HELD_EVENTS - len(state.outbox.held[sink.id]))
+        sheet = _SettlementBuilder(self._rng, now_ms, MAX_HELD_EVENTS - len(state.outbox.held[sink.id]))
         included = self._settle_held(state.outbox.held[sink.id], sheet)
         cursor = self._settle_ahead(sink, sheet, included)
         active = sink.state == "active"
@@ -234,7 +238,9 @@ class SinkScheduler:
         """The command has ended, one way or the other: the state shows which."""
         self._settling = False
 
-    def _settle_held(self, held: dict[Place, PendingRetry], sheet: _Sheet) -> list[Place]:
+    def _settle_held(
+        self, held: dict[EventPosition, PendingRetry], sheet: _SettlementBuilder
+    ) -> list[EventPosition]:
         """Whether an event is held back is asked of the state: it may have been put there while its attempt was in flight."""
         included = []
         for place in [each for each in self._results if each in held][:MAX_SETTLED_ROWS]:
@@ -250,7 +256,9 @@ class SinkScheduler:
                 sheet.fail(flight, result, was_held=True)
         return included
 
-    def _settle_ahead(self, sink: Sink, sheet: _Sheet, included: list[Place]) -> Place:
+    def _settle_ahead(
+        self, sink: Sink, sheet: _SettlementBuilder, included: list[EventPosition]
+    ) -> EventPosition:
         """Skip finished events up to the first unfinished one; return the new cursor."""
         leaving = {*sheet.taken, *(bury.place for bury in sheet.buried)}
         waiting = {subject for place, subject in self._held_order if place not in leaving}
@@ -277,7 +285,7 @@ class SinkScheduler:
         return max(cursor, self._examined)
 
 
-class _Sheet:
+class _SettlementBuilder:
     """A settlement while it is written."""
 
     def __init__(self, rng: random.Random, now_ms: int, room: int) -> None:
@@ -285,7 +293,7 @@ class _Sheet:
         self.now_ms = now_ms
         self.room = room
         self.delivered = 0
-        self.taken: list[Place] = []
+        self.taken: list[EventPosition] = []
         self.held: list[HoldBack] = []
         self.buried: list[Bury] = []
 

@@ -46,9 +46,9 @@ class Birth:
     def awaits(self) -> list[str]:
         """The members that block the bootstrap: absent voters and peers with a log. Empty when this member may promise."""
         journal = self._journal
-        if journal.may_promise or journal.last_index > 1 or journal.placed.configuration.founded:
+        if journal.may_promise or journal.last_index > 1 or journal.membership.configuration.founded:
             return []
-        absent = {*journal.placed.configuration.voters} - {self._node_id} - {*self._present}
+        absent = {*journal.membership.configuration.voters} - {self._node_id} - {*self._present}
         return sorted(absent | self._holders())
 
     def _holders(self) -> set[str]:
@@ -75,7 +75,7 @@ class Birth:
             return True
         if self.awaits():
             return False
-        if not (journal.last_index > 1 or journal.placed.configuration.founded):
+        if not (journal.last_index > 1 or journal.membership.configuration.founded):
             journal.promise()
             self._leave_terms_behind()
         return True

@@ -30,7 +30,15 @@ from deskraft.node.raft.consistency_check import ConsistencyCheck
 from deskraft.node.raft.digest_check import CHECKPOINT_EVERY, DigestCheck
 from deskraft.node.raft.digest_history import DigestHistory
 from deskraft.node.raft.disk_reserves import Reserves
-from deskraft.node.raft.effects import Answer, Changed, Effect, Fail, ReadReady, Send, without_overtaken
+from deskraft.node.raft.effects import (
+    Changed,
+    CommandResult,
+    Effect,
+    Fail,
+    ReadReady,
+    Send,
+    without_overtaken,
+)
 from deskraft.node.raft.election import CAMPAIGN_SECONDS, Elections
 from deskraft.node.raft.engine import Peer
 from deskraft.node.raft.erased_entries import SETTLED_MS, wants_entry
@@ -61,7 +69,7 @@ EXPIRE_SECONDS = 0.05  # how often commands past their deadline are looked for
 LINK_SILENCE_SECONDS = 1.5  # a peer that sent nothing for so long is not reachable
 APPLY_COMMANDS_PER_STEP = 500  # then the driver gets a turn
 MAX_ENTRIES_IN_FLIGHT = 2  # proposed and not yet applied; more waits and shares the next entry
-HEIR_SECONDS = CAMPAIGN_SECONDS[1]  # by then a campaign is won or lost
+SUCCESSOR_SECONDS = CAMPAIGN_SECONDS[1]  # by then a campaign is won or lost
 # Kept in memory behind a snapshot, so that a short absence needs no snapshot: so many entries, and no more than that many bytes of them.
 TRIM_BEHIND_ENTRIES = 2_000
 TRIM_BEHIND_BYTES = 32 << 20
@@ -98,7 +106,7 @@ class Core:
         self.state = state
         self.applied_index = applied_index
         # The newest configuration that is known to be committed.
-        self.applied_placed = journal.placed_at(max(applied_index, journal.commit_index))
+        self.applied_membership = journal.membership_at(max(applied_index, journal.commit_index))
         self._joined_index = known_index
         self._monotonic = monotonic
         self._effects: list[Effect] = []
@@ -106,7 +114,7 @@ class Core:
         self.introductions: dict[str, Introduction] = {}  # of the members whose links we have accepted
         self.present: set[str] = set()  # of those, whose link stands
         self.wanting_votes: set[str] = set()
-        self._greetings = Admission()
+        self._admission = Admission()
         self.birth = Birth(
             node_id,
             journal,
@@ -120,7 +128,7 @@ class Core:
         self.guard = Guard(
             node_id, journal, restored, self._send, self._state_changed, monotonic, self.counts
         )
-        self.clock = ClusterClock(node_id, journal.placed.configuration.voters, monotonic, wall_ms)
+        self.clock = ClusterClock(node_id, journal.membership.configuration.voters, monotonic, wall_ms)
         self.elections = Elections(
             self.guard,
             self.counts,
@@ -140,8 +148,8 @@ class Core:
         self.draining = False  # leadership is being handed over: nothing new is proposed
         self.stopping = False  # and for good: this member is about to end
         self.configuration_version = 0  # grows when links and addresses have to be looked at again
-        self._members_before = journal.placed.configuration.by_id
-        journal.on_placed = self._configuration_changed
+        self._members_before = journal.membership.configuration.by_id
+        journal.on_membership = self._configuration_changed
         self.busy = False  # another step should follow at once
         # Nothing beyond is applied: a single voter counts an entry as committed before its own disk has it, and what is applied is seen.
         # Set by the journal writer. Of an entry that replaced another one a majority has the new one on disk when it is committed.
@@ -162,7 +170,7 @@ class Core:
 
     def _digest_check(self) -> DigestCheck:
         return DigestCheck(
-            self.node_id, lambda: self.journal.placed.configuration, self.counts, self.reachable
+            self.node_id, lambda: self.journal.membership.configuration, self.counts, self.reachable
         )
 
     # Outputs.
@@ -209,13 +217,15 @@ class Core:
     def others(self) -> list[str]:
         """Ids of all other members, learners included, in order."""
         return [
-            member.id for member in self.journal.placed.configuration.members if member.id != self.node_id
+            member.id for member in self.journal.membership.configuration.members if member.id != self.node_id
         ]
 
     @property
     def known_index(self) -> int:
         """The newest configuration in which this member has found its place; 0 when there is none."""
-        return max(self._joined_index, self._place(self.applied_placed), self._place(self.journal.placed))
+        return max(
+            self._joined_index, self._place(self.applied_membership), self._place(self.journal.membership)
+        )
 
     def _place(self, placed: ConfigurationAt) -> int:
         member = placed.configuration.by_id.get(self.node_id)
@@ -228,12 +238,12 @@ class Core:
         else:
             introduction = self.introductions.get(member_id)
             incarnation = None if introduction is None else introduction.incarnation
-        return self.journal.placed.configuration.counts(member_id, incarnation)
+        return self.journal.membership.configuration.counts(member_id, incarnation)
 
     def _may_follow(self, peer_id: str) -> bool:
         return self.counts(peer_id) or admitted(
-            self.journal.placed.configuration,
-            self.applied_placed.configuration,
+            self.journal.membership.configuration,
+            self.applied_membership.configuration,
             self.introductions.get(peer_id),
         )
 
@@ -276,21 +286,21 @@ class Core:
         """Messages to the peer can leave."""
         self.linked.add(peer_id)
         self._heartbeat_at = 0.0  # our clock and term are news to it
-        self.elections.settle_sight()
+        self.elections.sync_visible_peers()
 
     def link_down(self, peer_id: str) -> None:
         """Messages to the peer are lost from now on."""
         self.linked.discard(peer_id)
         self.requests.link_changed(peer_id)
-        self.elections.settle_sight()
+        self.elections.sync_visible_peers()
 
     def introduction(self) -> Introduction:
         """What this member says of itself when it dials another."""
-        member = self.journal.placed.configuration.by_id.get(self.node_id)
+        member = self.journal.membership.configuration.by_id.get(self.node_id)
         return Introduction(
             self.node_id,
             self.incarnation,
-            self.applied_placed.configuration.founding,
+            self.applied_membership.configuration.founding,
             self.known_index,
             "" if member is None else member.raft,
             self.guard.term,
@@ -303,7 +313,7 @@ class Core:
 
         Only the leader's refusal is final: everybody else may lag behind the configuration that lets the member in.
         """
-        verdict = judge(self.journal.placed, self.applied_placed, introduction)
+        verdict = judge(self.journal.membership, self.applied_membership, introduction)
         if verdict.final and not self.own_term_applied():
             verdict = msgspec.structs.replace(verdict, final=False)
         if verdict.code == "" and (
@@ -319,7 +329,7 @@ class Core:
             self._forget(peer_id)
         self.introductions[peer_id] = introduction
         self.present.add(peer_id)
-        self.elections.settle_sight()
+        self.elections.sync_visible_peers()
 
     def _forget(self, peer_id: str) -> None:
         """A future member with that id has another disk and has reported nothing yet."""
@@ -331,11 +341,14 @@ class Core:
 
     def greeted(self, peer_id: str, verdict: Verdict) -> None:
         """A member that we dialled let us in, or refused us."""
-        self._greetings.note(verdict, self._monotonic(), self.journal.last_index)
+        self._admission.note(verdict, self._monotonic(), self.journal.last_index)
 
     def addresses(self) -> dict[str, str]:
         """Where the other members listen: of the newest configuration, and of the applied one until that is superseded."""
-        members = {**self.applied_placed.configuration.by_id, **self.journal.placed.configuration.by_id}
+        members = {
+            **self.applied_membership.configuration.by_id,
+            **self.journal.membership.configuration.by_id,
+        }
         return {member.id: member.raft for member in members.values() if member.id != self.node_id}
 
     def change(self, request_id: int, change: Change) -> None:
@@ -360,7 +373,7 @@ class Core:
             self.elections.leader_lost(self._monotonic())
 
     def execute(self, request_id: int, envelope: bytes, timeout_seconds: float) -> bool:
-        """Submit a local command; its result appears as `Answer` or `Fail`. False: too many are pending."""
+        """Submit a local command; its result appears as `CommandResult` or `Fail`. False: too many are pending."""
         return self.requests.add(request_id, envelope, self._monotonic() + timeout_seconds)
 
     def read(self, token: int) -> None:
@@ -470,7 +483,7 @@ class Core:
 
     def may_grow(self) -> bool:
         """Whether the disks of a quorum have room for a larger state, as far as this member has heard: see `node.storage.disk_space`."""
-        return self.reserves.suffice(self.journal.placed.configuration.voters, self._monotonic())
+        return self.reserves.suffice(self.journal.membership.configuration.voters, self._monotonic())
 
     def _growing(self, request_ids: list[int], envelopes: list[bytes]) -> set[int]:
         """The commands that would grow the state. A retry of an applied command still gets its cached outcome."""
@@ -502,8 +515,8 @@ class Core:
         self._apply_committed()
         self.consistency.tick(self.applied_index, now)
         self.changes.tick(now)
-        if self._greetings.refused:
-            self._greetings.tick(self.node_id, self.known_index, self.state.versions, now)
+        if self._admission.refused:
+            self._admission.tick(self.node_id, self.known_index, self.state.versions, now)
         leader_id = self.leader_id
         self.requests.tick(leader_id, self.guard.term, self.node_id, self.linked, now)
         self.leader_reads.tick(now)
@@ -528,7 +541,7 @@ class Core:
 
         Apart from `step`, so that an answer to what has just been applied does not wait for the sync of a newer entry.
         """
-        if not self.applied_placed.configuration.founded:
+        if not self.applied_membership.configuration.founded:
             return False  # what clients ask for goes into a log only when it is known whose promises count
         proposed = False
         while self.queue and self.guard.leading and self._may_stamp():
@@ -581,7 +594,7 @@ class Core:
             *self.digests.newest,
             self.wants_vote,
             *self.consistency.hashes.newest,
-            self.applied_placed.configuration.founding,
+            self.applied_membership.configuration.founding,
             self.reserves.low(self.node_id),
             self.reserves.free_mib(self.node_id) or 0,
         )
@@ -591,7 +604,7 @@ class Core:
 
     def _configuration_changed(self) -> None:
         """Another configuration is the newest in the log: called by the journal while the entry is added or taken off."""
-        configuration = self.journal.placed.configuration
+        configuration = self.journal.membership.configuration
         self.configuration_version += 1
         for member in self._members_before.values():
             new = configuration.by_id.get(member.id)
@@ -600,7 +613,7 @@ class Core:
         self._members_before = configuration.by_id
         self.guard.engine.count(configuration.voters)
         self.clock.count(configuration.voters)
-        self.elections.settle_sight()
+        self.elections.sync_visible_peers()
 
     def _state_changed(self, _old: int, new: int) -> None:
         if new == 2:
@@ -616,7 +629,7 @@ class Core:
             self.guard.needs_snapshot.clear()
             self.leader_reads.abandon()
             self._give_back(self.queue.refuse_all())
-        self.elections.settle_sight()
+        self.elections.sync_visible_peers()
 
     def _give_back(self, refusals: list[tuple[str, m.Refused]]) -> None:
         for origin, refused in refusals:
@@ -644,12 +657,12 @@ class Core:
                 self.commands_applied += len(applied.results)
                 for request_id, _, _, outcome in applied.results:
                     if self.requests.done(request_id):
-                        self._effects.append(Answer(request_id, outcome))
-            elif command[:2] == ENTRY_PREFIX and index > self.applied_placed.index:
+                        self._effects.append(CommandResult(request_id, outcome))
+            elif command[:2] == ENTRY_PREFIX and index > self.applied_membership.index:
                 self._heartbeat_at = 0.0  # peers with empty disks wait to hear that the cluster is founded
-                self.applied_placed = self.journal.placed_at(index)
+                self.applied_membership = self.journal.membership_at(index)
                 self.configuration_version += 1
-                self.elections.settle_sight()
+                self.elections.sync_visible_peers()
             self.applied_index = index
             self.receipts.note(index, self.state.digest)
             self.entries_applied += 1
@@ -665,7 +678,7 @@ class Core:
     def transfer_leadership(self, to: str | None = None) -> bool:
         """Ask a follower to take over; False when all lack something yet. Call again and again while `draining`.
 
-        One at a time: several candidates of one term may split the votes of five. A candidate that has not taken over HEIR_SECONDS later is
+        One at a time: several candidates of one term may split the votes of five. A candidate that has not taken over SUCCESSOR_SECONDS later is
         skipped while there are others.
         """
         if not self.guard.leading or self.queue:
@@ -673,11 +686,11 @@ class Core:
         if to is not None:
             return self._asks_to_lead(to)
         now = self._monotonic()
-        heirs = [peer_id for peer_id in self.guard.engine.shown() if self.counts(peer_id)]
-        heirs.sort(key=lambda peer_id: self._asked_to_lead.get(peer_id, float("-inf")))
-        if heirs and now - self._asked_to_lead.get(heirs[-1], float("-inf")) < HEIR_SECONDS:
-            return self._asks_to_lead(heirs[-1])
-        for peer_id in heirs:
+        successors = [peer_id for peer_id in self.guard.engine.shown() if self.counts(peer_id)]
+        successors.sort(key=lambda peer_id: self._asked_to_lead.get(peer_id, float("-inf")))
+        if successors and now - self._asked_to_lead.get(successors[-1], float("-inf")) < SUCCESSOR_SECONDS:
+            return self._asks_to_lead(successors[-1])
+        for peer_id in successors:
             if self._asks_to_lead(peer_id):
                 self._asked_to_lead[peer_id] = now
                 return True
@@ -694,7 +707,7 @@ class Core:
         """The peer has everything through `index` from a snapshot (or had it already): entries can follow."""
         self.guard.needs_snapshot.discard(peer_id)
         self.guard.engine.acknowledge(peer_id, index + 1, reset=True, success=False)
-        self.elections.settle_sight()
+        self.elections.sync_visible_peers()
 
     def trim(self, index: int) -> None:
         """A durable snapshot covers everything through `index`."""
@@ -708,18 +721,18 @@ class Core:
         self.present.update(old.present)
         self.wanting_votes = old.wanting_votes
         self.reserves = old.reserves
-        self._greetings = old._greetings
+        self._admission = old._admission
         self._joined_index = old._joined_index
         self.configuration_version = old.configuration_version + 1
         self.clock = old.clock
-        self.clock.count(self.journal.placed.configuration.voters)
+        self.clock.count(self.journal.membership.configuration.voters)
         self._effects = old._effects
         self.entries_applied, self.commands_applied = old.entries_applied, old.commands_applied
         for request_id, envelope, seconds_left in old.requests.remaining(self._monotonic()):
             decoded = decode_envelope(msgspec.Raw(envelope))
             outcome = self.state.repeated(decoded, ApplyContext(self.state.index, self.state.now_ms))
             if outcome is not None:
-                self._effects.append(Answer(request_id, outcome))
+                self._effects.append(CommandResult(request_id, outcome))
             else:
                 # The log that would show whether it was applied is gone, so from now on its outcome may be unknown.
                 self.requests.add(request_id, envelope, self._monotonic() + seconds_left, maybe_logged=True)

@@ -35,7 +35,7 @@ class DigestCheck:
         self._configuration = configuration  # the newest in the log
         self._counts = counts  # whether that member is a voter with the disk that is meant
         self._reachable = reachable
-        self._told: dict[int, dict[str, bytes]] = {}
+        self._reported: dict[int, dict[str, bytes]] = {}
         self.newest: tuple[int, bytes] = (0, b"")  # our own; sent in heartbeats
         self.alarm = ""
 
@@ -46,25 +46,25 @@ class DigestCheck:
 
     def said(self, member_id: str, index: int, digest: bytes) -> None:
         """Record a member's value at an index, and compare it with ours. Raises FailStopError."""
-        told = self._told.setdefault(index, {})
-        told[member_id] = digest
-        if len(self._told) > INDEXES_KEPT:
-            del self._told[min(self._told)]
-        if self._node_id in told:
-            self._compare(index, told)
+        reported = self._reported.setdefault(index, {})
+        reported[member_id] = digest
+        if len(self._reported) > INDEXES_KEPT:
+            del self._reported[min(self._reported)]
+        if self._node_id in reported:
+            self._compare(index, reported)
 
     def forget(self, member_id: str) -> None:
         """Drop the values of a member that was removed or has another disk."""
-        for told in self._told.values():
-            told.pop(member_id, None)
+        for reported in self._reported.values():
+            reported.pop(member_id, None)
 
-    def _compare(self, index: int, told: dict[str, bytes]) -> None:
-        if not self.alarm and len(set(told.values())) == 1:
+    def _compare(self, index: int, reported: dict[str, bytes]) -> None:
+        if not self.alarm and len(set(reported.values())) == 1:
             return  # as nearly always
-        own = told[self._node_id]
+        own = reported[self._node_id]
         configuration = self._configuration()
         majority = configuration.majority
-        votes = Counter(digest for member_id, digest in told.items() if self._counts(member_id))
+        votes = Counter(digest for member_id, digest in reported.items() if self._counts(member_id))
         if votes[own] >= majority:
             self.alarm = ""
         elif max(votes.values(), default=0) >= majority:
@@ -73,9 +73,9 @@ class DigestCheck:
                 f"Move its data directory away, run deskraft cluster replace {self._node_id} on another node, and start "
                 "this one again: it then fetches the state"
             )
-        elif len(set(told.values())) > 1:
+        elif len(set(reported.values())) > 1:
             to_come = sum(
-                self._reachable(voter_id) and voter_id not in told for voter_id in configuration.voters
+                self._reachable(voter_id) and voter_id not in reported for voter_id in configuration.voters
             )
             if max(votes.values(), default=0) + to_come < majority:
                 self.alarm = (

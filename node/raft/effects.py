@@ -16,7 +16,7 @@ class Send(NamedTuple):
     message: m.Message
 
 
-class Answer(NamedTuple):
+class CommandResult(NamedTuple):
     """Effect: the outcome of a command of this node."""
 
     request_id: int
@@ -46,7 +46,7 @@ class ReadReady(NamedTuple):
     read_index: int
 
 
-Effect = Send | Answer | Fail | ReadReady | Changed
+Effect = Send | CommandResult | Fail | ReadReady | Changed
 
 
 def without_overtaken(effects: list[Effect]) -> list[Effect]:

@@ -25,10 +25,11 @@ from deskraft.node.raft.messages import (
     Vote,
 )
 
+# silence of the leader after which a member asks for a pre-vote, drawn each time
 ELECTION_SECONDS = (
     0.4,
     0.8,
-)  # silence of the leader after which a member asks for a pre-vote, drawn each time
+)
 RETRY_SECONDS = (0.03, 0.12)  # until the next round of pre-votes
 BROKEN_LINK_SECONDS = (0.0, 0.03)  # after the leader's connection broke
 COURTESY_SECONDS = (0.1, 0.2)  # after agreeing to somebody else's campaign
@@ -62,7 +63,7 @@ class Elections:
         self._grants: set[str] = set()
         self._leader_heard_at = now
         self._deadline = now + self._draw(ELECTION_SECONDS)
-        self._looked_at = now
+        self._checked_at = now
         self.may_lead = True  # false while this member's clock is far from the others'
         self.started = 0
         self._campaigns = 0  # since a leader was last heard
@@ -89,8 +90,8 @@ class Elections:
 
     def tick(self, now: float) -> None:
         """Called at every turn: asks for a pre-vote when the leader has been silent for too long."""
-        stalled = now - self._looked_at > STALL_SECONDS
-        self._looked_at = now
+        stalled = now - self._checked_at > STALL_SECONDS
+        self._checked_at = now
         if self._guard.leading:
             self._deadline = now + self._draw(ELECTION_SECONDS)
             self._campaigns = 0
@@ -108,7 +109,7 @@ class Elections:
         self._courteous = True
         journal = self._guard.journal
         message = PreVote(self._guard.term + 1, self._round, journal.last_index, journal.last_term)
-        for peer_id in self._guard.journal.placed.configuration.voters:
+        for peer_id in self._guard.journal.membership.configuration.voters:
             if peer_id in self._linked:
                 self._send(peer_id, message)
         self._conclude(now)  # a single voter needs nobody
@@ -145,7 +146,7 @@ class Elections:
 
     def _conclude(self, now: float) -> None:
         grants = sum(map(self._counts, self._grants)) + 1
-        enough = grants >= self._guard.journal.placed.configuration.majority
+        enough = grants >= self._guard.journal.membership.configuration.majority
         if enough and now - self._leader_heard_at >= ELECTION_SECONDS[0]:
             self._grants.clear()
             self._campaign(now)
@@ -169,7 +170,7 @@ class Elections:
         self._show_voters()
         engine.campaign()
         engine.tick()
-        self.settle_sight()
+        self.sync_visible_peers()
 
     def _show_voters(self) -> None:
         for peer_id in sorted(self._linked):
@@ -188,9 +189,9 @@ class Elections:
         """A vote for us. The others are in sight while it is counted, so that winning reaches them at once."""
         self._show_voters()
         self._guard.on_vote(peer_id, message)
-        self.settle_sight()
+        self.sync_visible_peers()
 
-    def settle_sight(self) -> None:
+    def sync_visible_peers(self) -> None:
         """F6: the library sees the linked peers exactly while it leads (but for those that are getting a snapshot)."""
         guard = self._guard
         seen = {

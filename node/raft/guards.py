@@ -104,7 +104,7 @@ class Guard:
         self.needs_snapshot: set[str] = set()
         self.state = 0
         self.leading = False  # what this member believes; it may be wrong: see `node.raft.read_index`
-        voter_ids = journal.placed.configuration.voters
+        voter_ids = journal.membership.configuration.voters
         self.engine = Engine(node_id, voter_ids, journal, restored, self._outgoing, self._state_changed)
 
     @property
@@ -326,7 +326,7 @@ class Guard:
 
     def _heeds(self, peer_id: str) -> bool:
         """Whether an acknowledgement of that peer is one: of a voter that counts, or of a learner that gets entries."""
-        if peer_id in self.journal.placed.configuration.voters:
+        if peer_id in self.journal.membership.configuration.voters:
             return self._counts(peer_id)
         return self.engine.hears(peer_id)
 

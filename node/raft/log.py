@@ -12,7 +12,7 @@ anything leave that rests on it. Loading replays the operations. Operations are 
     ["r", [prev entry], [entry]]    start over from a snapshot: these two entries are the whole log
 
 The journal also knows the configuration: the one it was based on (cluster.yml, a snapshot), and those of its entries, of which the
-newest is in force from the moment it is added until it is truncated (`node.raft.membership`); `on_placed` is called at both.
+newest is in force from the moment it is added until it is truncated (`node.raft.membership`); `on_membership` is called at both.
 
 The commit index is volatile in the Raft paper (Ongaro & Ousterhout 2014, figure 2). Here it is written down with whatever is written next, at
 no sync of its own: a member that has just restarted applies what is committed at once, and stops when a leader wants to replace it. What is
@@ -57,8 +57,8 @@ class RaftLog:
         self.frame_target_bytes = FRAME_TARGET_BYTES
         self.message_bytes = MESSAGE_BYTES
         self.base = ConfigurationAt(0, Configuration("", ()))  # set by whoever opens the journal
-        self.on_placed: Callable[[], None] = lambda: None
-        self._placed: list[ConfigurationAt] = []  # of the entries, oldest first
+        self.on_membership: Callable[[], None] = lambda: None
+        self._memberships: list[ConfigurationAt] = []  # of the entries, oldest first
         self._operations: list[list[Any]] = []
         self._noted_commit_index = 1
 
@@ -71,8 +71,8 @@ class RaftLog:
         self.size_bytes += len(command)
         self._operations.append(["a", idx, term, command])
         if command[:2] == ENTRY_PREFIX:
-            self._note_placed()
-            self.on_placed()
+            self._note_membership()
+            self.on_membership()
 
     def clear(self) -> None:
         raise AssertionError("the log is never cleared: snapshots are installed by rebuilding the core")
@@ -82,9 +82,11 @@ class RaftLog:
             first_gone = self.entries[entryFrom][1]
             self._operations.append(["t", first_gone])
             self._forget(entryFrom, len(self.entries))
-            if self._placed and self._placed[-1].index >= first_gone:
-                self._placed = [placed for placed in self._placed if placed.index < first_gone]
-                self.on_placed()
+            if self._memberships and self._memberships[-1].index >= first_gone:
+                self._memberships = [
+                    membership for membership in self._memberships if membership.index < first_gone
+                ]
+                self.on_membership()
 
     def deleteEntriesTo(self, entryTo: int) -> None:  # noqa: N802, N803 - PySyncObj's name
         raise AssertionError("the log is trimmed by its owner, after a snapshot is durable")
@@ -149,25 +151,29 @@ class RaftLog:
         return self.entries[-1][2]
 
     @property
-    def placed(self) -> ConfigurationAt:
+    def membership(self) -> ConfigurationAt:
         """The configuration in force: the newest in the log, committed or not."""
-        return self._placed[-1] if self._placed and self._placed[-1].index > self.base.index else self.base
+        return (
+            self._memberships[-1]
+            if self._memberships and self._memberships[-1].index > self.base.index
+            else self.base
+        )
 
-    def placed_at(self, index: int) -> ConfigurationAt:
+    def membership_at(self, index: int) -> ConfigurationAt:
         """The configuration in force when the log ended at `index`, which is not below the journal's base."""
-        for placed in reversed(self._placed):
-            if self.base.index < placed.index <= index:
-                return placed
+        for membership in reversed(self._memberships):
+            if self.base.index < membership.index <= index:
+                return membership
         return self.base
 
-    def _note_placed(self) -> None:
+    def _note_membership(self) -> None:
         command, index, _ = self.entries[-1]
         configuration = decode_entry(command)
         assert configuration is not None
-        self._placed.append(ConfigurationAt(index, configuration))
+        self._memberships.append(ConfigurationAt(index, configuration))
 
-    def _find_placed(self) -> None:
-        self._placed = [
+    def _find_memberships(self) -> None:
+        self._memberships = [
             ConfigurationAt(index, configuration)
             for command, index, _ in self.entries
             if (configuration := decode_entry(command)) is not None
@@ -268,10 +274,10 @@ class RaftLog:
         return result
 
     @classmethod
-    def rebased(cls, old: RaftLog, previous: Entry, last: Entry, placed: ConfigurationAt) -> RaftLog:
-        """The journal that `reset_frame` of `old` leaves on disk; `placed` is the snapshot's configuration."""
+    def rebased(cls, old: RaftLog, previous: Entry, last: Entry, membership: ConfigurationAt) -> RaftLog:
+        """The journal that `reset_frame` of `old` leaves on disk; `membership` is the snapshot's configuration."""
         journal = cls()
-        journal.base = placed if placed.index >= old.base.index else old.base
+        journal.base = membership if membership.index >= old.base.index else old.base
         journal._begin_with([previous, last])
         journal.commit_index = journal._noted_commit_index = last[1]
         journal.may_promise = old.may_promise
@@ -317,7 +323,7 @@ class RaftLog:
         if entries:
             journal._begin_with(entries)
         try:
-            journal._find_placed()
+            journal._find_memberships()
         except msgspec.DecodeError as error:
             raise CorruptJournalError(f"an entry with a configuration cannot be read: {error}") from error
         journal.commit_index = journal._noted_commit_index = min(journal.commit_index, journal.last_index)
@@ -342,7 +348,7 @@ class RaftLog:
             )
         self._begin_with([previous, last])
         self.commit_index = last[1]
-        self._find_placed()
+        self._find_memberships()
         if last[2] > self.term:
             self.term, self.vote = last[2], None
         return False

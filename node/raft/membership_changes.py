@@ -40,7 +40,7 @@ FOUNDING_GRACE_SECONDS = 1.0  # how long the first leader waits for voters that 
 CAUGHT_UP_ENTRIES = 100  # a learner may lag so far when it is promoted: what a leader writes in a moment
 HAND_OVER_SECONDS = 1.5  # for a transfer that an operator asked for, within the time that a request may take
 HAND_OVER_AGAIN_SECONDS = 10.0  # after a hand-over of its own accord: while one lasts, nothing new is taken
-LOOK_SECONDS = 0.1
+POLL_SECONDS = 0.1
 
 NOT_LEADER = "not-leader"  # nothing was done; ask again (another leader, or a moment later)
 
@@ -94,7 +94,7 @@ class MembershipChanges:
         self._core = core
         self._founding = founding  # the name that the cluster gets if this member founds it
         self._led_since: float | None = None
-        self._look_at = 0.0
+        self._poll_at = 0.0
         self._waiting: list[tuple[int, int, OnAnswer]] = []  # (index, term) of the entry
         self._transfer: _Transfer | None = None
         self._hand_over_at = 0.0  # not before, by itself
@@ -111,7 +111,7 @@ class MembershipChanges:
             if change.kind == "transfer":
                 self._begin_transfer(change.member_id, on_answer, now)
                 return
-            latest = core.journal.placed
+            latest = core.journal.membership
             try:
                 wanted = changed(latest.configuration, change)
             except RefusedChangeError:
@@ -134,7 +134,7 @@ class MembershipChanges:
             on_answer(NOT_LEADER, "leadership is being handed over first", 0)
             return
         if self._propose(wanted):
-            self._wait(core.journal.placed.index, on_answer)
+            self._wait(core.journal.membership.index, on_answer)
         else:
             on_answer(NOT_LEADER, "leadership went at this moment", 0)
 
@@ -199,7 +199,7 @@ class MembershipChanges:
         core = self._core
         core.guard.engine.propose(encode_entry(configuration))
         core.guard.engine.tick()
-        return core.guard.leading and core.journal.placed.configuration == configuration
+        return core.guard.leading and core.journal.membership.configuration == configuration
 
     # By itself.
 
@@ -217,10 +217,10 @@ class MembershipChanges:
             self._answer_applied()
         if self._transfer is not None:
             self._try_transfer(self._transfer, now)
-        if now < self._look_at:
+        if now < self._poll_at:
             return
-        self._look_at = now + LOOK_SECONDS
-        latest = core.journal.placed
+        self._poll_at = now + POLL_SECONDS
+        latest = core.journal.membership
         if core.draining or not core.own_term_applied() or latest.index > core.applied_index:
             return
         wanted = self._wanted(latest.configuration, now)
@@ -294,7 +294,7 @@ class MembershipChanges:
 
     def _begin_transfer(self, to: str, on_answer: OnAnswer, now: float) -> None:
         core = self._core
-        configuration = core.journal.placed.configuration
+        configuration = core.journal.membership.configuration
         if to and to not in configuration.by_id:
             raise RefusedChangeError("unknown-member", f"the cluster has no member {to}")
         if to and to not in configuration.voters:

@@ -86,7 +86,7 @@ class LeaderReads:
 
     def _is_majority(self, peer_ids: list[str]) -> bool:
         """With this member, by the configuration of now: it may have changed since the probe."""
-        return sum(map(self._counts, peer_ids)) + 1 >= self._guard.journal.placed.configuration.majority
+        return sum(map(self._counts, peer_ids)) + 1 >= self._guard.journal.membership.configuration.majority
 
     def _start(self, now: float) -> None:
         if not self._waiting or not _may_begin(len(self._under_way), now - self._sent_at):
@@ -100,7 +100,7 @@ class LeaderReads:
     def _probe(self, now: float) -> None:
         self._sent_at = now
         message = ReadProbe(self._guard.term, self.rounds)
-        for peer_id in self._guard.journal.placed.configuration.voters:
+        for peer_id in self._guard.journal.membership.configuration.voters:
             if self._proved.get(peer_id) != self.rounds and peer_id != self._guard.node_id:
                 self._send(peer_id, message)
 

@@ -12,7 +12,7 @@ from types import TracebackType
 from typing import Any
 
 OWN = "deskraft.node."
-APART = "deskraft.node.delivery.transports."  # a courier's defect costs its sink alone: see `node.delivery.runner`
+APART = "deskraft.node.delivery.transports."  # a transport's defect costs its sink alone: see `node.delivery.runner`
 
 
 def fail_on_uncaught(loop: asyncio.AbstractEventLoop, fail: Callable[[BaseException], None]) -> None:

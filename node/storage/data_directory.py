@@ -48,7 +48,7 @@ _UNRELEASED = (
 _INCARNATION_BYTES = 16
 
 
-class Identity(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+class DiskIdentity(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """Whose directory this is, which life of it, and with which configuration it was born.
 
     Each start writes it anew, and an older program may come back: a field that is added has a default, and is not there until it is used.
@@ -99,7 +99,7 @@ def read_identity(
     node_id: str,
     birth: ConfigurationAt,
     make_incarnation: Callable[[], str] = random_incarnation,
-) -> Identity:
+) -> DiskIdentity:
     """Whose directory it is; written down when it is new. Raises StorageError for another member's or cluster's.
 
     `birth` is what cluster.yml says (index 0), or what a joining member has fetched (index above 0, for a new directory only).
@@ -109,7 +109,7 @@ def read_identity(
             raise StorageError(f"the directory holds data but no {_IDENTITY}; it cannot be told whose it is")
         # Before the identity, so that a member without a journal is distinguished from one that has lost it.
         mark_last(disk, last_marked(disk), 0)
-        return _write_identity(disk, Identity(_VERSION, cluster, node_id, make_incarnation(), birth))
+        return _write_identity(disk, DiskIdentity(_VERSION, cluster, node_id, make_incarnation(), birth))
     identity = _parsed(disk.read(_IDENTITY))
     if (identity.cluster, identity.node_id) != (cluster, node_id):
         raise StorageError(
@@ -123,26 +123,26 @@ def read_identity(
     return identity
 
 
-def owner_of(disk: Disk) -> Identity:
+def owner_of(disk: Disk) -> DiskIdentity:
     """Whose directory it is, as it stands there: nothing is written. Raises StorageError."""
     if is_new(disk):
         raise StorageError(f"there is no {_IDENTITY}: no member has lived here")
     return _parsed(disk.read(_IDENTITY))
 
 
-def write_identity(disk: Disk, cluster: str, member: MemberEntry, birth: ConfigurationAt) -> Identity:
+def write_identity(disk: Disk, cluster: str, member: MemberEntry, birth: ConfigurationAt) -> DiskIdentity:
     """Assign the directory to a member that was given its initial configuration."""
-    return _write_identity(disk, Identity(_VERSION, cluster, member.id, member.incarnation, birth))
+    return _write_identity(disk, DiskIdentity(_VERSION, cluster, member.id, member.incarnation, birth))
 
 
-def _parsed(raw: bytes) -> Identity:
+def _parsed(raw: bytes) -> DiskIdentity:
     try:
         found = msgspec.json.decode(raw, type=_Version)
         if found.format:
             raise StorageError(_UNRELEASED)
         if found.version > _VERSION:
             raise StorageError(f"the data has version {found.version}; this program reads version {_VERSION}")
-        identity = msgspec.json.decode(raw, type=Identity)
+        identity = msgspec.json.decode(raw, type=DiskIdentity)
     except ValueError as error:  # msgspec's own, or a text that is not UTF-8
         raise StorageError(f"{_IDENTITY} is damaged: {error}") from error
     if identity != _sealed(identity):
@@ -150,16 +150,16 @@ def _parsed(raw: bytes) -> Identity:
     return identity
 
 
-def _voters(placed: ConfigurationAt) -> list[str]:
-    return sorted(placed.configuration.voters)
+def _voters(membership: ConfigurationAt) -> list[str]:
+    return sorted(membership.configuration.voters)
 
 
-def _sealed(identity: Identity) -> Identity:
+def _sealed(identity: DiskIdentity) -> DiskIdentity:
     checksum = zlib.crc32(msgspec.json.encode(msgspec.structs.replace(identity, crc32=0)))
     return msgspec.structs.replace(identity, crc32=checksum)
 
 
-def _write_identity(disk: Disk, identity: Identity) -> Identity:
+def _write_identity(disk: Disk, identity: DiskIdentity) -> DiskIdentity:
     """The whole file or none of it, and durable before a vote or an entry can rest on it."""
     identity = _sealed(identity)
     file = disk.create(_IDENTITY + ".part")
@@ -180,12 +180,12 @@ def _refuse_other_voters(born_with: list[str], named: ConfigurationAt) -> None:
         )
 
 
-def check_members(opened: Opened, identity: Identity, named: ConfigurationAt) -> str:
+def check_members(opened: Opened, identity: DiskIdentity, named: ConfigurationAt) -> str:
     """Compare the members that cluster.yml names with those of the log; a warning, or "" when there is nothing to say.
 
     Raises StorageError while cluster.yml still counts (nothing founded in snapshot or log) and names other voters than at bootstrap.
     """
-    latest = opened.journal.placed
+    latest = opened.journal.membership
     if not latest.configuration.founded:
         _refuse_other_voters(_voters(identity.birth), named)
         return ""
@@ -207,7 +207,7 @@ def refuse_unknown_address(opened: Opened, node_id: str, raft: str, api: str) ->
 
     Hosts are not compared: one machine may be called otherwise on another.
     """
-    latest = opened.journal.placed.configuration
+    latest = opened.journal.membership.configuration
     member = latest.by_id.get(node_id)
     if not latest.founded or member is None:
         return
@@ -230,7 +230,7 @@ def demand_journal(disk: Disk) -> None:
 
 
 def open_storage(
-    disk: Disk, identity: Identity, segment_bytes: int = SEGMENT_BYTES, *, versions: range = VERSIONS
+    disk: Disk, identity: DiskIdentity, segment_bytes: int = SEGMENT_BYTES, *, versions: range = VERSIONS
 ) -> Opened:
     """Read everything, for a program that runs `versions`. Raises StorageError (its subclasses name the damaged file)."""
     snapshot_files.remove_unfinished(disk)

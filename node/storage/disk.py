@@ -18,7 +18,7 @@ from typing import Protocol
 from deskraft.node.errors import StorageError
 
 ZERO_BLOCK_BYTES = 1 << 20
-UNTOLD_BYTES = 1 << 60  # free on a file system that does not tell its size
+UNREPORTED_BYTES = 1 << 60  # free on a file system that does not tell its size
 
 
 class File(Protocol):
@@ -147,7 +147,7 @@ class RealDisk:
 
     def free_bytes(self) -> int:
         room = os.statvfs(self._path)
-        return room.f_bavail * room.f_frsize if room.f_blocks else UNTOLD_BYTES
+        return room.f_bavail * room.f_frsize if room.f_blocks else UNREPORTED_BYTES
 
     def read(self, name: str, offset_bytes: int = 0, size_bytes: int = -1) -> bytes:
         # No `Path` and no buffer: a page of history makes a hundred small reads, and each system call gives up the interpreter lock.

@@ -24,8 +24,8 @@ SNAPSHOT_GROWTH = 1.25  # the next snapshot may be larger than the last by so mu
 JOURNAL_SEGMENTS = 8  # until the next snapshot: see `SNAPSHOT_JOURNAL_BYTES` in `node.pipeline`
 LAST_SEGMENTS = 4  # for the journal alone
 REGAINED = 1.25  # times the reserve: only then a member has it again
-LOOK_SECONDS = 1.0
-TELL_AGAIN_SECONDS = 10.0  # that something waits for room
+MEASURE_SECONDS = 1.0
+WARN_AGAIN_SECONDS = 10.0  # that something waits for room
 
 
 class Measured(NamedTuple):
@@ -45,7 +45,7 @@ class Room:
         self._segment_bytes = segment_bytes
         self._monotonic = monotonic
         self._alarm = alarm
-        self._told_at: dict[str, float] = {}
+        self._warned_at: dict[str, float] = {}
         self.low = False  # less than the reserve is left
         self.note(self.measure())
 
@@ -84,14 +84,14 @@ class Room:
         """Why a file of that size must wait, as a message that is reported periodically; "" if it fits beside the space kept for the journal."""
         wanted_bytes = size_bytes + LAST_SEGMENTS * self._segment_bytes
         if self.free_bytes >= wanted_bytes:
-            self._told_at.pop(what, None)
+            self._warned_at.pop(what, None)
             return ""
         why = (
             f"the disk has {self.free_bytes >> 20} MiB left, and {what} waits until there are {wanted_bytes >> 20}: make room "
             "before the journal has taken the rest, for then this member stops"
         )
         now = self._monotonic()
-        if now >= self._told_at.get(what, float("-inf")) + TELL_AGAIN_SECONDS:
-            self._told_at[what] = now
+        if now >= self._warned_at.get(what, float("-inf")) + WARN_AGAIN_SECONDS:
+            self._warned_at[what] = now
             self._alarm(why)
         return why

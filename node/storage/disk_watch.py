@@ -50,7 +50,7 @@ class DiskWatch:
         self._limits = limits
         self._frames: deque[_Frame] = deque()  # not yet durable
         self._unsynced_bytes = 0
-        self._looked_at = now
+        self._checked_at = now
         self._awake_seconds = 0.0  # the time that counts; all moments below are by this clock
         self._synced_at = 0.0  # when a frame last became durable, or began to wait behind none
         self._calls: dict[object, float] = {}  # other calls to the disk, and since when they last
@@ -96,9 +96,9 @@ class DiskWatch:
 
     def tick(self, now: float) -> None:
         """Let time pass. Raises TimeoutError when a call has taken too long."""
-        passed = now - self._looked_at
+        passed = now - self._checked_at
         self._awake_seconds += passed if passed < HEARD_SECONDS else HEARD_SECONDS
-        self._looked_at = now
+        self._checked_at = now
         if self._frames and self.silent_seconds > self._limits.sync_seconds:
             raise _no_answer(self._limits.sync_seconds)
         if self._calls and self._awake_seconds - min(self._calls.values()) > self._limits.call_seconds:

@@ -26,7 +26,7 @@ class Loaded(NamedTuple):
     """A member's directory, held by this process, and what was found there. `warning` is one line for the log, or empty."""
 
     disk: RealDisk
-    identity: data_directory.Identity
+    identity: data_directory.DiskIdentity
     opened: data_directory.Opened
     warning: str
 

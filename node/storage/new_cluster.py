@@ -69,7 +69,7 @@ def make_members(
     Raises StorageError or OSError; then some of the folders may have been made.
     """
     founding = data_directory.random_incarnation()
-    seats = tuple(
+    entries = tuple(
         MemberEntry(
             node_id,
             config.nodes[node_id].raft,
@@ -80,7 +80,7 @@ def make_members(
         for node_id in sorted(folders)
     )
     index = (origin.index // INDEX_STRIDE + 1) * INDEX_STRIDE
-    configuration = Configuration(founding, seats)
+    configuration = Configuration(founding, entries)
     last: Entry = (ENTRY_PREFIX[:1] + encode_entry(configuration), index, origin.term + 1)
     begin = SnapshotHead((NO_OP, index - 1, origin.term), last, ConfigurationAt(index, configuration))
     _renew(state, founding)
@@ -91,8 +91,8 @@ def make_members(
         for number, data in enumerate(archive):
             for disk in disks:
                 segments.write(disk, number, data)
-    for seat in seats:
-        _make_member(folders[seat.id], config.cluster, seat, begin, state)
+    for entry in entries:
+        _make_member(folders[entry.id], config.cluster, entry, begin, state)
     return Made(founding, index)
 
 
@@ -116,7 +116,7 @@ def _renew(state: State, founding: str) -> None:
     state.digest = link.digest()
 
 
-def _make_member(folder: Path, cluster: str, seat: MemberEntry, begin: SnapshotHead, state: State) -> None:
+def _make_member(folder: Path, cluster: str, entry: MemberEntry, begin: SnapshotHead, state: State) -> None:
     """One directory. Its identity comes last: without it no member starts there (`data_directory.read_identity`)."""
     disk = RealDisk(folder)
     try:
@@ -126,6 +126,6 @@ def _make_member(folder: Path, cluster: str, seat: MemberEntry, begin: SnapshotH
         log = SegmentedLog(disk)
         log.append([RaftLog().reset_frame(begin.previous, begin.last)], begin.last_index, b"")
         log.close()
-        data_directory.write_identity(disk, cluster, seat, begin.placed)
+        data_directory.write_identity(disk, cluster, entry, begin.placed)
     finally:
         disk.close()

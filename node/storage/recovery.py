@@ -104,7 +104,7 @@ def _end(replayed: Replayed) -> tuple[int, int]:
 
 def _survivor(best: Replayed, disks: dict[str, str], examined: list[Examined]) -> Survivor:
     identity, journal, state, archive = best
-    members = journal.placed.configuration
+    members = journal.membership.configuration
     here = [id_ for id_ in members.voters if id_ in disks and members.counts(id_, disks[id_])]
     if len(here) >= members.majority:
         raise UnfitError(

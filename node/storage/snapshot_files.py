@@ -30,7 +30,7 @@ _MAGIC = b"DKRSNAP1"
 _PREFIX, _SUFFIX, _PART = "snapshot-", ".dsk", ".part"
 READ_BYTES = 1 << 20
 KEPT = 2
-# A wiped member is refused until its seat is opened for another disk, so "start again empty" alone would be false advice.
+# A wiped member is refused until its entry is opened for another disk, so "start again empty" alone would be false advice.
 FETCH_ANEW = (
     "move this member's data directory away, run deskraft cluster replace with its id on another node, and start this one again: "
     "it then fetches the state"

@@ -33,7 +33,7 @@ from deskraft.node.raft.membership import ENTRY_PREFIX
 from deskraft.node.storage import backup, data_directory
 from deskraft.node.storage import snapshot_files as snapshots
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.node.storage.data_directory import Identity
+from deskraft.node.storage.data_directory import DiskIdentity
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.wal import SEGMENT_BYTES, scan_journal
@@ -72,7 +72,7 @@ class Examined(Struct):
         """Whether everything holds."""
         return not self.faults and not self.unproved
 
-    def told(self) -> dict[str, object]:
+    def summary(self) -> dict[str, object]:
         """Everything but the trail, for machines."""
         return {name: getattr(self, name) for name in self.__struct_fields__ if name != "trail"}
 
@@ -92,7 +92,7 @@ class Replayed(NamedTuple):
     the folder that has each segment of its archive.
     """
 
-    identity: Identity
+    identity: DiskIdentity
     journal: RaftLog
     state: State
     archive: list[Path]
@@ -115,9 +115,8 @@ def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
         examined.faults.append(str(error))
         return examined
     examined.cluster, examined.node_id, examined.index = head.cluster, head.node_id, head.index
-    examined.notes.append(
-        f"made {head.made_at:%Y-%m-%d %H:%M:%S} UTC"
-    )  # an older one is as genuine as the last
+    # an older one is as genuine as the last
+    examined.notes.append(f"made {head.made_at:%Y-%m-%d %H:%M:%S} UTC")
     if state.index > head.index:
         examined.faults.append(f"it says entry {head.index} and holds the state of {state.index}")
     _sum_up(examined, state)
@@ -200,15 +199,15 @@ def _examine(
         examined.faults.append(f"the journal begins at entry {journal.first_index} and there is no snapshot")
         return None
     replay = _Replay(journal, examined)
-    placed = identity.birth
+    membership = identity.birth
     for name in names:
         head, state = snapshots.load(disk, name)
         replay.reach(name, head, state)
-        placed = head.placed
+        membership = head.placed
         if name == names[-1]:
             journal.align(head.previous, head.last)  # what contradicts the snapshot is no part of the log
     replay.finish()
-    journal.base = placed
+    journal.base = membership
     _sum_up(examined, replay.state)
     archive = _examine_archive(disk, examined, replay.state, replay.gone, others)
     return Replayed(identity, journal, replay.state, archive)
@@ -276,8 +275,10 @@ class _Replay:
                 ours, theirs = table_checksums(self.state), table_checksums(state)
                 tables = ", ".join(table for table in ours if ours[table] != theirs[table]) or "the header"
                 examined.faults.append(f"{name}: not the state that the replay gives; different: {tables}")
-            placed = None if head.last_index < journal.base.index else journal.placed_at(head.last_index)
-            if placed is not None and placed.index and placed != head.placed:
+            membership = (
+                None if head.last_index < journal.base.index else journal.membership_at(head.last_index)
+            )
+            if membership is not None and membership.index and membership != head.placed:
                 examined.faults.append(f"{name}: another configuration than the journal's at that entry")
         elif self._begun and self._at > 1:
             examined.notes.append(

@@ -10,7 +10,14 @@ from hashlib import sha256
 from typing import Protocol, cast
 
 from deskraft.node.raft.membership import Introduction, Verdict
-from deskraft.node.transport.handshake import NONCE_BYTES, Dialler, LinkError, Listener, Party, StrangerError
+from deskraft.node.transport.handshake import (
+    NONCE_BYTES,
+    Dialler,
+    LinkError,
+    Listener,
+    Party,
+    UnauthenticatedPeerError,
+)
 
 log = logging.getLogger("deskraft.peers")
 
@@ -42,8 +49,8 @@ class LinkOwner(Protocol):
     def dialled_up(self, peer_id: str, link: DialledLink, verdict: Verdict) -> None: ...
     def dialled_refused(self, peer_id: str, verdict: Verdict) -> None: ...
     def dialled_down(self, peer_id: str, link: DialledLink) -> None: ...
-    def stranger_came(self, link: AcceptedLink) -> None: ...
-    def stranger_refused(self) -> None: ...
+    def handshake_started(self, link: AcceptedLink) -> None: ...
+    def handshake_refused(self) -> None: ...
     def note_refusal(self, introduction: Introduction, verdict: Verdict) -> None: ...
     def accepted_up(self, peer_id: str, link: AcceptedLink) -> None: ...
     def accepted_down(self, link: AcceptedLink) -> None: ...
@@ -145,7 +152,7 @@ class AcceptedLink(asyncio.Protocol):
         seal = _Seal(transport, dialled=False)
         self._certificate, self.sealed = seal.certificate, seal.binding != b""
         self._end = Listener(self._owner.party, secrets.token_bytes(NONCE_BYTES), seal.binding)
-        self._owner.stranger_came(self)
+        self._owner.handshake_started(self)
         self._timer = asyncio.get_running_loop().call_later(HANDSHAKE_SECONDS, self.transport.abort)
 
     def data_received(self, data: bytes) -> None:
@@ -156,8 +163,8 @@ class AcceptedLink(asyncio.Protocol):
             if answer := self._end.received(data):
                 self._answer(answer)
             self._read_frames()
-        except StrangerError:
-            self._owner.stranger_refused()
+        except UnauthenticatedPeerError:
+            self._owner.handshake_refused()
             self.transport.abort()
         except LinkError as error:
             self.close(str(error))

@@ -47,7 +47,7 @@ class LinkError(Exception):
     """The peer or an intermediary violated the protocol. The link is closed."""
 
 
-class StrangerError(LinkError):
+class UnauthenticatedPeerError(LinkError):
     """A hello that is not authentic, or not addressed to this member. It gets no reply."""
 
 
@@ -73,7 +73,7 @@ class Hello(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=
     introduction: Introduction
 
 
-class Answer(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=True):
+class HelloReply(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=True):
     """The listener's only message."""
 
     nonce: bytes
@@ -81,7 +81,7 @@ class Answer(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields
 
 
 _hello_decoder = msgspec.msgpack.Decoder(Hello)
-_answer_decoder = msgspec.msgpack.Decoder(Answer)
+_answer_decoder = msgspec.msgpack.Decoder(HelloReply)
 
 
 def keyed_mac(key: bytes, *parts: bytes) -> bytes:
@@ -185,15 +185,15 @@ class Listener:
         self.proven = False  # it holds the secret *today*: a recorded hello cannot get here
 
     def received(self, data: bytes) -> bytes:
-        """Take bytes; the answer to a hello that is whole now. `frames` has the rest. Raises StrangerError."""
+        """Take bytes; the answer to a hello that is whole now. `frames` has the rest. Raises UnauthenticatedPeerError."""
         self._buffer += data
         if self.verdict is not None:
             return b""
         if int.from_bytes(self._buffer[:2], "little") > MAX_HELLO_BYTES:
-            raise StrangerError("its hello is too long")
+            raise UnauthenticatedPeerError("its hello is too long")
         if self._buffer[2:3] not in (b"", _HELLO_BEGINS):
             # At once: a member that tries TLS first goes on in clear as soon as it is refused.
-            raise StrangerError("it speaks another protocol")
+            raise UnauthenticatedPeerError("it speaks another protocol")
         parts = _unpacked(self._buffer)
         if parts is None:
             return b""
@@ -202,7 +202,7 @@ class Listener:
         del self._buffer[: 2 + len(raw) + len(mac)]
         self.introduction = hello.introduction
         self.verdict = self._party.judge(hello.introduction)
-        answer = msgspec.msgpack.encode(Answer(self._nonce, self.verdict))
+        answer = msgspec.msgpack.encode(HelloReply(self._nonce, self.verdict))
         if not self.verdict.code:
             self._key = _FrameKey(self._derive(_SESSION, hello.kid), raw, answer)
         return _signed(answer, keyed_mac(self._derive(_ACCEPT, hello.kid), raw, answer))
@@ -215,14 +215,14 @@ class Listener:
         try:
             hello = _hello_decoder.decode(raw)
         except ValueError as error:  # msgspec's own, or a text that is not UTF-8
-            raise StrangerError("its hello cannot be read") from error
+            raise UnauthenticatedPeerError("its hello cannot be read") from error
         if hello.kid not in party.secret.kids:
-            raise StrangerError("its key is not one of ours")
+            raise UnauthenticatedPeerError("its key is not one of ours")
         if not hmac.compare_digest(mac, keyed_mac(self._derive(_HELLO, hello.kid), raw)):
-            raise StrangerError("its hello is not authentic")
+            raise UnauthenticatedPeerError("its hello is not authentic")
         addressed = (hello.version, hello.cluster, hello.receiver) == (_VERSION, party.cluster, party.node_id)
         if not addressed or hello.introduction.member_id == party.node_id:
-            raise StrangerError("its hello is not for us")
+            raise UnauthenticatedPeerError("its hello is not for us")
         return hello
 
     def frames(self) -> Iterator[bytes]:

@@ -9,7 +9,7 @@ serves both, and dialling falls back to plaintext for one attempt after TLS fail
 switch, and stops only passive attackers. The node's file or the log (`follow_log`) can require TLS, so one
 stale file cannot turn it off.
 
-At most MAX_STRANGERS unauthenticated connections exist, each with one small buffer for at most
+At most MAX_UNAUTHENTICATED unauthenticated connections exist, each with one small buffer for at most
 HANDSHAKE_SECONDS. A refused member redials with backoff, because the refusal may be stale or undone.
 
 A link that overflows or misbehaves is closed and never drops single frames: the core relies on "in order and
@@ -36,7 +36,7 @@ from deskraft.node.transport.tls_server import TlsServer
 
 log = logging.getLogger("deskraft.peers")
 
-MAX_STRANGERS = 64
+MAX_UNAUTHENTICATED = 64
 REDIAL_SECONDS = (0.05, 0.2)
 OTHER_ADDRESS_SECONDS = 10.0
 REFUSED_REDIAL_SECONDS = (0.2, 2.0)  # after the first refusal, and at most; doubled in between
@@ -98,7 +98,7 @@ class Mesh:
         self._ended: set[asyncio.Task[None]] = set()
         self._dialled: dict[str, DialledLink] = {}
         self._accepted: dict[str, AcceptedLink] = {}
-        self._strangers: dict[AcceptedLink, None] = {}
+        self._unauthenticated: dict[AcceptedLink, None] = {}
         self._unflushed: dict[str, DialledLink] = {}
         self._refusals_logged: set[tuple[str, str, str]] = set()
         self._server: asyncio.Server | TlsServer | None = None
@@ -114,7 +114,7 @@ class Mesh:
         host, port = self._listen
         if self.certificate is None:
             self._server = await loop.create_server(
-                lambda: AcceptedLink(self), host, port, backlog=MAX_STRANGERS
+                lambda: AcceptedLink(self), host, port, backlog=MAX_UNAUTHENTICATED
             )
         else:
             self._server = await self._listen_with(self.certificate)
@@ -125,11 +125,11 @@ class Mesh:
             lambda: AcceptedLink(self),
             context=lambda: (self.certificate or certificate).server,
             in_clear=lambda: not self.must_be_sealed,
-            on_refused=self.stranger_refused,
+            on_refused=self.handshake_refused,
             seconds=HANDSHAKE_SECONDS,
-            most=MAX_STRANGERS,
+            most=MAX_UNAUTHENTICATED,
         )
-        await server.start(*self._listen, MAX_STRANGERS)
+        await server.start(*self._listen, MAX_UNAUTHENTICATED)
         return server
 
     # What protects the links.
@@ -287,16 +287,16 @@ class Mesh:
             del self._dialled[peer_id]
             self._on_down(peer_id)
 
-    def stranger_came(self, link: AcceptedLink) -> None:
+    def handshake_started(self, link: AcceptedLink) -> None:
         """Track a new unauthenticated connection. At the limit the oldest is closed."""
-        if len(self._strangers) >= MAX_STRANGERS:
-            oldest = next(iter(self._strangers))
-            del self._strangers[oldest]
+        if len(self._unauthenticated) >= MAX_UNAUTHENTICATED:
+            oldest = next(iter(self._unauthenticated))
+            del self._unauthenticated[oldest]
             if oldest.transport is not None:
                 oldest.transport.abort()
-        self._strangers[link] = None
+        self._unauthenticated[link] = None
 
-    def stranger_refused(self, why: str = "") -> None:
+    def handshake_refused(self, why: str = "") -> None:
         """Note a failed hello or TLS handshake. Logging is rate-limited, so that outsiders cannot flood the log."""
         self.refused += 1
         if self.refused & (self.refused - 1) == 0:
@@ -319,7 +319,7 @@ class Mesh:
 
     def accepted_up(self, peer_id: str, link: AcceptedLink) -> None:
         """A peer's link is authenticated; a newer one replaces an older. It is judged once more: the handshake took its time."""
-        self._strangers.pop(link, None)
+        self._unauthenticated.pop(link, None)
         if self.must_be_sealed and not link.sealed:  # it began before that was so
             link.close("it is not encrypted")
             return
@@ -334,7 +334,7 @@ class Mesh:
 
     def accepted_down(self, link: AcceptedLink) -> None:
         """A link to us broke."""
-        self._strangers.pop(link, None)
+        self._unauthenticated.pop(link, None)
         if link.peer_id is not None and self._accepted.get(link.peer_id) is link:
             del self._accepted[link.peer_id]
             self._settle_dialling()
@@ -351,7 +351,7 @@ class Mesh:
         for peer_id in list(self._dialling):
             self._stop_dialling(peer_id)
         await asyncio.gather(asyncio.sleep(0), *self._ended, return_exceptions=True)  # the last ones arrive
-        for accepted in [*self._accepted.values(), *self._strangers]:
+        for accepted in [*self._accepted.values(), *self._unauthenticated]:
             if accepted.transport is not None:
                 accepted.transport.abort()
         if self._server is not None:
@@ -375,11 +375,10 @@ class _Dialling:
         self._failing_since: float | None = None
         self._attempts = 0
         self._tls_failed = False  # just now
-        self._tls_told = ""
+        self._tls_logged = ""
         self._task = asyncio.get_running_loop().create_task(self._run())
-        self._task.add_done_callback(
-            raise_from_task
-        )  # else a defect would leave this peer undialled for good
+        # else a defect would leave this peer undialled for good
+        self._task.add_done_callback(raise_from_task)
 
     def stop(self) -> asyncio.Task[None]:
         """Close the link, dial no more. The task ends soon."""
@@ -399,7 +398,7 @@ class _Dialling:
                     deadline.cancel()
                     link.abort()
                 in_time = asyncio.get_running_loop().time() < deadline.when()
-                self._look_back(link.verdict, in_time=in_time, sealed=link.sealed)
+                self._record_attempt(link.verdict, in_time=in_time, sealed=link.sealed)
             if not self._tls_failed or self._mesh.must_be_sealed:
                 await asyncio.sleep(self._pause_seconds())
 
@@ -443,8 +442,8 @@ class _Dialling:
             why = f"its certificate is refused: {error.verify_message}"
         elif isinstance(error, TimeoutError):
             why = "no answer"
-        if why != self._tls_told:
-            self._tls_told = why
+        if why != self._tls_logged:
+            self._tls_logged = why
             log.warning("no TLS with %s (%s:%d): %s", self._peer_id, *self.address, why)
 
     def _next_address(self, now: float) -> Address:
@@ -462,7 +461,7 @@ class _Dialling:
         if link.verdict is None:
             link.abort()
 
-    def _look_back(self, verdict: Verdict | None, *, in_time: bool, sealed: bool) -> None:
+    def _record_attempt(self, verdict: Verdict | None, *, in_time: bool, sealed: bool) -> None:
         """Record the result of the last connection attempt, and whether it ended within HANDSHAKE_SECONDS."""
         where = (self._peer_id, *self.address)
         self._tls_failed = sealed and verdict is None  # perhaps it does not take our certificate
@@ -480,7 +479,7 @@ class _Dialling:
             return
         self._silent = 0
         if sealed:
-            self._tls_told = ""
+            self._tls_logged = ""
         self._refused = self._refused + 1 if verdict.code else 0
         if verdict.code and verdict.code != self._logged:
             log.warning(

@@ -298,7 +298,7 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
     erase_archived(tables, user.id)
     tables.bookings.forget_series(user.id)
     forget_user(tables, context, user.id)
-    tables.forget_told(user.id)
+    tables.erase_from_events(user.id)
     tables.security.forget_origins(user.id)
     tables.registration.note_use(user.id)
     _put(
@@ -341,7 +341,7 @@ def erase_bookings(tables: Tables, context: ApplyContext) -> None:
         if user_id not in tables.bookings.by_user:
             del tables.accounts.erasing[user_id]
             if tables.accounts.users[user_id].revision.split(".")[0] != str(context.index):
-                tables.forget_told(user_id)  # events emitted for the bookings meanwhile
+                tables.erase_from_events(user_id)  # events emitted for the bookings meanwhile
 
 
 def note_act(tables: Tables, context: ApplyContext, envelope: Envelope, command: NoteAct) -> Outcome:

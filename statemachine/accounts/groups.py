@@ -38,7 +38,7 @@ def put_group(tables: Tables, context: ApplyContext, envelope: Envelope, command
     if command.new == (command.group_id in tables.accounts.groups):
         return context.refuse("group-exists" if command.new else "unknown-group")
     if command.new and len(tables.accounts.groups) >= MAX_GROUPS:
-        return context.refuse("too-many-groups", ground=Limit(MAX_GROUPS))
+        return context.refuse("too-many-groups", details=Limit(MAX_GROUPS))
     group = Group(command.group_id, command.name, context.revision)
     tables.accounts.put_group(group)
     position = context.record(GroupSet(group, actor_id, context.now_ms))
@@ -81,21 +81,20 @@ def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     fresh = [user_id for user_id in command.add if user_id not in members]
     gone = [user_id for user_id in command.remove if user_id in members]
     if any(len(tables.accounts.groups_of(user_id)) >= MAX_GROUPS_PER_USER for user_id in fresh):
-        return context.refuse("too-many-groups", ground=Limit(MAX_GROUPS_PER_USER))
+        return context.refuse("too-many-groups", details=Limit(MAX_GROUPS_PER_USER))
     if fresh and len(members) + len(fresh) - len(gone) > MAX_GROUP_MEMBERS:
-        return context.refuse("group-full", ground=Limit(MAX_GROUP_MEMBERS))
+        return context.refuse("group-full", details=Limit(MAX_GROUP_MEMBERS))
     first = len(context.events)
     for user_id in gone:
         _leave(tables, context, user_id, command.group_id)
-        _tell(tables, context, actor_id, user_id)
+        _emit(tables, context, actor_id, user_id)
     for user_id in fresh:
         groups = (*tables.accounts.groups_of(user_id), command.group_id)
         administration.put_groups(tables, context, user_id, tuple(sorted(groups)))
-        _tell(tables, context, actor_id, user_id)
+        _emit(tables, context, actor_id, user_id)
     for user_id in (*gone, *fresh):
-        serve_again(
-            tables, context, user_id
-        )  # what was kept from them, or beyond their limits, may be theirs now
+        # what was kept from them, or beyond their limits, may be theirs now
+        serve_again(tables, context, user_id)
     return Outcome("ok", context.index, first)
 
 
@@ -104,7 +103,7 @@ def _leave(tables: Tables, context: ApplyContext, user_id: str, group_id: str) -
     administration.put_groups(tables, context, user_id, left)
 
 
-def _tell(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
+def _emit(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
     groups = tables.accounts.groups_of(user_id)
     position = context.record(GroupsChanged(user_id, groups, actor_id, context.now_ms))
     audit.record(tables, context.index, position, actor_id, "groups-changed", user_id, " ".join(groups))

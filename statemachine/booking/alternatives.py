@@ -100,9 +100,8 @@ def _nearest_starts(taken: int, first: int, last: int, command: BookSeat) -> lis
     while good and len(nearest) < MAX_ALTERNATIVES_SAME_SEAT:
         later = good >> here
         earlier = good & ((1 << here) - 1)
-        after = (
-            (later & -later).bit_length() - 1 if later else last
-        )  # cells from `start` on to the next candidate
+        # cells from `start` on to the next candidate
+        after = (later & -later).bit_length() - 1 if later else last
         before = here - earlier.bit_length() + 1 if earlier else last  # and back to the one before
         chosen = here + after if after <= before else here - before
         nearest.append(first + chosen)

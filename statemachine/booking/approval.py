@@ -18,7 +18,7 @@ from msgspec import structs
 from deskraft.statemachine.accounts import audit
 from deskraft.statemachine.booking import checkin, history, policies
 from deskraft.statemachine.booking.cancellation import booking_for, decline, why_not_found
-from deskraft.statemachine.booking.placement import look_after
+from deskraft.statemachine.booking.placement import schedule_follow_ups
 from deskraft.statemachine.commands import AnswerRequest, Envelope
 from deskraft.statemachine.events import BookingApproved
 from deskraft.statemachine.limits import MAX_REASON_CHARS
@@ -50,7 +50,7 @@ def answer_request(
     booking = structs.replace(before, status="confirmed", revision=context.revision)
     tables.requests.drop(booking.id)
     tables.bookings.move(booking)
-    look_after(tables, context, booking)
+    schedule_follow_ups(tables, context, booking)
     if history.is_checked_in(tables, booking):  # before it was changed and became a request
         tables.check_ins.drop_expected(booking.id)
     history.note(tables, context, before, booking, "confirmed", actor_id, command.reason)

@@ -26,11 +26,12 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 ITEMS_SAY_WHAT_IS_LEFT = 2  # the version since when a refused item has all of its `Limit`
 
+# say nothing about the place
 RESOLVE_AGAIN: tuple[Code, ...] = (
     "malformed",
     "rules-changed",
     "duplicate-id",
-)  # say nothing about the place
+)
 
 
 def book_together(
@@ -65,7 +66,7 @@ def book_all(tables: Tables, context: ApplyContext, user_id: str, items: tuple[B
             )
     claimed = [claim(tables, item) for item in items]
     if not all(claimed):
-        placed = [
+        results = [
             ItemResult("ok")
             if has
             else ItemResult(conflict_reason(tables, item), None, free_places(tables, user_id, item))
@@ -74,10 +75,10 @@ def book_all(tables: Tables, context: ApplyContext, user_id: str, items: tuple[B
         for item, has in zip(items, claimed, strict=True):
             if has:
                 unclaim(tables, item)
-        out = any(each.code == "out-of-service" for each in placed)
-        return _refusal(context, "out-of-service" if out else "seat-taken", placed)
-    placed = [ItemResult("ok", confirm(tables, context, user_id, item)) for item in items]
-    return Outcome("ok", context.index, len(context.events) - 1, BasketResult(tuple(placed)))
+        out = any(each.code == "out-of-service" for each in results)
+        return _refusal(context, "out-of-service" if out else "seat-taken", results)
+    results = [ItemResult("ok", confirm(tables, context, user_id, item)) for item in items]
+    return Outcome("ok", context.index, len(context.events) - 1, BasketResult(tuple(results)))
 
 
 def unclaim(tables: Tables, want: BookSeat) -> None:
@@ -97,11 +98,11 @@ def beyond(tables: Tables, breach: policies.Breach, booking: Booking | None = No
     )
 
 
-def refusal_of_several(context: ApplyContext, placed: list[ItemResult]) -> Outcome:
+def refusal_of_several(context: ApplyContext, results: list[ItemResult]) -> Outcome:
     """None of several wishes could be had: the code of one that another try may bring, before one that nothing brings."""
-    taken = any(each.code == "seat-taken" for each in placed)
-    return _refusal(context, "seat-taken" if taken else cast("Code", placed[0].code), placed)
+    taken = any(each.code == "seat-taken" for each in results)
+    return _refusal(context, "seat-taken" if taken else cast("Code", results[0].code), results)
 
 
-def _refusal(context: ApplyContext, code: Code, placed: Iterable[ItemResult]) -> Outcome:
-    return Outcome(code, context.index, len(context.events), BasketResult(tuple(placed)))
+def _refusal(context: ApplyContext, code: Code, results: Iterable[ItemResult]) -> Outcome:
+    return Outcome(code, context.index, len(context.events), BasketResult(tuple(results)))

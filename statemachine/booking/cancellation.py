@@ -42,7 +42,7 @@ def cancel_booking(
         return context.refuse("booking-cancelled")
     breach = policies.check_cancel_policy(tables, context, user_id, before)
     if breach is not None:
-        return context.refuse(breach[0], ground=breach[1])
+        return context.refuse(breach[0], details=breach[1])
     position = len(context.events)
     booking = cancel_and_free(tables, context, before, user_id, command.reason)
     audit.record_for_another(tables, context, position, user_id, "booking-cancelled", booking)

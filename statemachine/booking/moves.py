@@ -25,7 +25,7 @@ from deskraft.statemachine.booking.placement import (
     end_waits,
     free_places,
     is_retired,
-    tell_colleagues,
+    notify_colleagues,
     validate_placement,
 )
 from deskraft.statemachine.booking.waitlist import offer, serve_again
@@ -73,7 +73,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         tables, context, user_id, before, instead=want
     ) or policies.check_booking_policy(tables, context, user_id, want, leaving=before)
     if breach is not None:
-        return context.refuse(breach[0], ground=breach[1])
+        return context.refuse(breach[0], details=breach[1])
     days = tables.occupancy.seat(before.space_id, before.seat_id)
     assert days is not None, "a booking's seat does not go away"
     tables.occupancy.release(days, before.start_cell, before.end_cell)
@@ -109,7 +109,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         if not (was_confirmed and stays_here):
             tables.check_ins.expect(booking)
         tables.notifications.remind(booking, context.now_ms)
-        tell_colleagues(tables, context, booking)
+        notify_colleagues(tables, context, booking)
     if before.user_id == GUEST:
         tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)
     history.note(tables, context, before, booking, "moved", user_id)

@@ -46,7 +46,7 @@ def book_seat(
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     breach = policies.check_booking_policy(tables, context, user_id, command, for_user_id=for_user_id)
     if breach is not None:
-        return context.refuse(breach[0], ground=breach[1])
+        return context.refuse(breach[0], details=breach[1])
     if not claim(tables, command):
         asks = policies.whose_zones(tables, user_id, for_user_id or user_id, command.space_id)
         return context.refuse(conflict_reason(tables, command), free_places(tables, asks, command))
@@ -169,7 +169,7 @@ def confirm(
         ask_staff(tables, context, booking, due_ms)
         context.record(BookingRequested(booking, now_ms, by_user_id))
         return booking
-    look_after(tables, context, booking)
+    schedule_follow_ups(tables, context, booking)
     context.record(SeatBooked(booking, now_ms, by_user_id))
     return booking
 
@@ -181,16 +181,16 @@ def ask_staff(tables: Tables, context: ApplyContext, booking: Booking, due_ms: i
         tables.notifications.gather("requests", booking.space_id, context.index, context.now_ms)
 
 
-def look_after(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+def schedule_follow_ups(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """From now on the user of a confirmed booking is expected and reminded, and colleagues will hear of it, where that is wanted."""
     if tables.check_ins.rules:
         tables.check_ins.expect(booking)
     if tables.notifications.settings:
         tables.notifications.remind(booking, context.now_ms)
-    tell_colleagues(tables, context, booking)
+    notify_colleagues(tables, context, booking)
 
 
-def tell_colleagues(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+def notify_colleagues(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """Schedule notifications for the followers of the booking's user."""
     if booking.user_id in tables.accounts.followers:
         tables.notifications.gather("bookings", booking.user_id, context.index, context.now_ms)
@@ -241,9 +241,8 @@ def validate_slots(
         return "malformed"
     end_cell = start_cell + slots * step
     on_grid = True
-    open_until = (
-        -1
-    )  # the end of the open time around the start, as far as it is known; joining windows prolong it
+    # the end of the open time around the start, as far as it is known; joining windows prolong it
+    open_until = -1
     free_from = 0
     for first, count in windows:
         if first < free_from or not 0 < count <= MAX_WINDOW_SLOTS:

@@ -71,27 +71,27 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         if not outcome.ok:
             return outcome
         assert isinstance(outcome.result, BasketResult)
-        placed = list(outcome.result.items)
+        results = list(outcome.result.items)
     else:
         faults = [validate_placement(tables, context, item) for item in items]
         for code in RESOLVE_AGAIN:
             if code in faults:
                 return context.refuse(code)
-        placed = [_placed(tables, context, user_id, item) for item in items]
-        if not any(each.booking for each in placed):
-            return refusal_of_several(context, placed)
-    made = tuple(each.booking.id for each in placed if each.booking is not None)
+        results = [_book_item(tables, context, user_id, item) for item in items]
+        if not any(each.booking for each in results):
+            return refusal_of_several(context, results)
+    made = tuple(each.booking.id for each in results if each.booking is not None)
     revision = f"{context.index}.{len(context.events) - 1}"
     tables.bookings.add_series(
         Series(command.series_id, user_id, command.rule, made, context.now_ms, revision)
     )
     starts = tuple(item.start_cell for item in items)
     return Outcome(
-        "ok", context.index, len(context.events) - 1, SeriesResult(command.series_id, starts, tuple(placed))
+        "ok", context.index, len(context.events) - 1, SeriesResult(command.series_id, starts, tuple(results))
     )
 
 
-def _placed(tables: Tables, context: ApplyContext, user_id: str, item: BookSeat) -> ItemResult:
+def _book_item(tables: Tables, context: ApplyContext, user_id: str, item: BookSeat) -> ItemResult:
     """Take one place if it is to be had; what became of it."""
     fault = validate_placement(tables, context, item)
     if fault is not None:
@@ -131,18 +131,18 @@ def _given_up(
     tables: Tables, context: ApplyContext, user_id: str, bookings: list[Booking], reason: str
 ) -> Outcome:
     """Cancel those that may still be given back; the answer has them all."""
-    placed: list[ItemResult] = []
+    results: list[ItemResult] = []
     for before in bookings:
         breach = policies.check_cancel_policy(tables, context, user_id, before)
         if breach is not None:
-            placed.append(ItemResult(breach[0], before))
+            results.append(ItemResult(breach[0], before))
         else:
             position = len(context.events)
-            placed.append(ItemResult("ok", cancel_and_free(tables, context, before, user_id, reason)))
+            results.append(ItemResult("ok", cancel_and_free(tables, context, before, user_id, reason)))
             if tables.version >= 2:
                 audit.record_for_another(tables, context, position, user_id, "booking-cancelled", before)
-    position = len(context.events) - any(each.code == "ok" for each in placed)
-    return Outcome("ok", context.index, position, BasketResult(tuple(placed)))
+    position = len(context.events) - any(each.code == "ok" for each in results)
+    return Outcome("ok", context.index, position, BasketResult(tuple(results)))
 
 
 def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, command: MoveSeries) -> Outcome:
@@ -162,18 +162,18 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         if space is not None and space.revision != move.want.grid.rules_revision:
             return context.refuse("rules-changed")
     first = len(context.events)
-    placed = []
+    results = []
     for move in command.moves:
         outcome = moves.move_booking(tables, context, envelope, move)
         booking = tables.bookings.by_id[move.want.booking_id]
         if isinstance(outcome.result, Limit):
-            placed.append(beyond(tables, (outcome.code, outcome.result), booking))
+            results.append(beyond(tables, (outcome.code, outcome.result), booking))
         else:
-            placed.append(ItemResult(outcome.code, booking, outcome.alternatives))
-    if not any(each.code == "ok" for each in placed):
-        return refusal_of_several(context, placed)
+            results.append(ItemResult(outcome.code, booking, outcome.alternatives))
+    if not any(each.code == "ok" for each in results):
+        return refusal_of_several(context, results)
     position = len(context.events) - (len(context.events) > first)
-    return Outcome("ok", context.index, position, BasketResult(tuple(placed)))
+    return Outcome("ok", context.index, position, BasketResult(tuple(results)))
 
 
 def give_up_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: GiveUpDays) -> Outcome:
@@ -202,7 +202,7 @@ def give_up_days(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     ]
     bookings.sort(key=lambda each: (each.start_cell, each.id))
     if len(bookings) > MAX_GIVEN_UP:
-        return context.refuse("too-many-affected", ground=Limit(MAX_GIVEN_UP))
+        return context.refuse("too-many-affected", details=Limit(MAX_GIVEN_UP))
     for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
         waiter = tables.waitlist.by_id[waiter_id]
         if waiter.status == "waiting" and is_then(waiter.want.space_id, waiter.want.start_cell):

@@ -54,7 +54,7 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
         elif due.startswith(REQUEST_DUE):
             lapse(tables, context, subject_id)
         elif due.startswith(BURST_DUE):
-            bursts.tell(tables, context, subject_id)
+            bursts.notify(tables, context, subject_id)
         elif due.startswith(POSTPONED_DUE):
             serve_postponed(tables, context, tables.waitlist.by_id[subject_id])
         else:

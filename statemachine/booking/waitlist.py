@@ -37,11 +37,12 @@ from deskraft.statemachine.records.seat_fields import are_conditions_sound
 from deskraft.statemachine.records.waitlist import Postponed, WaitlistEntry, rivals
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
+# of policy; the others may be over when a place is free
 _NEVER: tuple[Code, ...] = (
     "beyond-horizon",
     "too-long",
     "too-late-to-book",
-)  # of policy; the others may be over when a place is free
+)
 
 
 def join_waitlist(
@@ -50,12 +51,12 @@ def join_waitlist(
     """Wait for a place, or get it when it is free. `State` has made sure that the session lives."""
     want = command.want
     user_id = tables.accounts.sessions[envelope.session_id].user_id
-    fault = _fault_of(tables, context, command)
+    fault = _validate_join(tables, context, command)
     if fault is not None:
         return context.refuse(fault)
     breach = policies.check_booking_policy(tables, context, user_id, want)
     if breach is not None and (breach[0] in _NEVER or (breach[0] == "reserved" and not breach[1].until_ms)):
-        return context.refuse(breach[0], ground=breach[1])
+        return context.refuse(breach[0], details=breach[1])
     waiter = WaitlistEntry(
         command.waiter_id, user_id, want, "waiting", context.now_ms, context.index, len(context.events), context.revision,
         command.attributes, command.conditions,
@@ -104,7 +105,7 @@ def _holds(tables: Tables, user_id: str, waiter: WaitlistEntry) -> bool:
     return False
 
 
-def _fault_of(tables: Tables, context: ApplyContext, command: JoinWaitlist) -> Code | None:
+def _validate_join(tables: Tables, context: ApplyContext, command: JoinWaitlist) -> Code | None:
     want = command.want
     wished = command.attributes
     if (

@@ -45,7 +45,7 @@ from deskraft.statemachine.records.registration import (
 )
 from deskraft.statemachine.records.seat_fields import Condition
 from deskraft.statemachine.records.security_log import DisownRecord, NoteFailures, Origin
-from deskraft.statemachine.records.spaces import Attribute, SeatDetails, SpaceRules, Then
+from deskraft.statemachine.records.spaces import Attribute, OnAffected, SeatDetails, SpaceRules
 from deskraft.statemachine.records.sso import SsoCommand
 from deskraft.statemachine.versions import VERSION, HoldUpgrades, RaiseVersion, encode
 
@@ -186,7 +186,7 @@ class Consent(Record, frozen=True):
     """
 
     token: str
-    then: Then
+    then: OnAffected
     reason: str
 
 

@@ -1,6 +1,6 @@
 """The outbox: commands 60 to 79 of the log.
 
-`OpenSink` and `Settle` have no session: they are made by the member that leads, for the sinks of cluster.yml and for what its couriers have found
+`OpenSink` and `Settle` have no session: they are made by the member that leads, for the sinks of cluster.yml and for what its transports have found
 out. Administrators make and tend webhooks and dead letters; everybody says what they want to hear.
 """
 
@@ -11,12 +11,11 @@ from typing import Literal
 from deskraft.statemachine.records import Record
 from deskraft.statemachine.records.notifications import Language, MailKind, MoreKind
 
-Place = tuple[int, int]  # of an event: (index of its entry, position in it)
+EventPosition = tuple[int, int]  # of an event: (index of its entry, position in it)
 Chat = Literal["", "slack", "mattermost", "teams", "telegram"]  # "": a program, which gets whole events
 SinkKind = Literal["mail", "webhook", "broker", "push", "syslog", "security-broker"]
-SinkState = Literal[
-    "active", "paused", "disabled"
-]  # paused: by an administrator; disabled: it said that it is gone
+# paused: by an administrator; disabled: it said that it is gone
+SinkState = Literal["active", "paused", "disabled"]
 
 
 class OpenSink(Record, frozen=True, tag=60):
@@ -32,7 +31,7 @@ class OpenSink(Record, frozen=True, tag=60):
 class HoldBack(Record, frozen=True):
     """An event is tried again at `due_ms`; `attempts` have failed so far."""
 
-    place: Place
+    place: EventPosition
     attempts: int
     due_ms: int
     why: str
@@ -41,7 +40,7 @@ class HoldBack(Record, frozen=True):
 class Bury(Record, frozen=True):
     """An event is not tried any more."""
 
-    place: Place
+    place: EventPosition
     attempts: int
     why: str
 
@@ -56,9 +55,9 @@ class Settle(Record, frozen=True, tag=61):
 
     sink_id: str
     turn: int
-    cursor: Place
+    cursor: EventPosition
     delivered: int
-    taken: tuple[Place, ...]
+    taken: tuple[EventPosition, ...]
     held: tuple[HoldBack, ...]
     buried: tuple[Bury, ...]
     trouble: str
@@ -113,14 +112,14 @@ class ReplayLetters(Record, frozen=True, tag=67):
     """Try dead letters of a sink again: those of these places, or all when there are none; as many as there is room for."""
 
     sink_id: str
-    places: tuple[Place, ...]
+    places: tuple[EventPosition, ...]
 
 
 class DropLetters(Record, frozen=True, tag=68):
     """Forget dead letters of a sink: those of these places, or all when there are none."""
 
     sink_id: str
-    places: tuple[Place, ...]
+    places: tuple[EventPosition, ...]
 
 
 class SetNotifications(Record, frozen=True, tag=70):

@@ -15,14 +15,14 @@ from deskraft.statemachine.records.bursts import Burst, ColleagueBooked, Request
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-def tell(tables: Tables, context: ApplyContext, name: str) -> None:
+def notify(tables: Tables, context: ApplyContext, name: str) -> None:
     """Emit the notifications of a burst that is due."""
     burst = tables.notifications.end_burst(name)
     assert burst is not None, "who sets a timer has a row"
     if burst.kind == "bookings":
-        _tell_followers(tables, context, burst)
+        _notify_followers(tables, context, burst)
     else:
-        _tell_staff(tables, context, burst.of_id)
+        _notify_staff(tables, context, burst.of_id)
 
 
 def may_hear(tables: Tables, user_id: str, colleague_id: str, space_id: str) -> bool:
@@ -40,7 +40,7 @@ def _is_anonymous(tables: Tables, space_id: str) -> bool:
     return rules is not None and rules.anonymous
 
 
-def _tell_followers(tables: Tables, context: ApplyContext, burst: Burst) -> None:
+def _notify_followers(tables: Tables, context: ApplyContext, burst: Burst) -> None:
     ahead = (tables.bookings.by_id[each] for each in tables.bookings.upcoming_of(burst.of_id, context.now_ms))
     new = [
         each
@@ -57,7 +57,7 @@ def _tell_followers(tables: Tables, context: ApplyContext, burst: Burst) -> None
             context.record(ColleagueBooked(first, follower_id, len(new) - 1, context.now_ms))
 
 
-def _tell_staff(tables: Tables, context: ApplyContext, space_id: str) -> None:
+def _notify_staff(tables: Tables, context: ApplyContext, space_id: str) -> None:
     waiting = sum(tables.bookings.by_id[each].space_id == space_id for each in tables.requests.open)
     for user_id in tables.notifications.approvers if waiting else ():
         if is_staff(tables, user_id, space_id):

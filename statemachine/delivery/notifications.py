@@ -52,7 +52,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, Device
 from deskraft.statemachine.records.access_tokens import TokenMade
 from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
-from deskraft.statemachine.records.delivery import Place
+from deskraft.statemachine.records.delivery import EventPosition
 from deskraft.statemachine.records.factors import CodesThrottled, FactorsChanged
 from deskraft.statemachine.records.notifications import MailKind, Notifications
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
@@ -151,7 +151,9 @@ def remind(tables: Tables, context: ApplyContext, booking_id: str) -> None:
         context.record(BookingReminded(booking, context.now_ms))
 
 
-def tell_reports(tables: Tables, context: ApplyContext, _envelope: Envelope, command: TellReports) -> Outcome:
+def announce_reports(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: TellReports
+) -> Outcome:
     """Notify staff that a month has ended. Users who are no longer staff anywhere are skipped."""
     if not 0 < command.month <= MAX_MONTH:
         return context.refuse("malformed")
@@ -164,7 +166,7 @@ def tell_reports(tables: Tables, context: ApplyContext, _envelope: Envelope, com
     return Outcome("ok", context.index, position)
 
 
-def addressee(tables: Tables, place: Place, event: Event) -> Notifications | None:
+def addressee(tables: Tables, place: EventPosition, event: Event) -> Notifications | None:
     """Whom an event is to be mailed to: their settings, or None.
 
     `NotificationsSet` is for the address that it named, while that waits for its code, and an invitation for the one where it is to be
@@ -222,7 +224,7 @@ def _may_still_hear(
     return "colleagues" in settings.more and may_hear(tables, event.user_id, colleague_id, space_id)
 
 
-def devices_told(tables: Tables, place: Place, event: Event) -> tuple[Device, ...]:
+def devices_to_notify(tables: Tables, place: EventPosition, event: Event) -> tuple[Device, ...]:
     """The browsers to notify of a booking event: changes by others or by timers, and reminders. The user's own actions are not pushed; a
     booking from the waitlist is announced once, as a promotion.
     """
@@ -238,12 +240,12 @@ def devices_told(tables: Tables, place: Place, event: Event) -> tuple[Device, ..
     return tuple(each for each in chosen.devices if _is_later(place, each.revision))
 
 
-def _is_later(place: Place, revision: str) -> bool:
+def _is_later(place: EventPosition, revision: str) -> bool:
     index, position = revision.split(".")
     return place > (int(index), int(position))
 
 
-def _settings(tables: Tables, place: Place, user_id: str) -> Notifications | None:
+def _settings(tables: Tables, place: EventPosition, user_id: str) -> Notifications | None:
     settings = tables.notifications.settings.get(user_id)
     if settings is None or not settings.confirmed:
         return None

@@ -54,9 +54,9 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records.delivery import (
     DeadLetter,
+    EventPosition,
     Letters,
     PendingRetry,
-    Place,
     Sink,
     Webhook,
     WebhookKey,
@@ -72,7 +72,7 @@ def make_room(tables: Tables, events: list[tuple[int, Event]], index: int) -> No
     excess = len(tables.feed) + len(events) - FEED_EVENTS_KEPT
     if excess <= 0 or not tables.outbox.sinks:
         return
-    going: list[Place] = [row[:2] for row in tables.feed.after(tables.feed.lost_through, excess)]
+    going: list[EventPosition] = [row[:2] for row in tables.feed.after(tables.feed.lost_through, excess)]
     going += [(index, position) for position, _ in events][: excess - len(going)]
     for sink in list(tables.outbox.sinks.values()):
         if sink.cursor < going[-1]:
@@ -162,11 +162,11 @@ def _is_sound(tables: Tables, sink: Sink, command: Settle) -> bool:
     )
 
 
-def _places(command: Settle) -> list[Place]:
+def _places(command: Settle) -> list[EventPosition]:
     return [*command.taken, *(each.place for each in command.held), *(each.place for each in command.buried)]
 
 
-def _event_of(tables: Tables, sink: Sink, place: Place) -> Event | None:
+def _event_of(tables: Tables, sink: Sink, place: EventPosition) -> Event | None:
     """The event that is to be held back or buried; None when the sink has nothing to do with it any more: it fell out of the feed."""
     held = tables.outbox.held[sink.id].get(place)
     if held is not None:
@@ -281,7 +281,7 @@ def remove_sink(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     if isinstance(sink, Outcome):
         return sink
     tables.outbox.drop_sink(sink.id)
-    return Outcome("ok", context.index, _tell(tables, context, envelope, sink.id, "removed"), sink)
+    return Outcome("ok", context.index, _emit(tables, context, envelope, sink.id, "removed"), sink)
 
 
 def replay_letters(
@@ -298,7 +298,7 @@ def replay_letters(
         tables.outbox.put_held(
             PendingRetry(sink.id, letter.place, letter.event, 0, context.now_ms, letter.why)
         )
-    return _told_of_letters(tables, context, envelope, Letters(sink.id, len(chosen)), "replayed")
+    return _record_dead_letter_action(tables, context, envelope, Letters(sink.id, len(chosen)), "replayed")
 
 
 def drop_letters(tables: Tables, context: ApplyContext, envelope: Envelope, command: DropLetters) -> Outcome:
@@ -309,21 +309,21 @@ def drop_letters(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     chosen = _chosen(tables, sink.id, command.places)
     for letter in chosen:
         tables.outbox.drop_dead_letter(sink.id, letter.place)
-    return _told_of_letters(tables, context, envelope, Letters(sink.id, len(chosen)), "dropped")
+    return _record_dead_letter_action(tables, context, envelope, Letters(sink.id, len(chosen)), "dropped")
 
 
-def _chosen(tables: Tables, sink_id: str, places: Iterable[Place]) -> list[DeadLetter]:
+def _chosen(tables: Tables, sink_id: str, places: Iterable[EventPosition]) -> list[DeadLetter]:
     letters = tables.outbox.dead_letters[sink_id]
     wanted = dict.fromkeys(places)
     return [letters[place] for place in wanted if place in letters] if wanted else list(letters.values())
 
 
-def _told_of_letters(
+def _record_dead_letter_action(
     tables: Tables, context: ApplyContext, envelope: Envelope, letters: Letters, what: SinkAct
 ) -> Outcome:
     if not letters.count:
         return Outcome("ok", context.index, len(context.events), letters)
-    position = _tell(tables, context, envelope, letters.sink_id, what, f"{letters.count} letters")
+    position = _emit(tables, context, envelope, letters.sink_id, what, f"{letters.count} letters")
     return Outcome("ok", context.index, position, letters)
 
 
@@ -348,10 +348,10 @@ def _add(tables: Tables, context: ApplyContext, sink: Sink, actor_id: str = "") 
 def _change(tables: Tables, context: ApplyContext, envelope: Envelope, sink: Sink, what: SinkAct) -> Outcome:
     sink = structs.replace(sink, revision=context.revision)
     tables.outbox.put_sink(sink)
-    return Outcome("ok", context.index, _tell(tables, context, envelope, sink.id, what), sink)
+    return Outcome("ok", context.index, _emit(tables, context, envelope, sink.id, what), sink)
 
 
-def _tell(
+def _emit(
     tables: Tables, context: ApplyContext, envelope: Envelope, sink_id: str, what: SinkAct, detail: str = ""
 ) -> int:
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

@@ -7,16 +7,16 @@ from __future__ import annotations
 
 from typing import Literal
 
-from deskraft.statemachine.commands.delivery import Chat, Place, SinkKind, SinkState
+from deskraft.statemachine.commands.delivery import Chat, EventPosition, SinkKind, SinkState
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.records import Record
 
 __all__ = [
     "Chat",
     "DeadLetter",
+    "EventPosition",
     "Letters",
     "PendingRetry",
-    "Place",
     "Sink",
     "SinkKind",
     "SinkState",
@@ -69,7 +69,7 @@ class Sink(Record, frozen=True, tag="sink"):
     kind: SinkKind
     state: SinkState
     webhook: Webhook | None
-    cursor: Place
+    cursor: EventPosition
     turn: int
     created_at_ms: int
     revision: str
@@ -86,7 +86,7 @@ class PendingRetry(Record, frozen=True):
     """
 
     sink_id: str
-    place: Place
+    place: EventPosition
     event: Event
     attempts: int
     due_ms: int
@@ -97,7 +97,7 @@ class DeadLetter(Record, frozen=True):
     """An event that a sink did not take, and that is not tried again by itself."""
 
     sink_id: str
-    place: Place
+    place: EventPosition
     event: Event
     attempts: int
     at_ms: int

@@ -18,7 +18,7 @@ from deskraft.statemachine.records.seat_fields import FieldValue, SeatField
 DAYS_OF_WEEK = 7
 
 Attribute = Literal["monitor", "window", "quiet", "accessible"]
-Then = Literal["keep", "cancel"]
+OnAffected = Literal["keep", "cancel"]
 
 
 class Hours(Record, frozen=True):

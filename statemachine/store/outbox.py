@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine.event_log import without_user
-from deskraft.statemachine.records.delivery import DeadLetter, PendingRetry, Place, Sink
+from deskraft.statemachine.records.delivery import DeadLetter, EventPosition, PendingRetry, Sink
 
 
 class OutboxStore:
@@ -13,8 +13,8 @@ class OutboxStore:
 
     def __init__(self) -> None:
         self.sinks: dict[str, Sink] = {}
-        self.held: dict[str, dict[Place, PendingRetry]] = {}  # by sink; every sink has its own
-        self.dead_letters: dict[str, dict[Place, DeadLetter]] = {}  # the same; oldest first
+        self.held: dict[str, dict[EventPosition, PendingRetry]] = {}  # by sink; every sink has its own
+        self.dead_letters: dict[str, dict[EventPosition, DeadLetter]] = {}  # the same; oldest first
 
     def put_sink(self, sink: Sink) -> None:
         """Add a sink, or replace the record."""
@@ -30,7 +30,7 @@ class OutboxStore:
         """Hold an event back, or replace the record."""
         self.held[held.sink_id][held.place] = held
 
-    def drop_held(self, sink_id: str, place: Place) -> None:
+    def drop_held(self, sink_id: str, place: EventPosition) -> None:
         """Hold an event back no longer."""
         self.held[sink_id].pop(place, None)
 
@@ -40,7 +40,7 @@ class OutboxStore:
         letters.pop(letter.place, None)
         letters[letter.place] = letter
 
-    def drop_dead_letter(self, sink_id: str, place: Place) -> None:
+    def drop_dead_letter(self, sink_id: str, place: EventPosition) -> None:
         """Forget what could not be delivered."""
         del self.dead_letters[sink_id][place]
 

@@ -26,9 +26,8 @@ class SecurityLog:
         self.chains: dict[str, deque[int]] = {chain: deque() for chain in get_args(Chain)}
         self.by_party: dict[str, dict[int, None]] = {}  # by actor and by subject
         self.by_place: dict[tuple[int, int], int] = {}
-        self.of_day: Counter[tuple[int, Chain, str | None]] = (
-            Counter()
-        )  # by UTC day, chain and `origin_owner`; None: all
+        # by UTC day, chain and `origin_owner`; None: all
+        self.of_day: Counter[tuple[int, Chain, str | None]] = Counter()
 
     @property
     def count(self) -> int:

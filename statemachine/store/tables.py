@@ -96,7 +96,7 @@ class Tables:
         self.spaces.put_details(details)
         self.occupancy.put_outages(details.space_id, details.seat_id, details.outages)
 
-    def forget_told(self, user_id: str) -> None:
+    def erase_from_events(self, user_id: str) -> None:
         """Take a user out of the events that are kept: in the feed, held back, as dead letters."""
         self.feed.forget(user_id)
         self.outbox.forget_user(user_id)

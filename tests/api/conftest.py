@@ -165,9 +165,9 @@ def documented(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     answer = Dispatcher._answer
     untold: set[str] = set()
 
-    async def judged(gate: Dispatcher, request: web.Request, began: float) -> web.StreamResponse:
-        response = await answer(gate, request, began)
-        call = gate._calls.get(request.method)
+    async def judged(dispatcher: Dispatcher, request: web.Request, began: float) -> web.StreamResponse:
+        response = await answer(dispatcher, request, began)
+        call = dispatcher._calls.get(request.method)
         if call is not None and isinstance(response, web.Response) and response.content_type == MEDIA_TYPE:
             assert isinstance(response.body, bytes)
             code = msgspec.json.decode(response.body)["type"].removeprefix(TYPE_PREFIX)

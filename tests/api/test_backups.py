@@ -61,11 +61,11 @@ async def test_the_file_holds_everything_up_to_its_index(node: Node, tmp_path: P
 async def test_one_at_a_time(node: Node) -> None:
     admin = await node.admin()
     services = node.client.app[SERVICES]
-    services.chores.backup = True
+    services.concurrency.backup = True
     await expect_problem(await node.get(PATH, admin), 429, "overloaded")
-    services.chores.backup = False
+    services.concurrency.backup = False
     assert (await (await node.get(PATH, admin)).read()).startswith(b"DKRBACK1")
-    assert not services.chores.backup
+    assert not services.concurrency.backup
 
 
 class Cut:

@@ -156,9 +156,8 @@ async def test_a_change_takes_either_kind_of_tag(node: Node) -> None:
     assert "-" in tag
     assert (await node.patch(HQ, {"name": "One"}, admin, If_Match=tag)).status == 200
     await expect_problem(await node.patch(HQ, {"name": "Two"}, admin, If_Match=tag), 412, "revision-changed")
-    listed = (await node.get("/api/v1/spaces", Accept_Encoding="identity")).headers[
-        "ETag"
-    ]  # a good tag, of something else
+    # a good tag, of something else
+    listed = (await node.get("/api/v1/spaces", Accept_Encoding="identity")).headers["ETag"]
     await expect_problem(
         await node.patch(HQ, {"name": "Two"}, admin, If_Match=listed), 412, "revision-changed"
     )
@@ -196,12 +195,13 @@ async def test_pages_lead_to_each_other(node: Node) -> None:
         await node.tokens("alice")
         await node.register(f"user{number}")
         assert (await node.patch(HQ, {"name": f"Name {number}"}, admin)).status == 200
+    # thousands; test_outbox.py; test_moves.py; test_people.py
     elsewhere = (
         "/api/v1/me/export",
         "/api/v1/admin/sinks/{sink_id}/dead-letters",
         "/api/v1/series",
         "/api/v1/admin/users/{user_id}/bookings",
-    )  # thousands; test_outbox.py; test_moves.py; test_people.py
+    )
     paged = [call for call in API_CALLS if call.paged and call.path not in elsewhere]
     assert len(paged) >= 4
     for call in paged:

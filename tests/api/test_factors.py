@@ -309,9 +309,8 @@ async def test_the_command_line(node: Node, tmp_path: Path, monkeypatch: pytest.
         "XDG_CONFIG_HOME": str(tmp_path),
         "DESKRAFT_PASSWORD": PASSWORD,
     }
-    monkeypatch.setattr(
-        "deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None
-    )  # its members are made up
+    # its members are made up
+    monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
     monkeypatch.setattr(
         "deskraft.api.factors.manage.secrets", type("Fixed", (), {"token_bytes": bytes, "token_hex": str})
     )

@@ -27,9 +27,8 @@ from deskraft.node.storage.new_cluster import make_members
 from tests.api import conftest
 from tests.api.conftest import CONFIG, SECRET_LINE, Node, expect_problem
 
-pytestmark = pytest.mark.filterwarnings(
-    "ignore:EdDSA is deprecated"
-)  # RFC 9864 renames it; most libraries know this name only
+# RFC 9864 renames it; most libraries know this name only
+pytestmark = pytest.mark.filterwarnings("ignore:EdDSA is deprecated")
 KEYS, JWKS, ME = "/api/v1/admin/keys", "/.well-known/jwks.json", "/api/v1/me"
 HOOKS, HOOK = "/api/v1/admin/webhooks", {"url": "https://93.184.216.34/hook"}
 NEW_LINE, SEED = "n" * 40, b"a seed that nobody may read"

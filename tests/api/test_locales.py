@@ -15,12 +15,13 @@ import deskraft.api.static_site
 
 WEB = Path(deskraft.api.static_site.__file__).parent / "web"
 ADMIN = "screens/admin/"  # its scripts name keys without the prefix, by their own `t`
+# of whole numbers; Russian has "other" for parts
 FORMS = {
     "ru": {"one", "few", "many"},
     "en": {"one", "other"},
     "de": {"one", "other"},
     "kk": {"one", "other"},
-}  # of whole numbers; Russian has "other" for parts
+}
 
 OWN = ("en", "ru")  # these come with the page; the others are fetched when somebody chooses them
 NAME = "language.name"  # of another language, in itself, with "unreviewed" behind it until somebody who speaks it has read all of it

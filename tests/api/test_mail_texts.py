@@ -7,7 +7,7 @@ from typing import Any, get_args
 import pytest
 
 from deskraft.node.delivery.mail_content import about
-from deskraft.node.delivery.mail_templates import fault_of, filled
+from deskraft.node.delivery.mail_templates import filled, validate_template
 from deskraft.statemachine.events import SeatBooked
 from deskraft.statemachine.records.mail_texts import TextKind
 from deskraft.statemachine.state import restore
@@ -93,10 +93,10 @@ async def test_who_may_and_what_is_refused(node: Node) -> None:
     "template", ["{login}", "{seat", "seat}", "{seat.id}", "{{seat}}", "{seat!r}", "{0}", "{}"]
 )
 def test_what_may_not_stand_in_braces(template: str) -> None:
-    assert fault_of(template)
+    assert validate_template(template)
 
 
 def test_what_is_filled_in_is_text() -> None:
     """A seat that is called like a name in braces brings nothing with it."""
-    assert fault_of("{seat}, {space}: {when} {reason} {usual}") is None
+    assert validate_template("{seat}, {space}: {when} {reason} {usual}") is None
     assert filled("{seat} at {space} {reason}", {"seat": "{space}", "space": "HQ"}) == "{space} at HQ"

@@ -9,7 +9,7 @@ import pytest
 from aiohttp import ClientResponse
 
 from deskraft.api.admin import members
-from deskraft.api.core.cors import LOOK_AGAIN_SECONDS
+from deskraft.api.core.cors import MIN_REFRESH_SECONDS
 from deskraft.api.core.openapi import document
 from deskraft.node.raft.membership import MAX_MEMBERS, MAX_VOTERS, Change, MemberEntry
 from deskraft.node.replica import ChangeRefusedError, ChangeResult, OutcomeUnknownError, UnavailableError
@@ -235,8 +235,8 @@ async def test_every_decision_is_one_line_of_the_log(node: Node, caplog: pytest.
 
 async def test_pages_of_new_members_are_let_in(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     """CORS and the page's policy follow the cluster's record, not cluster.yml."""
-    monkeypatch.setattr("deskraft.api.core.cors.LOOK_AGAIN_SECONDS", 0.0)
-    monkeypatch.setattr("deskraft.api.core.cors.LOOK_EVERY_SECONDS", 0.0)
+    monkeypatch.setattr("deskraft.api.core.cors.MIN_REFRESH_SECONDS", 0.0)
+    monkeypatch.setattr("deskraft.api.core.cors.REFRESH_EVERY_SECONDS", 0.0)
     allowed = "Access-Control-Allow-Origin"
     origin = "http://localhost:8004"
     assert allowed not in (await node.get("/livez", Origin=origin)).headers
@@ -245,7 +245,7 @@ async def test_pages_of_new_members_are_let_in(node: Node, monkeypatch: pytest.M
     assert "http://127.0.0.1:8004" in (await node.get("/")).headers["Content-Security-Policy"]
     await view(await node.delete(f"{MEMBERS}/n4", await node.admin()))
     assert allowed not in (await node.get("/livez", Origin=origin)).headers
-    assert LOOK_AGAIN_SECONDS > 0
+    assert MIN_REFRESH_SECONDS > 0
     wanted = {"Access-Control-Request-Method": "DELETE", "Origin": "http://127.0.0.1:8002"}
     answer = await node.client.options(f"{MEMBERS}/n4", headers=wanted)
     assert answer.headers["Access-Control-Allow-Methods"] == "DELETE, OPTIONS"

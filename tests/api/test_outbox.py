@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from deskraft.statemachine.commands.delivery import Bury, Settle
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.outcomes import Outcome
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_calendars import book
@@ -22,7 +22,7 @@ async def created(node: Node, token: str) -> str:
     return str((await answer.json())["id"])
 
 
-def newest_place(node: Node) -> Place:
+def newest_place(node: Node) -> EventPosition:
     """Of the last event."""
     place = node.replica.state.feed.last
     assert place is not None

@@ -236,9 +236,8 @@ async def test_the_command_line(
         "XDG_CONFIG_HOME": str(tmp_path),
         "SECRET": CLIENT_SECRET,
     }
-    monkeypatch.setattr(
-        "deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None
-    )  # its members are made up
+    # its members are made up
+    monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
 
     async def browse(url: str) -> None:
         while url:

@@ -14,7 +14,7 @@ from deskraft.api.server.watchdog import Watchdog
 
 @pytest.fixture
 def ends(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    monkeypatch.setattr(watchdog, "LOOK_SECONDS", 0.02)
+    monkeypatch.setattr(watchdog, "POLL_SECONDS", 0.02)
     monkeypatch.setattr(watchdog, "LOOP_SECONDS", 0.2)
     monkeypatch.setattr(watchdog, "STOP_SECONDS", 0.4)
     return []

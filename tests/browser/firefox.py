@@ -15,7 +15,7 @@ import aiohttp
 
 FIREFOX = shutil.which("firefox-esr") or shutil.which("firefox")
 WAIT_SECONDS = 30.0
-LOOK_SECONDS = 0.1
+POLL_SECONDS = 0.1
 ENTER = "\ue007"  # as WebDriver names the key
 _LISTENS = re.compile(rb"WebDriver BiDi listening on (ws://\S+)")
 
@@ -82,7 +82,7 @@ class Firefox:
                 found = await self.ask("browsingContext.locateNodes", context=self._window, locator=locator)
                 if len(found["nodes"]) == count:
                     return list(found["nodes"])
-                await asyncio.sleep(LOOK_SECONDS)
+                await asyncio.sleep(POLL_SECONDS)
 
     async def click(self, selector: str) -> None:
         """With the mouse, on the one element that there is."""

@@ -11,11 +11,12 @@ from tests.api.conftest import PASSWORD, Node
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import log_in
 
+# it is three in the afternoon in Moscow, on the Sunday
 SUNDAY, MONDAY, TUESDAY = (
     "2026-11-22",
     "2026-11-23",
     "2026-11-24",
-)  # it is three in the afternoon in Moscow, on the Sunday
+)
 
 
 async def called(node: Node, token: str, path: str, body: Any = None) -> Any:

@@ -77,9 +77,8 @@ async def test_a_night_is_one_booking_on_two_pages(page: Page) -> None:
     said = "23:00–03:00 UTC+2 (Berlin, UTC+1)"
     await expect(bar(page)).to_contain_text(said)
     await bar(page).get_by_role("button", name="Book", exact=True).click()
-    await expect(bar(page)).to_contain_text(
-        f"Booked: Desk D1 · {said}"
-    )  # the page has reckoned as the node does
+    # the page has reckoned as the node does
+    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {said}")
     assert (await page.evaluate(ROW))[len(heads) - 2 : len(heads) + 3] == [
         "free",
         "mine",

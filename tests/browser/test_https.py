@@ -24,9 +24,8 @@ async def test_the_page_works_by_https(tmp_path: Path, open_page: OpenPage) -> N
         first, second, _ = cluster
         await cluster.wait_for_leader()
         await Person.registered(cluster, "ada", second)
-        page = await open_page(
-            f"https://{first.api}", ignore_https_errors=True
-        )  # the authority is not the browser's
+        # the authority is not the browser's
+        page = await open_page(f"https://{first.api}", ignore_https_errors=True)
         await log_in(page, "ada", PASSWORD)
         cookies = {each["name"]: each for each in await page.context.cookies()}
         assert cookies["__Host-deskraft-test"]["secure"]

@@ -78,9 +78,8 @@ async def test_a_dead_node_costs_little_and_is_not_asked_again(
     nodes: list[FakeNode], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Connection refused: the next node answers without a pause between, and stays the one that is asked."""
-    monkeypatch.setattr(
-        "deskraft.client._transport.FIRST_PAUSE_SECONDS", 60.0
-    )  # a pause would be seen on any machine
+    # a pause would be seen on any machine
+    monkeypatch.setattr("deskraft.client._transport.FIRST_PAUSE_SECONDS", 60.0)
     nodes[0].on("GET /api/v1/spaces", ok({"items": [SPACE], "next": None}))
     async with _client(free_url(), nodes[0].url) as client:
         await client.cluster_as_seen_by(nodes[0].url)  # connections and imports are warm

@@ -16,7 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from deskraft.client import _async_client, _sync_client, events
-from deskraft.client._sse import MAX_MESSAGE_CHARACTERS, Message, MessageReader, TooLong
+from deskraft.client._sse import MAX_MESSAGE_CHARACTERS, MessageReader, ServerSentEvent, TooLong
 from deskraft.client.errors import BadAnswer, NoNodeAnswers, Refused, Unauthenticated
 from deskraft.client.events import Reset, Told
 from deskraft.console import main
@@ -60,9 +60,9 @@ def test_messages_however_they_are_cut(end: str, cuts: list[int]) -> None:
             found += reader.feed(whole[at : at + cut])
             at += cut
     assert found == [
-        Message("message", "é\n two", "1.0"),
-        Message("reset", "", "1.0"),
-        Message("message", "x", "3.0"),
+        ServerSentEvent("message", "é\n two", "1.0"),
+        ServerSentEvent("reset", "", "1.0"),
+        ServerSentEvent("message", "x", "3.0"),
     ]
     assert reader.last_id == "3.0", "what was cut off is not a message, and its id is not known"
 

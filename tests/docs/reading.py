@@ -97,9 +97,8 @@ class Reader:
     folder: Path
     ports: dict[str, int]
     own: dict[str, Callable[[], str]]  # patterns of what is an example on the pages, and what this reader has
-    before: dict[str, Callable[[], None]] = field(
-        default_factory=dict
-    )  # what befalls before a command that begins so
+    # what befalls before a command that begins so
+    before: dict[str, Callable[[], None]] = field(default_factory=dict)
     stumbles: list[str] = field(default_factory=list)
     said: str = ""
     _help: dict[str, str] = field(default_factory=dict)
@@ -156,9 +155,8 @@ class Reader:
             staying = next((sign for begin, sign in _STAYING.items() if typed.startswith(begin)), None)
             if staying:
                 other = self.window()
-                other.type(
-                    "test ! -e data || . .venv/bin/activate"
-                )  # the README says so, once there is something
+                # the README says so, once there is something
+                other.type("test ! -e data || . .venv/bin/activate")
                 self._keep(other.begin(typed, staying))
                 command = ""
                 continue

@@ -19,7 +19,7 @@ from scripts.tools.cluster.cluster import ADMIN_LOGIN, SPACES, running_cluster
 from scripts.tools.servers import s3_server
 from tests.integration.test_reload import reloaded_by_signal
 from tests.integration.test_safekeeping import BACKUP_SECONDS, booked, deskraft
-from tests.node.test_scheduled_backups import HOUR_MS, KEY, Ground, made
+from tests.node.test_scheduled_backups import HOUR_MS, KEY, FakeHost, made
 
 
 def credentials(path: Path, secret: str) -> Path:
@@ -82,7 +82,7 @@ async def test_the_same_in_a_bucket(tmp_path: Path, s3: S3Config) -> None:
 
 @pytest.mark.nightly
 async def test_a_bucket_keeps_the_newest_and_a_wrong_secret_is_told(tmp_path: Path, s3: S3Config) -> None:
-    ground = Ground()
+    ground = FakeHost()
     ground.state.backup_schedule = [BackupSchedule(60, 2, "s3://backups")]
     backups = made(ground, KEY)
     backups.use(replace(s3, credentials_file=credentials(tmp_path / "wrong", "not-the-secret")))

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from scripts.tools.cluster.cluster import running_cluster
-from scripts.tools.cluster.conformance import EXTRA, Ground, Plan, explore
+from scripts.tools.cluster.conformance import EXTRA, Plan, Testbed, explore
 from scripts.tools.seeds import seed_of_run
 
 BOOKING = r"^/(api/v1/bookings\b|book$|cancel$|history$)"
@@ -25,9 +25,8 @@ PLANS = (
     Plan("nobody", 1, 10, ("fuzzing",)),
     Plan("leaver", 1, 12, ("examples", "fuzzing")),
 )
-LEAST_SERVED = (
-    1 / 3
-)  # of the calls that were made, or the exploration has lost its way; how many that are depends on the machine
+# of the calls that were made, or the exploration has lost its way; how many that are depends on the machine
+LEAST_SERVED = 1 / 3
 
 
 @pytest.mark.nightly
@@ -57,7 +56,7 @@ async def _explore(tmp_path: Path, plans: Sequence[Plan]) -> None:
     asked: set[str] = set()
     async with running_cluster(tmp_path, extra=EXTRA) as cluster:
         urls = cluster.urls
-        ground = await asyncio.to_thread(Ground, urls[0])
+        ground = await asyncio.to_thread(Testbed, urls[0])
         for number, plan in enumerate(plans):
             url = urls[number % len(urls)]
             report = await asyncio.to_thread(explore, url, ground, plan, seed)

@@ -475,9 +475,8 @@ async def test_check_in_against_release(arena: Arena, clock: Clock) -> None:
                 status,
                 ["confirmed", kind],
             )
-            over = (
-                came and round_ + 1 < ROUNDS_OF_THE_CLOCK
-            )  # the next round begins when this one's bookings end
+            # the next round begins when this one's bookings end
+            over = came and round_ + 1 < ROUNDS_OF_THE_CLOCK
             arena.told[owner.user_id][booking_id] = "completed" if over else status
             waiting = await arena.everywhere(waiter, f"/api/v1/waitlist/{line.body['id']}")
             assert waiting["status"] == ("waiting" if came else "promoted")

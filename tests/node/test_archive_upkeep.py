@@ -101,7 +101,7 @@ async def test_hidden_rows_come_back_by_themselves(
     disk: RealDisk, state: State, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
-    monkeypatch.setattr(reader, "LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(reader, "POLL_SECONDS", 0.01)
     view = state.archive.view()
     with closing(reader.ArchiveReader(disk, disk.path, Mock())) as archive:
         assert await archive.with_ids(view, ["b"])

@@ -21,8 +21,8 @@ def everybody_starts(table: Table) -> None:
     table.hold = lambda *_: False
     table.blocked.clear()
     for node_id in table.ids:
-        if table.seats[node_id].core is None:
-            table.seats[node_id].boot()
+        if table.nodes[node_id].core is None:
+            table.nodes[node_id].boot()
 
 
 def lose(table: Table, *node_ids: str) -> None:
@@ -34,7 +34,7 @@ def lose(table: Table, *node_ids: str) -> None:
 
 
 def disk_of(table: Table, node_id: str) -> RaftLog:
-    return RaftLog.replay(table.seats[node_id].frames)[0]
+    return RaftLog.replay(table.nodes[node_id].frames)[0]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -52,7 +52,7 @@ def test_two_wiped_members_do_not_replace_what_a_restarted_one_has(seed: int) ->
     assert disk_of(table, "n1").entries == before
     assert "root" in table.core("n1").state.accounts.users
     for node_id in ("n2", "n3"):
-        assert "another disk" in table.seats[node_id].failed
+        assert "another disk" in table.nodes[node_id].failed
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -61,7 +61,7 @@ def test_one_wiped_member_begins_nothing_with_one_that_had_nothing_yet(seed: int
     table = Table(3, seed)
     table.tending = True
     table.hold = lambda _a, b, message: b == "n3" and isinstance(message, m.AppendEntries)
-    assert table.run(10.0, lambda: (core := table.leader()) is not None and core.applied_placed.index > 0)
+    assert table.run(10.0, lambda: (core := table.leader()) is not None and core.applied_membership.index > 0)
     leader = table.leader()
     assert leader is not None
     if leader.node_id == "n3":
@@ -84,15 +84,15 @@ def test_an_uncommitted_founding_entry_holds_up_no_birth(seed: int) -> None:
     leader = table.leader()
     assert leader is not None
     met = {leader.node_id: leader.introduction(), **leader.introductions}
-    leader.guard.engine.propose(encode_entry(pinned(leader.journal.placed.configuration, met, "f" * 32)))
+    leader.guard.engine.propose(encode_entry(pinned(leader.journal.membership.configuration, met, "f" * 32)))
     leader.guard.engine.tick()
-    table.seats[leader.node_id].flush()
+    table.nodes[leader.node_id].flush()
     lose(table)
-    assert disk_of(table, leader.node_id).placed.configuration.founded
+    assert disk_of(table, leader.node_id).membership.configuration.founded
     assert [disk_of(table, id_).last_index for id_ in table.followers(leader)] == [1, 1]
     everybody_starts(table)
     table.crash(random.Random(seed).choice(table.ids))
-    assert table.run(5.0, lambda: (new := table.leader()) is not None and new.applied_placed.index > 0)
+    assert table.run(5.0, lambda: (new := table.leader()) is not None and new.applied_membership.index > 0)
 
 
 def test_an_empty_disk_acknowledges_nothing_that_was_not_founded_without_it() -> None:
@@ -101,7 +101,7 @@ def test_an_empty_disk_acknowledges_nothing_that_was_not_founded_without_it() ->
     table.run(2.0)
     table.crash("n3")
     table.wipe("n3")
-    core = table.seats["n3"].boot()
+    core = table.nodes["n3"].boot()
     core.introduced("n1", Introduction("n1", "disk of n1", "", 0, "n1:7000"))
     entries = [(b"\x01", 2, 9)]
     core.receive("n1", m.AppendEntries(9, 1, 1, 1, 0, entries))
@@ -125,7 +125,7 @@ def test_members_that_joined_later_tell_those_of_cluster_yml() -> None:
         table.wipe(node_id)
     table.blocked.clear()
     for node_id in ("n1", "n2", "n3"):
-        table.seats[node_id].boot()
+        table.nodes[node_id].boot()
     table.run(5.0)
     assert not any(core.guard.leading for core in table.cores())
 
@@ -152,11 +152,11 @@ def test_a_restarted_member_knows_what_is_committed(guarded: bool, monkeypatch: 
     assert not guarded or journal.last_index - 1 <= journal.commit_index <= journal.last_index
     table.crash("n2")
     table.isolate("n2")
-    core = table.seats["n2"].boot()
+    core = table.nodes["n2"].boot()
     table.run(0.1)
     assert core.applied_index == journal.commit_index
     assert ("user6" in core.state.accounts.users) == guarded
     stranger = m.AppendEntries(9, 1, 1, 1, 0, [(b"\x01", 2, 9)])
     table.deliver(("n1", "n2", stranger))
-    assert ("which is committed here" in table.seats["n2"].failed) == guarded
+    assert ("which is committed here" in table.nodes["n2"].failed) == guarded
     assert guarded or core.journal.last_index == 2, "the control: what was committed is gone"

@@ -34,9 +34,8 @@ def behind(table: Table) -> tuple[Core, str]:
     leader = table.born("n1")
     table.isolate("n3")
     for number in range(ENTRIES):
-        table.execute(
-            "n1", 100 + number, register(f"u{number}", "x" * ENTRY)
-        )  # refused, and in the log all the same
+        # refused, and in the log all the same
+        table.execute("n1", 100 + number, register(f"u{number}", "x" * ENTRY))
     assert leader.journal.size_bytes > 10 * WINDOW
     return leader, "n3"
 
@@ -182,7 +181,7 @@ def test_leadership_can_be_transferred_to_a_throttled_follower(throttled: tuple[
     """Although clients go on writing."""
     table, leader, lagging = throttled
     for number in range(1_000, 1_040):
-        table.seats["n1"].execute(number, register(f"u{number}"))
+        table.nodes["n1"].execute(number, register(f"u{number}"))
         table.run(0.05)
         if number == 1_010:
             assert lagging.applied_index < ENTRIES / 2

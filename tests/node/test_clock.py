@@ -30,13 +30,13 @@ def test_a_leap_that_no_absence_explains_is_refused(wrong: tuple[str, ...]) -> N
     leader = table.leader()
     assert leader is not None
     assert "7168 days ahead of the log" in leader.alarm
-    seat = table.seats[leader.node_id]
-    assert seat.execute(50, register("ann"), timeout_seconds=60.0)
+    node = table.nodes[leader.node_id]
+    assert node.execute(50, register("ann"), timeout_seconds=60.0)
     table.run(3.0)
     assert leader.state.now_ms - before_ms < 10_000
-    assert 50 not in seat.answers
+    assert 50 not in node.answers
     ahead(table, 0, *wrong)
-    assert table.run(5.0, lambda: 50 in seat.answers)
+    assert table.run(5.0, lambda: 50 in node.answers)
     assert leader.alarm == ""
 
 

@@ -61,9 +61,8 @@ def test_no_collection_walks_a_state_that_has_grown(walked: Walked) -> None:
                 envelope(k, register(f"u{k}"), scope=f"s{k}") for k in range(index * 100, index * 100 + 100)
             ]
             state.apply(index, encode_batch(NOW_MS, batch))
-        assert (
-            gc.get_freeze_count() - frozen_before > 2 * MOST_WALKED
-        )  # it has grown by more than one may walk
+        # it has grown by more than one may walk
+        assert gc.get_freeze_count() - frozen_before > 2 * MOST_WALKED
         assert 0 < walked.most < MOST_WALKED
         assert collector.freezes < 20
 

@@ -37,7 +37,7 @@ def change_row(core: Core, password_hash: str = "changed") -> None:
 
 def register_some(table: Table, through: str, first: int = 0) -> None:
     for number in range(first, first + EVERY):
-        table.seats[through].execute(200 + number, register(f"user{number}"), 5.0)
+        table.nodes[through].execute(200 + number, register(f"user{number}"), 5.0)
         table.run(0.3)
     table.run(1.0)
 
@@ -54,7 +54,7 @@ def test_a_member_with_a_changed_row_stops(
     assert len({core.state.digest for core in table.cores()}) == 1
     register_some(table, right[0])
     for node_id in wrong:
-        assert "differs from a majority's" in table.seats[node_id].failed
+        assert "differs from a majority's" in table.nodes[node_id].failed
     assert [core.node_id for core in table.cores()] == right
     assert not any(core.alarm for core in table.cores())
     assert table.run(10.0, lambda: table.leader() is not None)
@@ -73,7 +73,7 @@ def test_at_rest_a_changed_row_is_found_too(monkeypatch: pytest.MonkeyPatch) -> 
     }
     change_row(table.core("n2"))
     table.run(6.0)
-    assert "differs from a majority's" in table.seats["n2"].failed
+    assert "differs from a majority's" in table.nodes["n2"].failed
     assert table.core("n1").applied_index == index
 
 
@@ -96,7 +96,7 @@ def test_who_was_away_joins_at_the_next_comparison(monkeypatch: pytest.MonkeyPat
     assert table.run(5.0, table.agreed)
     change_row(table.core("n3"))
     register_some(table, "n1", EVERY)
-    assert "differs from a majority's" in table.seats["n3"].failed
+    assert "differs from a majority's" in table.nodes["n3"].failed
 
 
 def test_a_walk_that_takes_long_passes_indexes_over(monkeypatch: pytest.MonkeyPatch) -> None:

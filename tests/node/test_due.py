@@ -30,7 +30,7 @@ def execute(table: Table, leader: Core, request_id: int, command: Command, user:
     scope, session = user or "login", f"s-{user}" if user else ""
     envelope = Envelope(request_id, scope, f"k{request_id}", b"f", 86_400_000, 1 << 50, session, command)
     assert leader.execute(request_id, encode_envelope(envelope), 1.0)
-    answers = table.seats[leader.node_id].answers
+    answers = table.nodes[leader.node_id].answers
     assert table.run(5.0, lambda: request_id in answers)
     assert answers[request_id].ok, answers[request_id]
 

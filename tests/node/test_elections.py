@@ -24,7 +24,7 @@ def campaign(table: Table, node_id: str) -> int:
     """Let one member win its pre-vote, with everybody else standing still; its campaign's term. The requests stay on the wire."""
     for _ in range(300):
         table.now += STEP_SECONDS
-        table.seats[node_id].step()
+        table.nodes[node_id].step()
         for item in [*table.take(m.PreVote, node_id), *table.take(m.PreVoteAnswer, b=node_id)]:
             table.deliver(item)
         for item in table.take(m.PreVoteAnswer, b=node_id):
@@ -77,7 +77,7 @@ def test_a_pre_vote_needs_a_complete_log_and_a_later_term() -> None:
         (journal.last_index, journal.last_term, term + 1, True),
     ):
         table.core(other).receive(one, m.PreVote(asked_term, 5, index, log_term))
-        table.seats[other].flush()
+        table.nodes[other].flush()
         ((_, _, answer),) = table.take(m.PreVoteAnswer, other)
         assert answer == m.PreVoteAnswer(term, 5, granted)
 
@@ -85,10 +85,10 @@ def test_a_pre_vote_needs_a_complete_log_and_a_later_term() -> None:
 def test_answers_to_an_older_pre_vote_do_not_count() -> None:
     """A grant of a round that is over, or one grant told twice, starts no campaign."""
     table = Table(5)
-    seat = table.seats["n1"]
+    node = table.nodes["n1"]
     for _ in range(300):
         table.now += STEP_SECONDS
-        seat.step()
+        node.step()
         if asked := table.take(m.PreVote, "n1"):
             break
     message = asked[0][2]
@@ -97,9 +97,9 @@ def test_answers_to_an_older_pre_vote_do_not_count() -> None:
     twice = m.PreVoteAnswer(0, message.round, True)
     for peer_id, answer in (("n2", stale), ("n3", stale), ("n4", stale), ("n2", twice), ("n2", twice)):
         table.deliver((peer_id, "n1", answer))
-    assert seat.alive.guard.term == 0
+    assert node.alive.guard.term == 0
     table.deliver(("n3", "n1", twice))
-    assert seat.alive.guard.term == 1
+    assert node.alive.guard.term == 1
 
 
 def without_votes(frames: list[bytes]) -> list[bytes]:
@@ -120,10 +120,10 @@ def test_a_vote_survives_a_restart(keep_votes: bool) -> None:
     (request,) = table.take(m.RequestVote, "n1", "n2")
     table.deliver(request)
     assert [message for _, _, message in table.take(m.Vote, "n2", "n1")] == [m.Vote(term)]
-    seat = table.seats["n2"]
+    node = table.nodes["n2"]
     table.crash("n2")
     if not keep_votes:
-        seat.frames = without_votes(seat.frames)
+        node.frames = without_votes(node.frames)
     core = table.restart("n2")
     assert core.guard.term == (term if keep_votes else 0)
     table.deliver(("n3", "n2", m.RequestVote(term, 100, term - 1)))
@@ -174,7 +174,7 @@ def _campaigns_by_itself(core: Core) -> None:
     """The library as it is: it sees its peers and starts elections by its own timer."""
     for peer_id in core.others:
         core.guard.engine.show(peer_id)
-    core.elections.settle_sight = lambda: None  # type: ignore[method-assign]
+    core.elections.sync_visible_peers = lambda: None  # type: ignore[method-assign]
 
 
 @pytest.mark.parametrize("guarded", [True, False])
@@ -326,12 +326,12 @@ def test_handing_over() -> None:
     others = table.followers(leader)
     leader.draining = True
     for number, node_id in enumerate(table.ids):
-        assert table.seats[node_id].execute(100 + number, register(f"user{number}"))
+        assert table.nodes[node_id].execute(100 + number, register(f"user{number}"))
     began = table.now
 
     def handed_over() -> bool:
         leader.transfer_leadership()
-        table.seats[leader.node_id].step()
+        table.nodes[leader.node_id].step()
         return not leader.guard.leading
 
     assert table.run(2.0, handed_over)
@@ -341,9 +341,9 @@ def test_handing_over() -> None:
     assert current is not None
     assert current.node_id in others
     assert table.run(
-        3.0, lambda: all(seat.answers.keys() >= {100 + n} for n, seat in enumerate(table.seats.values()))
+        3.0, lambda: all(node.answers.keys() >= {100 + n} for n, node in enumerate(table.nodes.values()))
     )
-    assert all(outcome.ok for seat in table.seats.values() for outcome in seat.answers.values())
+    assert all(outcome.ok for node in table.nodes.values() for outcome in node.answers.values())
 
 
 def test_leadership_is_offered_to_one_at_a_time() -> None:
@@ -357,7 +357,7 @@ def test_leadership_is_offered_to_one_at_a_time() -> None:
     for answer in [item for item in table.held if isinstance(item[2], m.AppendAnswer)]:
         table.deliver(answer)
         assert leader.transfer_leadership()
-        table.seats[leader.node_id].step()
+        table.nodes[leader.node_id].step()
     asked = [item for item in table.held if isinstance(item[2], m.TimeoutNow)]
     assert len(asked) >= 4, "again and again"
     assert len({peer_id for _, peer_id, _ in asked}) == 1
@@ -374,13 +374,13 @@ def test_who_does_not_take_leadership_over_is_passed_over() -> None:
     table.run(0.5)
     table.hold = lambda _a, _b, message: isinstance(message, m.TimeoutNow)
     assert leader.transfer_leadership()
-    table.seats[leader.node_id].step()
+    table.nodes[leader.node_id].step()
     ((_, deaf, _),) = table.held
     table.hold = lambda _a, b, message: b == deaf and isinstance(message, m.TimeoutNow)
 
     def handed_over() -> bool:
         leader.transfer_leadership()
-        table.seats[leader.node_id].step()
+        table.nodes[leader.node_id].step()
         return not leader.guard.leading
 
     assert table.run(0.5, handed_over)
@@ -396,7 +396,7 @@ def test_leadership_is_not_handed_to_who_lacks_entries() -> None:
     leader = table.born()
     table.isolate(leader.node_id)
     leader.guard.engine.propose(b"junk")
-    table.seats[leader.node_id].step()
+    table.nodes[leader.node_id].step()
     assert not leader.transfer_leadership()
     assert not table.core(table.followers(leader)[0]).transfer_leadership(), (
         "a follower has nothing to hand over"
@@ -444,16 +444,16 @@ def test_a_leader_with_a_wrong_clock_hands_over_under_load(members: int) -> None
     table.skew_ms[first.node_id] = 120_000
     asked = 0
     for _ in range(400):
-        for node_id, seat in table.seats.items():
+        for node_id, node in table.nodes.items():
             asked += 1
-            assert seat.execute(1_000 + asked, register(f"{node_id}-{asked}"), timeout_seconds=1.0)
+            assert node.execute(1_000 + asked, register(f"{node_id}-{asked}"), timeout_seconds=1.0)
         table.run(0.01)
         if not first.guard.leading:
             break
     assert not first.guard.leading
     table.run(3.0)
-    assert not any(seat.failures for seat in table.seats.values())
-    assert sum(len(seat.answers) for seat in table.seats.values()) == asked + 1  # and the birth
+    assert not any(node.failures for node in table.nodes.values())
+    assert sum(len(node.answers) for node in table.nodes.values()) == asked + 1  # and the birth
     assert not first.draining
 
 

@@ -31,7 +31,7 @@ def disk(request: pytest.FixtureRequest, tmp_path: Path) -> Disk:
 
 def identified(
     disk: Disk, named: ConfigurationAt = BIRTH, node_id: str = "n1", cluster: str = "desks"
-) -> data_directory.Identity:
+) -> data_directory.DiskIdentity:
     return data_directory.read_identity(disk, cluster, node_id, named)
 
 
@@ -99,7 +99,7 @@ def test_a_joining_member_keeps_the_configuration_that_it_was_given(disk: Disk) 
     assert first.known_index == 70
     assert identified(disk, ConfigurationAt(90, BIRTH.configuration)) == first == identified(disk)
     opened = data_directory.open_storage(disk, first, SEGMENT_BYTES)
-    assert opened.journal.placed == ConfigurationAt(70, FOUNDED)
+    assert opened.journal.membership == ConfigurationAt(70, FOUNDED)
     assert data_directory.check_members(opened, first, ConfigurationAt(90, BIRTH.configuration)) == ""
 
 
@@ -147,4 +147,4 @@ def test_members_may_move_before_the_log_names_them(disk: Disk) -> None:
     moved = cluster_yml("n1", "n2", "n3", raft_port=7001)
     again = identified(disk, moved)
     assert (again.incarnation, again.birth) == (first.incarnation, moved)
-    assert data_directory.open_storage(disk, again, SEGMENT_BYTES).journal.placed == moved
+    assert data_directory.open_storage(disk, again, SEGMENT_BYTES).journal.membership == moved

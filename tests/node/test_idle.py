@@ -18,7 +18,7 @@ __all__ = ["real_clock_afterwards"]
 def test_a_read_needs_no_tick(members: int) -> None:
     table = Table(members)
     table.born()
-    for seat in table.seats.values():
+    for seat in table.nodes.values():
         assert seat.alive.is_idle()
         seat.alive.read(1)
         seat.step()

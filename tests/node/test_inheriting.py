@@ -23,14 +23,14 @@ def test_a_used_key_answers_its_own_request_alone() -> None:
     """The snapshot holds the outcome under the key: it belongs to the request with that fingerprint, here as in the log."""
     table = Table()
     leader_id, away = behind(table)
-    seat = table.seats[away]
+    node = table.nodes[away]
     for request_id, command, fingerprint in ((98, register("ann"), b"f"), (99, register("bob"), b"other")):
         data = envelope(request_id, command, key="k", fingerprint=fingerprint)
-        assert seat.alive.execute(request_id, data, 5.0)
+        assert node.alive.execute(request_id, data, 5.0)
     snapshot_into(table, away, table.core(leader_id))
-    seat.step()
-    assert seat.answers[98] == table.seats[leader_id].answers[5]
-    assert seat.answers[99].code == "key-reused"
+    node.step()
+    assert node.answers[98] == table.nodes[leader_id].answers[5]
+    assert node.answers[99].code == "key-reused"
 
 
 @pytest.mark.parametrize("guarded", [True, False])
@@ -47,10 +47,10 @@ def test_what_may_have_been_carried_out_ends_unknown(guarded: bool, monkeypatch:
     leader_id, away = behind(table)
     table.links.add((away, leader_id))
     table.hold = lambda _a, b, _message: b == away
-    seat = table.seats[away]
-    assert seat.execute(99, register("bob"), timeout_seconds=1.0)
+    node = table.nodes[away]
+    assert node.execute(99, register("bob"), timeout_seconds=1.0)
     snapshot = table.core(leader_id)
     snapshot_into(table, away, snapshot)
     table.crash(leader_id)
     table.run(2.0)
-    assert seat.failures == {99: "unknown" if guarded else "unavailable"}
+    assert node.failures == {99: "unknown" if guarded else "unavailable"}

@@ -313,7 +313,7 @@ async def test_members_whose_disks_fill_together_go_on_without_growing(
     """What would grow is refused on all of them, and a snapshot in words; with room they come back by themselves."""
     free_bytes = 1 << 40
     monkeypatch.setattr(disk_module.RealDisk, "free_bytes", lambda _: free_bytes)
-    monkeypatch.setattr(pipeline_module, "LOOK_SECONDS", 0.02)
+    monkeypatch.setattr(pipeline_module, "MEASURE_SECONDS", 0.02)
     await trio.start()
     await trio.born()
     await trio.equal()

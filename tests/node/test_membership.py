@@ -45,7 +45,7 @@ def ask(table: Table, kind: ChangeKind, member_id: str, through: str = "n1", sec
 
 
 def voters(core: Core) -> tuple[str, ...]:
-    return core.journal.placed.configuration.voters
+    return core.journal.membership.configuration.voters
 
 
 def joined(table: Table, member_id: str, *, wants_vote: bool = True) -> Core:
@@ -62,14 +62,14 @@ def joined(table: Table, member_id: str, *, wants_vote: bool = True) -> Core:
 def test_the_first_leader_writes_down_whose_disks_they_are() -> None:
     """Before anything that a client asked for, and with all voters, when all have come."""
     table, leader = founded()
-    placed = leader.applied_placed
+    placed = leader.applied_membership
     assert placed.configuration.founded
     assert [member.incarnation for member in placed.configuration.members] == [
         f"disk of n{n}" for n in (1, 2, 3)
     ]
     first = next(entry for entry in leader.journal.entries if entry[0][:2] not in (b"\x01", b"\x00\xc1"))
     assert placed.index < first[1]
-    assert {core.applied_placed for core in table.cores()} == {placed}
+    assert {core.applied_membership for core in table.cores()} == {placed}
 
 
 def test_a_voter_that_went_before_it_was_met_is_written_down_when_it_comes() -> None:
@@ -77,16 +77,18 @@ def test_a_voter_that_went_before_it_was_met_is_written_down_when_it_comes() -> 
     table = Table(3)
     table.tending = True
     for core in table.cores():
-        core.changes._look_at = table.now + 2.0  # nobody founds before n3 is gone
+        core.changes._poll_at = table.now + 2.0  # nobody founds before n3 is gone
     leader = table.elect("n1")
     table.crash("n3")
     for core in table.cores():
         del core.introductions["n3"]  # as if it had never been here
     assert table.execute("n1", 4, BIRTH).ok
-    assert leader.journal.placed.configuration.by_id["n3"].incarnation == ""
+    assert leader.journal.membership.configuration.by_id["n3"].incarnation == ""
     assert not leader.counts("n3")
     table.restart("n3")
-    assert table.run(3.0, lambda: leader.applied_placed.configuration.by_id["n3"].incarnation == "disk of n3")
+    assert table.run(
+        3.0, lambda: leader.applied_membership.configuration.by_id["n3"].incarnation == "disk of n3"
+    )
     assert table.run(2.0, table.agreed)
     table.crash("n2")
     assert table.execute("n1", 5, register("one")).ok, "the late voter counts"
@@ -114,7 +116,7 @@ def test_a_replaced_and_a_wiped_disk_do_not_begin_an_empty_cluster() -> None:
     table.wipe("n1")
     table.isolate("n2")
     for node_id in ("n1", "n3"):
-        table.seats[node_id].boot()
+        table.nodes[node_id].boot()
     table.blocked -= {("n1", "n3"), ("n3", "n1")}
     assert not table.run(
         5.0, lambda: any(core.guard.leading for core in table.cores() if core.node_id != "n2")
@@ -135,15 +137,15 @@ def test_who_has_not_heard_that_it_votes_elects_all_the_same() -> None:
 def test_two_wiped_of_three_do_not_found_the_cluster_anew() -> None:
     """The third tells them: they stop, and nothing that was acknowledged is replaced by an empty cluster."""
     table, leader = founded()
-    founding = leader.applied_placed.configuration.founding
+    founding = leader.applied_membership.configuration.founding
     for node_id in ("n2", "n3"):
         table.crash(node_id)
         table.wipe(node_id)
     for node_id in ("n2", "n3"):
         table.restart(node_id)
-    assert table.run(3.0, lambda: all(table.seats[node_id].core is None for node_id in ("n2", "n3")))
-    assert "another disk" in table.seats["n2"].failed
-    assert table.core("n1").applied_placed.configuration.founding == founding
+    assert table.run(3.0, lambda: all(table.nodes[node_id].core is None for node_id in ("n2", "n3")))
+    assert "another disk" in table.nodes["n2"].failed
+    assert table.core("n1").applied_membership.configuration.founding == founding
 
 
 # One wiped member.
@@ -156,8 +158,8 @@ def test_a_wiped_member_is_refused_and_stops_until_it_is_replaced() -> None:
     table.crash("n3")
     table.wipe("n3")
     table.restart("n3")
-    assert table.run(3.0, lambda: table.seats["n3"].core is None)
-    assert "cluster replace n3" in table.seats["n3"].failed
+    assert table.run(3.0, lambda: table.nodes["n3"].core is None)
+    assert "cluster replace n3" in table.nodes["n3"].failed
     assert not any(leader == "n3" for leader in table.leaders.values())
     assert ask(table, "replace", "n3") == ""
     assert voters(table.core("n1")) == ("n1", "n2")
@@ -174,9 +176,9 @@ def test_a_disk_that_was_given_up_does_not_take_its_seat_again() -> None:
     assert "n3" in leader.present, "nobody has noticed that the connection is gone"
     assert ask(table, "replace", "n3") == ""
     table.heal()
-    assert table.run(3.0, lambda: table.seats["n3"].core is None)
-    assert "another disk" in table.seats["n3"].failed
-    assert leader.journal.placed.configuration.by_id["n3"].incarnation == ""
+    assert table.run(3.0, lambda: table.nodes["n3"].core is None)
+    assert "another disk" in table.nodes["n3"].failed
+    assert leader.journal.membership.configuration.by_id["n3"].incarnation == ""
     table.wipe("n3")
     table.restart("n3")
     assert table.run(5.0, lambda: voters(leader) == ("n1", "n2", "n3"))
@@ -217,7 +219,7 @@ def test_a_replacement_that_is_asked_for_again_spares_the_new_disk() -> None:
     table.crash("n3")
     table.run(2.0)
     assert table.change("n1", lost).code == ""
-    assert leader.journal.placed.configuration.by_id["n3"].incarnation == "disk of n3 again"
+    assert leader.journal.membership.configuration.by_id["n3"].incarnation == "disk of n3 again"
 
 
 def test_a_vote_and_a_copy_of_another_disk_do_not_count() -> None:
@@ -228,7 +230,7 @@ def test_a_vote_and_a_copy_of_another_disk_do_not_count() -> None:
     impostor = leader.introduction()
     leader.introduced("n3", type(impostor)("n3", "another disk", "", 0, "n3:7000"))
     table.isolate("n1")
-    assert table.seats["n1"].execute(9, register("two"))
+    assert table.nodes["n1"].execute(9, register("two"))
     table.run(0.1)
     index = leader.journal.last_index
     commit = leader.guard.commit_index
@@ -237,7 +239,7 @@ def test_a_vote_and_a_copy_of_another_disk_do_not_count() -> None:
         leader.receive(
             "n3", m.AppendAnswer(leader.guard.term, sequence, index + 1, reset=False, success=True)
         )
-        table.seats["n1"].step()
+        table.nodes["n1"].step()
     assert leader.guard.commit_index == commit
     assert other is table.core("n2")
 
@@ -250,7 +252,7 @@ def test_a_newcomer_is_not_stopped_by_one_who_lags_behind() -> None:
     assert ask(table, "replace", "n5") == ""
     table.wipe("n5")
     stale = table.core("n4")
-    core = table.seats["n5"].boot()
+    core = table.nodes["n5"].boot()
     table.heal()
     table.cut(("n1", "n4"), ("n2", "n4"), ("n3", "n4"))
     assert stale.judge(core.introduction()).code == "other-disk"
@@ -271,9 +273,9 @@ def test_one_who_has_it_in_its_log_outweighs_one_who_lags_behind() -> None:
     table.crash("n5")
     assert ask(table, "replace", "n5") == ""
     table.wipe("n5")
-    core = table.seats["n5"].boot()
-    newest = table.core("n1").journal.placed
-    stale = table.core("n4").applied_placed
+    core = table.nodes["n5"].boot()
+    newest = table.core("n1").journal.membership
+    stale = table.core("n4").applied_membership
     assert newest.index > stale.index
     behind = judge(stale, stale, core.introduction())
     assert (behind.code, behind.final, behind.index) == ("other-disk", True, stale.index)
@@ -307,9 +309,9 @@ def test_three_become_five_and_three_again() -> None:
     assert table.run(5.0, table.agreed)
     for member_id in ("n4", "n5"):
         assert ask(table, "remove", member_id) == ""
-        seat = table.seats[member_id]
-        assert table.run(5.0, lambda seat=seat: seat.core is None)  # type: ignore[misc]  # a bound default
-        assert "was removed" in table.seats[member_id].failed
+        node = table.nodes[member_id]
+        assert table.run(5.0, lambda node=node: node.core is None)  # type: ignore[misc]  # a bound default
+        assert "was removed" in table.nodes[member_id].failed
     assert voters(table.core("n1")) == ("n1", "n2", "n3")
     assert table.execute("n2", 21, register("three again")).ok
 
@@ -323,7 +325,7 @@ def test_a_learner_follows_and_does_not_count() -> None:
     for node_id in table.followers(leader):
         if node_id != "n4":
             table.crash(node_id)
-    assert table.seats["n1"].execute(9, register("alone"))
+    assert table.nodes["n1"].execute(9, register("alone"))
     table.run(0.5)
     assert learner.journal.last_index == leader.journal.last_index
     assert leader.guard.commit_index < leader.journal.last_index
@@ -335,11 +337,11 @@ def test_a_learner_follows_and_does_not_count() -> None:
 def test_a_learner_serves_linearizable_reads_and_forwards_writes() -> None:
     table, _ = founded()
     joined(table, "n4", wants_vote=False)
-    seat = table.seats["n4"]
+    node = table.nodes["n4"]
     assert table.execute("n4", 9, register("through a learner")).ok
-    seat.alive.read(1)
-    assert table.run(1.0, lambda: 1 in seat.reads)
-    assert seat.reads[1] >= seat.answers[9].index
+    node.alive.read(1)
+    assert table.run(1.0, lambda: 1 in node.reads)
+    assert node.reads[1] >= node.answers[9].index
 
 
 def test_a_learner_is_not_promoted_before_it_has_caught_up() -> None:
@@ -364,8 +366,8 @@ def test_a_learner_is_not_promoted_before_it_has_caught_up() -> None:
 def test_the_leader_hands_over_before_it_is_removed() -> None:
     table, leader = founded()
     assert ask(table, "remove", leader.node_id, through="n2") == ""
-    assert table.run(3.0, lambda: table.seats["n1"].core is None)
-    assert "was removed" in table.seats["n1"].failed
+    assert table.run(3.0, lambda: table.nodes["n1"].core is None)
+    assert "was removed" in table.nodes["n1"].failed
     assert voters(table.core("n2")) == ("n2", "n3")
     assert table.execute("n3", 9, register("goes on")).ok
 
@@ -386,8 +388,8 @@ def test_a_removed_member_cannot_come_back_by_itself() -> None:
     table.run(2.0)
     assert ask(table, "remove", "n3") == ""
     table.restart("n3")
-    assert table.run(3.0, lambda: table.seats["n3"].core is None)
-    assert "was removed" in table.seats["n3"].failed
+    assert table.run(3.0, lambda: table.nodes["n3"].core is None)
+    assert "was removed" in table.nodes["n3"].failed
 
 
 def test_a_removed_member_that_is_added_again_goes_on_with_its_disk() -> None:
@@ -403,7 +405,7 @@ def test_a_removed_member_that_is_added_again_goes_on_with_its_disk() -> None:
     assert core.journal.last_index > 1, "the old disk"
     assert table.run(5.0, lambda: voters(leader) == ("n1", "n2", "n3") and table.agreed())
     assert "ann" in core.state.accounts.users
-    assert leader.journal.placed.configuration.by_id["n3"].incarnation == core.incarnation
+    assert leader.journal.membership.configuration.by_id["n3"].incarnation == core.incarnation
 
 
 def test_an_unknown_member_and_its_like_are_refused() -> None:
@@ -422,27 +424,27 @@ def test_a_second_change_waits_for_the_first() -> None:
     """H13: two at once let two majorities exist that do not meet."""
     table, leader = founded(5)
     table.isolate("n1")
-    seat = table.seats["n1"]
+    node = table.nodes["n1"]
     leader.change(1, Change("remove", "n5"))
     leader.change(2, Change("remove", "n4"))
-    seat.flush()
+    node.flush()
     leader.change(3, Change("remove", "n5"))  # to say that it is gone would be to tell what may yet be undone
-    seat.flush()
-    assert [seat.changes[number].code for number in (2, 3)] == ["change-pending"] * 2
+    node.flush()
+    assert [node.changes[number].code for number in (2, 3)] == ["change-pending"] * 2
     assert voters(leader) == ("n1", "n2", "n3", "n4")
 
 
 def test_a_change_that_finds_its_leader_gone_is_not_called_done() -> None:
     """The tick that would have put it into the log noticed that leadership is gone (CheckQuorum): it is nowhere."""
     table, leader = founded()
-    before = leader.journal.placed
+    before = leader.journal.membership
     table.isolate("n1")
     table.now += 1.2  # nothing was heard for that long, and nobody has looked yet
     assert leader.guard.leading
     leader.change(1, Change("remove", "n3"))
-    table.seats["n1"].flush()
-    assert leader.journal.placed == before
-    assert table.seats["n1"].changes[1].code == "not-leader"
+    table.nodes["n1"].flush()
+    assert leader.journal.membership == before
+    assert table.nodes["n1"].changes[1].code == "not-leader"
 
 
 def test_a_fresh_leader_changes_nothing_before_an_entry_of_its_own() -> None:
@@ -455,8 +457,8 @@ def test_a_fresh_leader_changes_nothing_before_an_entry_of_its_own() -> None:
     assert new is not None
     assert not new.own_term_applied()
     new.change(1, Change("remove", "n1"))
-    table.seats[new.node_id].flush()
-    assert table.seats[new.node_id].changes[1].code == "not-leader"
+    table.nodes[new.node_id].flush()
+    assert table.nodes[new.node_id].changes[1].code == "not-leader"
 
 
 def test_a_configuration_that_is_undone_does_not_count_any_more() -> None:
@@ -464,7 +466,7 @@ def test_a_configuration_that_is_undone_does_not_count_any_more() -> None:
     table, old = founded()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
-    table.seats["n1"].flush()
+    table.nodes["n1"].flush()
     assert voters(old) == ("n1", "n2")
     assert table.run(3.0, lambda: (new := table.leader()) is not None and new is not old)
     assert table.execute("n2", 9, register("meanwhile")).ok
@@ -472,7 +474,7 @@ def test_a_configuration_that_is_undone_does_not_count_any_more() -> None:
     assert table.run(3.0, table.agreed)
     assert voters(old) == ("n1", "n2", "n3")
     assert sorted(node.id for node in old.guard.engine.otherNodes) == ["n2", "n3"]
-    assert table.seats["n1"].changes[1].code == "not-leader"
+    assert table.nodes["n1"].changes[1].code == "not-leader"
 
 
 def test_an_undone_removal_does_not_shut_out_the_leader_it_names() -> None:
@@ -480,7 +482,7 @@ def test_an_undone_removal_does_not_shut_out_the_leader_it_names() -> None:
     table, old = founded()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
-    table.seats["n1"].flush()
+    table.nodes["n1"].flush()
     table.crash("n2")
     table.restart("n2")
     table.cut(("n1", "n2"), ("n2", "n1"))
@@ -501,7 +503,7 @@ def test_a_restart_with_an_uncommitted_configuration(survives: bool) -> None:
     table, old = founded()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
-    table.seats["n1"].flush()
+    table.nodes["n1"].flush()
     table.crash("n1")
     if survives:
         table.crash("n2")
@@ -516,7 +518,10 @@ def test_a_restart_with_an_uncommitted_configuration(survives: bool) -> None:
         table.restart("n2")
         assert table.run(
             3.0,
-            lambda: voters(table.core("n2")) == ("n1", "n2") and again.applied_placed == again.journal.placed,
+            lambda: (
+                voters(table.core("n2")) == ("n1", "n2")
+                and again.applied_membership == again.journal.membership
+            ),
         )
     else:
         table.heal()
@@ -550,7 +555,7 @@ def test_a_replaced_member_that_lives_gets_no_entry_before_its_seat_is_committed
     leader.change(1, Change("replace", "n3"))
     table.heal()
     table.run(1.0)
-    assert leader.journal.placed.configuration.by_id["n3"].incarnation == ""
+    assert leader.journal.membership.configuration.by_id["n3"].incarnation == ""
     assert table.core("n3").journal.last_index < leader.journal.last_index
     table.crash("n1")
     table.hold = lambda *_: False
@@ -595,9 +600,9 @@ def test_a_snapshot_of_the_past_holds_the_configuration_of_the_past() -> None:
     applied = leader.applied_index
     table.isolate("n1")
     leader.change(1, Change("remove", "n3"))
-    assert leader.journal.placed_at(applied).configuration.voters == ("n1", "n2", "n3")
-    assert leader.journal.placed.configuration.voters == ("n1", "n2")
-    assert leader.journal.placed_at(applied) == leader.applied_placed
+    assert leader.journal.membership_at(applied).configuration.voters == ("n1", "n2", "n3")
+    assert leader.journal.membership.configuration.voters == ("n1", "n2")
+    assert leader.journal.membership_at(applied) == leader.applied_membership
 
 
 def test_a_member_with_a_newer_configuration_is_let_in_by_one_who_lags() -> None:
@@ -608,9 +613,9 @@ def test_a_member_with_a_newer_configuration_is_let_in_by_one_who_lags() -> None
     joined_core = table.join("n4", "n1")
     assert table.run(5.0, lambda: "n4" in voters(joined_core))
     stale = table.core("n3")
-    assert "n4" not in stale.journal.placed.configuration.by_id
+    assert "n4" not in stale.journal.membership.configuration.by_id
     assert stale.judge(joined_core.introduction()).code == ""
-    assert isinstance(stale.journal.placed, ConfigurationAt)
+    assert isinstance(stale.journal.membership, ConfigurationAt)
 
 
 def test_a_follower_refuses_late_and_only_by_news() -> None:

@@ -1,4 +1,4 @@
-"""The outbox on a loop: attempts end in time, a courier that breaks ends nothing, and who leads no more lets go."""
+"""The outbox on a loop: attempts end in time, a transport that breaks ends nothing, and who leads no more lets go."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class FakeGround:
     def __init__(self, world: World) -> None:
         self.world = world
         self.state = world.state
-        self.tells = True
+        self.is_active_leader = True
 
     def now_ms(self) -> int:
         return self.world.now_ms
@@ -37,7 +37,7 @@ class FakeGround:
         return self.state.index
 
 
-class FakeCourier:
+class FakeTransport:
     """Hangs at first, breaks then, and takes everything from the third attempt on."""
 
     def __init__(self) -> None:
@@ -61,30 +61,30 @@ class FakeCourier:
 
 async def test_attempts_end_and_what_fails_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(outbox_runner, "DELIVERY_SECONDS", 0.05)
-    monkeypatch.setattr(outbox_runner, "LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(outbox_runner, "POLL_SECONDS", 0.01)
     world = with_hooks("hook")
     places = [book(world), book(world)]
-    ground, courier = FakeGround(world), FakeCourier()
-    task = asyncio.create_task(OutboxRunner(ground, {"webhook": courier}, "demo", random.Random(1)).run())
+    ground, transport = FakeGround(world), FakeTransport()
+    task = asyncio.create_task(OutboxRunner(ground, {"webhook": transport}, "demo", random.Random(1)).run())
     try:
         async with asyncio.timeout(SOON_SECONDS):
-            while len(courier.taken) < 2:
+            while len(transport.taken) < 2:
                 world.now_ms += 1_000
                 await asyncio.sleep(0.01)
-            ground.tells = False
-            while not courier.closed:  # noqa: ASYNC110 - the runner tells nobody
+            ground.is_active_leader = False
+            while not transport.closed:  # noqa: ASYNC110 - the runner tells nobody
                 await asyncio.sleep(0.01)
     finally:
         task.cancel()
         with contextlib.suppress(asyncio.CancelledError):
             await task
-    assert sorted(courier.taken) == places
-    assert courier.attempts == 4
+    assert sorted(transport.taken) == places
+    assert transport.attempts == 4
 
 
 async def test_a_task_that_dies_leaves_no_sink_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
     """The command that moves a cursor fails in a way that nobody foresaw: the outbox begins anew, and goes on from the replicated cursor."""
-    monkeypatch.setattr(outbox_runner, "LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(outbox_runner, "POLL_SECONDS", 0.01)
     monkeypatch.setattr(outbox_runner, "BEGIN_ANEW_SECONDS", 0.01)
     world = with_hooks("hook")
     places = [book(world), book(world)]
@@ -98,9 +98,9 @@ async def test_a_task_that_dies_leaves_no_sink_waiting(monkeypatch: pytest.Monke
                 raise ValueError("over the limit")
             return await super().execute(command, **arguments)
 
-    ground, courier = Defective(world), FakeCourier()
-    courier.attempts = 2  # it works
-    runner = OutboxRunner(ground, {"webhook": courier}, "demo", random.Random(1))
+    ground, transport = Defective(world), FakeTransport()
+    transport.attempts = 2  # it works
+    runner = OutboxRunner(ground, {"webhook": transport}, "demo", random.Random(1))
     task = asyncio.create_task(runner.run())
     try:
         async with asyncio.timeout(SOON_SECONDS):
@@ -112,4 +112,4 @@ async def test_a_task_that_dies_leaves_no_sink_waiting(monkeypatch: pytest.Monke
         with contextlib.suppress(asyncio.CancelledError):
             await task
     assert ground.failed
-    assert set(courier.taken) == set(places)
+    assert set(transport.taken) == set(places)

@@ -29,9 +29,9 @@ from deskraft.node.transport.handshake import (
     MAX_HELLO_BYTES,
     Listener,
     Party,
-    StrangerError,
+    UnauthenticatedPeerError,
 )
-from deskraft.node.transport.mesh import MAX_STRANGERS
+from deskraft.node.transport.mesh import MAX_UNAUTHENTICATED
 from scripts.tools.members.mesh import LINES, WELCOME, Net, hello_bytes, said_before_closing, until
 
 
@@ -152,7 +152,7 @@ def test_another_protocol_is_refused_at_once(beginning: bytes) -> None:
     party = Party(
         "desks", "n1", Keyring(LINES[:1]), lambda: Introduction("n1", "", "", 0, ""), lambda _: WELCOME
     )
-    with pytest.raises(StrangerError):
+    with pytest.raises(UnauthenticatedPeerError):
         Listener(party, bytes(32)).received(beginning)
 
 
@@ -222,7 +222,7 @@ async def test_a_recorded_hello_costs_no_memory(net: Net) -> None:
     most = 0
     closed = asyncio.get_running_loop().create_task(said_before_closing(reader))
     while not closed.done():
-        most = max([most, *(len(link._end._buffer) for link in one.mesh._strangers)])
+        most = max([most, *(len(link._end._buffer) for link in one.mesh._unauthenticated)])
         await asyncio.wait([closed], timeout=0.01)
     writer.close()
     assert most < 1 << 20
@@ -260,12 +260,12 @@ async def test_two_hundred_strangers_keep_no_member_out(net: Net) -> None:
     strangers = await asyncio.gather(*(net.stranger() for _ in range(200)))
     two = await net.end("n2")
     more = await asyncio.gather(*(net.stranger() for _ in range(100)))
-    most = len(one.mesh._strangers)
+    most = len(one.mesh._unauthenticated)
     await until(lambda: "n2" in one.up and "n1" in two.up and one.received)
-    assert most <= MAX_STRANGERS
+    assert most <= MAX_UNAUTHENTICATED
     two.send("n1", b"here")
     await until(lambda: one.payloads("n2") == [b"here"])
-    await until(lambda: not one.mesh._strangers)
+    await until(lambda: not one.mesh._unauthenticated)
     assert one.downs == 0
 
     async def said(reader: asyncio.StreamReader) -> bytes:

@@ -21,7 +21,7 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.log import NO_OP, Entry, RaftLog
 from deskraft.node.raft.membership import ConfigurationAt, Introduction, birth
 from deskraft.node.storage import data_directory, snapshot_files
-from deskraft.node.storage.disk_space import LAST_SEGMENTS, LOOK_SECONDS, TELL_AGAIN_SECONDS
+from deskraft.node.storage.disk_space import LAST_SEGMENTS, MEASURE_SECONDS, WARN_AGAIN_SECONDS
 from deskraft.node.storage.disk_watch import LIMITS, Limits
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
 from deskraft.node.storage.wal import frame_size_bytes
@@ -382,7 +382,7 @@ def test_whatever_fails_in_a_turn_ends_the_member(where: str, monkeypatch: pytes
     monkeypatch.setattr(bench.disk if where == "free_bytes" else bench, where, broken)
     monkeypatch.setattr(bench.pipeline, "_snapshot_every_entries", 1)
     bench.sync()
-    bench.now += LOOK_SECONDS
+    bench.now += MEASURE_SECONDS
     bench.append(6, 9, commit_index=9)
     bench.carry_out()
     assert len(bench.failures) == 1
@@ -407,7 +407,7 @@ def test_a_snapshot_does_not_take_the_room_of_the_journal(monkeypatch: pytest.Mo
     monkeypatch.setattr(bench.disk, "free_bytes", lambda: room)
 
     def pass_time_and_append() -> str:
-        bench.now += TELL_AGAIN_SECONDS + 1
+        bench.now += WARN_AGAIN_SECONDS + 1
         first = bench.pipeline.core.journal.last_index + 1
         bench.append(first, first + 5, commit_index=first + 4)
         bench.sync()

@@ -28,7 +28,7 @@ def test_a_question_counts_by_the_newest_configuration() -> None:
     table = Table()
     leader = table.born("n1")
     leader.change(1, Change("remove", "n2"))
-    assert leader.journal.placed.index > leader.guard.commit_index
+    assert leader.journal.membership.index > leader.guard.commit_index
     assert not answers_at_once(table, "n2")
     assert answers_at_once(table, "n3")
 
@@ -45,4 +45,4 @@ def test_the_word_of_another_disk_never_counts() -> None:
     table.run(0.02)
     leader.receive("n2", m.ReadProof(leader.guard.term, leader.leader_reads.rounds))
     leader.introduced("n2", right)
-    assert not table.run(0.3, lambda: 1 in table.seats["n1"].reads)
+    assert not table.run(0.3, lambda: 1 in table.nodes["n1"].reads)

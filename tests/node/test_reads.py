@@ -30,7 +30,7 @@ def test_a_read_anywhere_sees_every_write_acknowledged_before(members: int) -> N
         writer, reader = table.ids[number % members], table.ids[(number + 1) % members]
         assert table.execute(writer, 100 + number, register(f"user{number}")).ok
         table.core(reader).read(number)
-        assert table.run(1.0, lambda: number in table.seats[reader].reads)  # noqa: B023 - called at once
+        assert table.run(1.0, lambda: number in table.nodes[reader].reads)  # noqa: B023 - called at once
         assert f"user{number}" in table.core(reader).state.accounts.users
 
 
@@ -39,15 +39,15 @@ def test_an_answer_to_an_earlier_life_serves_no_read() -> None:
     table = Table()
     leader = table.born()
     one = table.followers(leader)[0]
-    seat = table.seats[one]
+    node = table.nodes[one]
     table.hold = lambda _a, b, message: b == one and isinstance(message, m.ReadAnswer)
     table.core(one).read(1)
     assert table.run(1.0, lambda: bool(table.held))
     late = table.held[0]
     table.break_links(one)
-    seat.core = None
+    node.core = None
     assert table.execute(leader.node_id, 50, register("ann")).ok
-    seat.boot()
+    node.boot()
     table.heal()
     table.connect(one)
     assert table.run(3.0, lambda: table.core(one).applied_index == leader.applied_index)
@@ -55,9 +55,9 @@ def test_an_answer_to_an_earlier_life_serves_no_read() -> None:
     table.core(one).read(2)
     assert table.run(1.0, lambda: bool(table.held))
     table.deliver(late)
-    assert 2 not in seat.reads
+    assert 2 not in node.reads
     table.deliver(table.held[0])
-    assert 2 in seat.reads
+    assert 2 in node.reads
 
 
 def _unproven(core: Core) -> None:
@@ -79,16 +79,16 @@ def test_a_deposed_leader_answers_no_read(guarded: bool) -> None:
     assert table.run(3.0, lambda: any(table.core(node_id).guard.leading for node_id in others))
     assert old.guard.leading, "the moment that matters: two believe that they lead"
     old.read(1)
-    seat = table.seats[old.node_id]
-    seat.step()
-    seat.step()
-    assert (1 not in seat.reads) == guarded
+    node = table.nodes[old.node_id]
+    node.step()
+    node.step()
+    assert (1 not in node.reads) == guarded
     assert table.execute(others[0], 50, register("ann")).ok
     table.run(3.0)
-    assert (1 not in seat.reads) == guarded
+    assert (1 not in node.reads) == guarded
     table.heal()
     if guarded:
-        assert table.run(3.0, lambda: 1 in seat.reads)
+        assert table.run(3.0, lambda: 1 in node.reads)
         assert "ann" in old.state.accounts.users
 
 
@@ -96,19 +96,19 @@ def test_a_leader_that_was_paused_answers_no_read_from_the_past() -> None:
     """It wakes up, believes that it leads, and is asked first thing: the answer waits for what happened meanwhile."""
     table = Table()
     old = table.born()
-    seat = table.seats[old.node_id]
-    seat.core = None  # paused: nothing reaches it and it does nothing
+    node = table.nodes[old.node_id]
+    node.core = None  # paused: nothing reaches it and it does nothing
     others = table.followers(old)
     for node_id in others:
         table.core(node_id).peer_silent(old.node_id)
     assert table.run(3.0, lambda: any(table.core(node_id).own_term_applied() for node_id in others))
     assert table.execute(others[0], 50, register("ann")).ok
-    seat.core = old
+    node.core = old
     assert old.guard.leading
     old.read(1)
-    seat.step()
-    assert 1 not in seat.reads
-    assert table.run(3.0, lambda: 1 in seat.reads)
+    node.step()
+    assert 1 not in node.reads
+    assert table.run(3.0, lambda: 1 in node.reads)
     assert "ann" in old.state.accounts.users
 
 
@@ -126,11 +126,11 @@ def test_a_fresh_leader_answers_nothing_before_its_first_entry_is_applied() -> N
     new.read(1)
     table.core(other).read(2)
     table.run(0.4)
-    assert not table.seats[new.node_id].reads
-    assert not table.seats[other].reads
+    assert not table.nodes[new.node_id].reads
+    assert not table.nodes[other].reads
     assert not new.own_term_applied()
     table.hold = lambda _a, _b, _message: False
-    assert table.run(2.0, lambda: 1 in table.seats[new.node_id].reads and 2 in table.seats[other].reads)
+    assert table.run(2.0, lambda: 1 in table.nodes[new.node_id].reads and 2 in table.nodes[other].reads)
 
 
 def test_many_reads_share_few_rounds() -> None:
@@ -141,7 +141,7 @@ def test_many_reads_share_few_rounds() -> None:
     for token in range(1000):
         for core in table.cores():
             core.read(token)
-    assert table.run(1.0, lambda: all(len(seat.reads) == 1000 for seat in table.seats.values()))
+    assert table.run(1.0, lambda: all(len(node.reads) == 1000 for node in table.nodes.values()))
     assert leader.leader_reads.rounds - rounds <= 4
     about_reads = (m.ReadProbe, m.ReadProof, m.ReadRequest, m.ReadAnswer)
     assert sum(isinstance(message, about_reads) for _, _, _, message in table.log[sent:]) <= 24
@@ -151,22 +151,22 @@ def test_a_read_that_comes_during_a_round_waits_for_the_next() -> None:
     """The round under way may have begun before a write that this read must see."""
     table = Table()
     leader = table.born()
-    seat = table.seats[leader.node_id]
+    node = table.nodes[leader.node_id]
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadProof)
     leader.read(1)
     table.run(0.03)
     assert table.execute(leader.node_id, 50, register("ann")).ok
     leader.read(2)
-    seat.step()
+    node.step()
     first_round = list(table.held)
     table.held.clear()
     for item in first_round:
         table.deliver(item)
-    seat.step()
-    assert 1 in seat.reads
-    assert 2 not in seat.reads
+    node.step()
+    assert 1 in node.reads
+    assert 2 not in node.reads
     table.hold = lambda _a, _b, _message: False
-    assert table.run(1.0, lambda: 2 in seat.reads)
+    assert table.run(1.0, lambda: 2 in node.reads)
 
 
 def test_lost_questions_and_answers_are_repeated() -> None:
@@ -187,7 +187,7 @@ def test_lost_questions_and_answers_are_repeated() -> None:
 
         table.hold = lose
         table.core(one).read(9)
-        assert table.run(1.0, lambda: 9 in table.seats[one].reads), kind  # noqa: B023 - called at once
+        assert table.run(1.0, lambda: 9 in table.nodes[one].reads), kind  # noqa: B023 - called at once
         assert lost
 
 
@@ -195,7 +195,7 @@ def test_proofs_of_another_round_or_term_prove_nothing() -> None:
     """Old proofs, repeated ones and one voter counted twice leave the read waiting."""
     table = Table(5)
     leader = table.born()
-    seat = table.seats[leader.node_id]
+    node = table.nodes[leader.node_id]
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadProof)
     leader.read(1)
     table.run(0.03)
@@ -211,11 +211,11 @@ def test_proofs_of_another_round_or_term_prove_nothing() -> None:
         (one, m.ReadProof(term, number)),
     ):
         leader.receive(peer_id, proof)
-    seat.step()
-    assert 1 not in seat.reads
+    node.step()
+    assert 1 not in node.reads
     leader.receive(two, m.ReadProof(term, number))
-    seat.step()
-    assert 1 in seat.reads
+    node.step()
+    assert 1 in node.reads
 
 
 @pytest.mark.parametrize(
@@ -240,16 +240,16 @@ def test_a_question_of_one_who_does_not_vote_proves_nothing() -> None:
 def test_an_answer_serves_no_later_question() -> None:
     """Questions overlap; the second read may have begun after a write that the first answer lacks."""
     table = Table()
-    seat = table.seats[one := table.followers(table.born())[0]]
+    node = table.nodes[one := table.followers(table.born())[0]]
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadAnswer)
     for token in (1, 2, 3):
         table.core(one).read(token)
         table.run(0.03)
     first, _, third = table.held
     table.deliver(first)
-    assert list(seat.reads) == [1]
+    assert list(node.reads) == [1]
     table.deliver(third)
-    assert list(seat.reads) == [1, 2, 3]
+    assert list(node.reads) == [1, 2, 3]
 
 
 @pytest.mark.parametrize("on_leader", [True, False])
@@ -263,7 +263,7 @@ def test_a_read_over_a_long_link_takes_one_round_trip(on_leader: bool) -> None:
     for token in range(4):
         table.run(0.02)
         table.core(reader).read(token)
-    assert table.run(1.2 * round_trip, lambda: len(table.seats[reader].reads) == 4)
+    assert table.run(1.2 * round_trip, lambda: len(table.nodes[reader].reads) == 4)
 
 
 # Commands.
@@ -288,15 +288,15 @@ def test_a_command_takes_effect_once_whatever_message_is_lost(lost: int) -> None
         return True
 
     table.hold = strike
-    assert table.seats[one].execute(50, register("ann"))
+    assert table.nodes[one].execute(50, register("ann"))
     table.run(0.3)
     for a in table.ids:
         for b in table.ids:
             if a != b and (a, b) not in table.links:
                 table.links.add((a, b))
                 table.core(a).link_up(b)
-    assert table.run(4.0, lambda: 50 in table.seats[one].answers)
-    assert table.seats[one].answers[50].ok, "a second effect would be refused as login-taken"
+    assert table.run(4.0, lambda: 50 in table.nodes[one].answers)
+    assert table.nodes[one].answers[50].ok, "a second effect would be refused as login-taken"
     assert table.run(3.0, table.agreed)
 
 
@@ -305,14 +305,14 @@ def test_a_command_goes_on_to_the_next_leader_under_its_key() -> None:
     table = Table()
     old = table.born()
     one = table.followers(old)[0]
-    seat = table.seats[one]
+    node = table.nodes[one]
     table.hold = lambda a, b, message: isinstance(message, m.Forward)
-    assert seat.execute(50, register("ann"), key="my key")
+    assert node.execute(50, register("ann"), key="my key")
     table.run(0.05)
     (first,) = table.held
     table.hold = lambda _a, _b, _message: False
     table.crash(old.node_id)
-    assert table.run(3.0, lambda: 50 in seat.answers)
+    assert table.run(3.0, lambda: 50 in node.answers)
     new = table.leader()
     assert new is not None
     assert isinstance(first[2], m.Forward)
@@ -320,7 +320,7 @@ def test_a_command_goes_on_to_the_next_leader_under_its_key() -> None:
     table.restart(old.node_id)
     assert table.run(3.0, table.agreed)
     again = table.execute(old.node_id, 51, register("ann"), key="my key")
-    assert (again.ok, again.index) == (True, seat.answers[50].index), "the same outcome, not a second effect"
+    assert (again.ok, again.index) == (True, node.answers[50].index), "the same outcome, not a second effect"
 
 
 def test_a_command_in_both_leaders_logs_takes_effect_once() -> None:
@@ -328,14 +328,14 @@ def test_a_command_in_both_leaders_logs_takes_effect_once() -> None:
     table = Table()
     old = table.born()
     one, other = table.followers(old)
-    seat = table.seats[one]
+    node = table.nodes[one]
     # The entry reaches everybody, but nobody learns that it is committed.
     table.hold = lambda _a, b, message: b == old.node_id and isinstance(message, m.AppendAnswer)
-    assert seat.execute(50, register("ann"))
+    assert node.execute(50, register("ann"))
     assert table.run(1.0, lambda: table.core(other).journal.last_index > old.guard.commit_index)
     table.crash(old.node_id)
     table.hold = lambda _a, _b, _message: False
-    assert table.run(3.0, lambda: 50 in seat.answers)
+    assert table.run(3.0, lambda: 50 in node.answers)
     table.run(0.5)
     new = table.leader()
     assert new is not None
@@ -343,8 +343,8 @@ def test_a_command_in_both_leaders_logs_takes_effect_once() -> None:
         index for command, index, _ in new.journal.entries if envelope(50, register("ann")) in command
     ]
     assert len(carrying) == 2, "the scenario: it stands in the log twice"
-    assert seat.answers[50].ok
-    assert seat.answers[50].index == carrying[0]
+    assert node.answers[50].ok
+    assert node.answers[50].index == carrying[0]
 
 
 def test_how_a_command_ends_without_an_outcome() -> None:
@@ -354,15 +354,15 @@ def test_how_a_command_ends_without_an_outcome() -> None:
     one = table.followers(leader)[0]
     # Sent, and then nothing is heard any more.
     table.isolate(leader.node_id)
-    seat = table.seats[leader.node_id]
-    assert seat.execute(50, register("ann"), 0.5)
+    node = table.nodes[leader.node_id]
+    assert node.execute(50, register("ann"), 0.5)
     began = table.now
-    assert table.run(3.0, lambda: bool(seat.failures))
-    assert seat.failures == {50: "unknown"}
+    assert table.run(3.0, lambda: bool(node.failures))
+    assert node.failures == {50: "unknown"}
     assert table.now - began < 0.8
     # Nobody to send it to.
     table = Table()
-    lonely = table.seats["n1"]
+    lonely = table.nodes["n1"]
     table.isolate("n1")
     table.run(1.0)
     assert lonely.execute(60, register("ann"), 0.5)
@@ -373,9 +373,9 @@ def test_how_a_command_ends_without_an_outcome() -> None:
     leader = table.born()
     leader.draining = True
     one = table.followers(leader)[0]
-    assert table.seats[one].execute(70, register("ann"), 0.5)
+    assert table.nodes[one].execute(70, register("ann"), 0.5)
     table.run(1.0)
-    assert table.seats[one].failures == {70: "unavailable"}
+    assert table.nodes[one].failures == {70: "unavailable"}
 
 
 def test_a_full_queue_says_overloaded(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -385,11 +385,11 @@ def test_a_full_queue_says_overloaded(monkeypatch: pytest.MonkeyPatch) -> None:
     table = Table()
     leader = table.born()
     one = table.followers(leader)[0]
-    seat = table.seats[one]
-    taken = [seat.execute(100 + number, register(f"user{number}"), 0.5) for number in range(25)]
+    node = table.nodes[one]
+    taken = [node.execute(100 + number, register(f"user{number}"), 0.5) for number in range(25)]
     assert taken == [True] * 20 + [False] * 5
     table.run(1.5)
-    assert set(seat.failures.values()) == {"overloaded"}
+    assert set(node.failures.values()) == {"overloaded"}
     assert len(leader.state.accounts.users) == 1
     assert table.execute(one, 200, register("ann")).ok, "afterwards there is room again"
 
@@ -404,22 +404,22 @@ def test_an_overloaded_leader_answers_those_who_still_wait(monkeypatch: pytest.M
     table = Table()
     leader = table.born()
     table.latency_seconds = 0.05
-    seat = table.seats[table.followers(leader)[0]]
+    node = table.nodes[table.followers(leader)[0]]
     waiting = {number: f"user{number}" for number in range(1_000, 1_100)}  # by request id
 
     def everybody_has_an_answer() -> bool:
         for request_id, name in list(waiting.items()):
-            if request_id in seat.answers:
-                assert seat.answers[request_id].ok
+            if request_id in node.answers:
+                assert node.answers[request_id].ok
                 del waiting[request_id]
-            elif request_id in seat.failures:
+            elif request_id in node.failures:
                 del waiting[request_id]
                 waiting[request_id + 1_000] = name
-                assert seat.execute(request_id + 1_000, register(name), 2.1, key=name)
+                assert node.execute(request_id + 1_000, register(name), 2.1, key=name)
         return not waiting
 
     for request_id, name in waiting.items():
-        assert seat.execute(request_id, register(name), 2.1, key=name)
+        assert node.execute(request_id, register(name), 2.1, key=name)
     assert table.run(60.0, everybody_has_an_answer), f"{len(waiting)} still wait"
     assert len(leader.state.accounts.users) == 101
 
@@ -483,8 +483,8 @@ def test_a_birth_given_many_times_happens_once() -> None:
     """All members give it at once, as they do when a cluster is first started."""
     table = Table()
     table.elect()
-    for number, seat in enumerate(table.seats.values()):
-        assert seat.execute(10 + number, BIRTH, key=f"birth {number}")
-    assert table.run(3.0, lambda: all(seat.answers for seat in table.seats.values()))
-    outcomes = [outcome for seat in table.seats.values() for outcome in seat.answers.values()]
+    for number, node in enumerate(table.nodes.values()):
+        assert node.execute(10 + number, BIRTH, key=f"birth {number}")
+    assert table.run(3.0, lambda: all(node.answers for node in table.nodes.values()))
+    outcomes = [outcome for node in table.nodes.values() for outcome in node.answers.values()]
     assert sum(outcome.ok for outcome in outcomes) == 1

@@ -115,12 +115,12 @@ def test_the_new_cluster_has_the_state_and_refuses_the_dead(tmp_path: Path) -> N
     for place in recovered.directories:
         content, identity = opened(place, place.name)
         assert len(content.state.bookings.by_id) == 2 and not content.state.accounts.sessions
-        assert content.journal.placed.index == recovered.made.index == INDEX_STRIDE
-        assert content.journal.placed.configuration.by_id[place.name].incarnation == identity.incarnation
+        assert content.journal.membership.index == recovered.made.index == INDEX_STRIDE
+        assert content.journal.membership.configuration.by_id[place.name].incarnation == identity.incarnation
         record = list(content.state.audit)[-1]
         assert (record.what, record.actor, record.index) == ("cluster-recovered", "", INDEX_STRIDE)
         assert f"from n1, entry {survivor.index} " in record.detail and "lost: n2, n3" in record.detail
-        placed.add(content.journal.placed)
+        placed.add(content.journal.membership)
     (one,) = placed
     for seat in SEATS:
         dead = Introduction(seat.id, seat.incarnation, "f1", 2, seat.raft)

@@ -22,7 +22,14 @@ from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import Entry, RaftLog
 from deskraft.statemachine.commands import encode_batch
 from deskraft.statemachine.state import State, restore
-from scripts.tools.members.harness import EPOCH_MS, Seat, Table, envelope, real_clock_afterwards, register
+from scripts.tools.members.harness import (
+    EPOCH_MS,
+    HarnessNode,
+    Table,
+    envelope,
+    real_clock_afterwards,
+    register,
+)
 
 __all__ = ["real_clock_afterwards"]
 
@@ -36,7 +43,7 @@ def propose(table: Table, leader: Core, *payloads: bytes) -> None:
     for payload in payloads:
         leader.guard.engine.propose(payload)
     leader.guard.engine.tick()
-    table.seats[leader.node_id].flush()
+    table.nodes[leader.node_id].flush()
 
 
 # F1: an acknowledgement counts only in the term that it was given in.
@@ -65,10 +72,10 @@ def test_an_old_acknowledgement_does_not_commit(guarded: bool) -> None:
     assert "lost0" not in leader.state.accounts.users
     # Now n1 leads again and reaches n3 alone; the old acknowledgement of n2 arrives.
     table.isolate("n1", "n3")
-    seat = table.seats["n1"]
+    node = table.nodes["n1"]
     for number in range(3):
-        assert seat.execute(100 + number, register(f"ann{number}"))
-        seat.step()
+        assert node.execute(100 + number, register(f"ann{number}"))
+        node.step()
         table.flow()
     before = leader.guard.commit_index
     for a, b, message in old_answers:
@@ -80,15 +87,15 @@ def test_an_old_acknowledgement_does_not_commit(guarded: bool) -> None:
     table.run(0.1)
     if guarded:
         assert leader.guard.commit_index == before
-        assert not seat.answers.keys() & {100, 101, 102}
+        assert not node.answers.keys() & {100, 101, 102}
         table.heal()
-        assert table.run(5.0, lambda: 102 in seat.answers)
+        assert table.run(5.0, lambda: 102 in node.answers)
         assert table.run(2.0, table.agreed)
         assert all(
             f"ann{number}" in core.state.accounts.users for core in table.cores() for number in range(3)
         )
         return
-    assert seat.answers[100].ok, "the control must answer what only two of five hold"
+    assert node.answers[100].ok, "the control must answer what only two of five hold"
     table.crash("n1")
     table.crash("n3")
     table.heal()
@@ -142,9 +149,9 @@ def append(
     return m.AppendEntries(term, sequence, commit, start - 1, previous_term, log[start - 2 : end - 2])
 
 
-def follower() -> tuple[Table, Seat]:
+def follower() -> tuple[Table, HarnessNode]:
     table = Table()
-    return table, table.seats["n2"]
+    return table, table.nodes["n2"]
 
 
 def send(table: Table, message: m.AppendEntries) -> m.AppendAnswer:
@@ -166,65 +173,65 @@ def _neutralised(core: Core) -> None:
 @pytest.mark.parametrize(("start", "end"), [(2, 5), (3, 4), (2, 2), (5, 5), (2, 8)])
 def test_a_resent_message_never_truncates_what_matches(start: int, end: int, guarded: bool) -> None:
     """F2, H4: an old message that arrives again leaves the newer entries alone. Control: without the guard they go."""
-    table, seat = follower()
+    table, node = follower()
     log = log_of(10)
     send(table, append(log, 2, 12, 1))
     if not guarded:
-        _neutralised(seat.alive)
+        _neutralised(node.alive)
     table.deliver(("n1", "n2", append(log, start, end, 1)))
-    journal = seat.alive.journal
+    journal = node.alive.journal
     if guarded:
         assert journal.entries[1:] == log
-        assert RaftLog.replay(seat.frames)[0].entries == journal.entries
+        assert RaftLog.replay(node.frames)[0].entries == journal.entries
     elif start != end:
         assert journal.last_index < 11, "the control must truncate"
 
 
 def test_acknowledged_and_committed_is_only_what_the_message_verified() -> None:
     """F2, F3: an old short message is acknowledged as far as it went, and its commit index goes no further either."""
-    table, seat = follower()
+    table, node = follower()
     log = log_of(10)
     send(table, append(log, 2, 12, 1))
     answer = send(table, append(log, 2, 5, 11, sequence=7))
     assert (answer.sequence, answer.success, answer.next_index) == (7, True, 5)
-    assert seat.alive.guard.commit_index == 4
+    assert node.alive.guard.commit_index == 4
     answer = send(table, append(log, 5, 5, 11, sequence=8))
     assert answer.next_index == 5
-    assert seat.alive.guard.commit_index == 4
+    assert node.alive.guard.commit_index == 4
     answer = send(table, append(log, 12, 12, 11, sequence=9))
     assert answer.next_index == 12
-    assert seat.alive.guard.commit_index == 11
-    assert seat.alive.applied_index == 11
+    assert node.alive.guard.commit_index == 11
+    assert node.alive.applied_index == 11
 
 
 def test_a_partial_match_appends_the_rest() -> None:
     """F2: of entries that are half there, the new half is added and nothing else changes."""
-    table, seat = follower()
+    table, node = follower()
     log = log_of(10)
     send(table, append(log, 2, 7, 1))
-    written = len(seat.frames)
+    written = len(node.frames)
     assert send(table, append(log, 3, 12, 1)).next_index == 12
-    assert seat.alive.journal.entries[1:] == log
-    assert len(seat.frames) == written + 1
-    assert b"\xa1t" not in seat.frames[-1], "no truncation is written down"
+    assert node.alive.journal.entries[1:] == log
+    assert len(node.frames) == written + 1
+    assert b"\xa1t" not in node.frames[-1], "no truncation is written down"
 
 
 def test_what_contradicts_is_replaced_from_there_on() -> None:
     """The other half of the rule: uncommitted entries of an old term give way, those before them stay."""
-    table, seat = follower()
+    table, node = follower()
     old, new = log_of(10), log_of(4) + log_of(12, term=3)[4:]
     send(table, append(old, 2, 12, 5))
     assert send(table, append(new, 4, 14, 5, term=3)).next_index == 14
-    assert seat.alive.journal.entries[1:] == new
-    assert RaftLog.replay(seat.frames)[0].entries == seat.alive.journal.entries
+    assert node.alive.journal.entries[1:] == new
+    assert RaftLog.replay(node.frames)[0].entries == node.alive.journal.entries
 
 
 def test_an_unverified_tail_is_never_committed() -> None:
     """F3, H15: a message that does not match, or carries nothing, raises no commit index over what nobody has compared."""
-    table, seat = follower()
+    table, node = follower()
     stale = log_of(10)
     send(table, append(stale, 2, 12, 1))
-    core = seat.alive
+    core = node.alive
     mismatch = m.AppendEntries(3, 1, 11, 11, 2, [])
     answer = send(table, mismatch)
     assert (answer.success, answer.reset) == (False, True)
@@ -244,9 +251,9 @@ def test_an_unverified_tail_is_never_committed() -> None:
 )
 def test_any_order_of_one_leaders_messages_is_safe(pieces: list[tuple[int, int, int]]) -> None:
     """However pieces of one log arrive: what was there stays, acks and commits never exceed what was compared."""
-    table, seat = follower()
+    table, node = follower()
     log = log_of(13)
-    core = seat.alive
+    core = node.alive
     for number, (start, count, commit) in enumerate(pieces):
         end = min(start + count, 15)
         start = min(start, end)
@@ -261,7 +268,7 @@ def test_any_order_of_one_leaders_messages_is_safe(pieces: list[tuple[int, int, 
             assert answer.next_index <= end
         else:
             assert answer.next_index <= core.journal.last_index + 1
-    assert RaftLog.replay(seat.frames)[0].entries == core.journal.entries
+    assert RaftLog.replay(node.frames)[0].entries == core.journal.entries
 
 
 def test_replacing_a_committed_entry_stops_the_member() -> None:
@@ -271,13 +278,13 @@ def test_replacing_a_committed_entry_stops_the_member() -> None:
         m.AppendEntries(3, 1, 1, 5, 3, []),
         m.AppendEntries(3, 1, 1, 3, 2, []),
     ):
-        table, seat = follower()
+        table, node = follower()
         log = log_of(10)
         send(table, append(log, 2, 12, 8))
         table.deliver(("n1", "n2", message))
-        assert seat.core is None
-        assert "committed here" in seat.failed
-        assert RaftLog.replay(seat.frames)[0].last_index == 11, "nothing was removed"
+        assert node.core is None
+        assert "committed here" in node.failed
+        assert RaftLog.replay(node.frames)[0].last_index == 11, "nothing was removed"
 
 
 @pytest.mark.parametrize(
@@ -295,12 +302,12 @@ def test_replacing_a_committed_entry_stops_the_member() -> None:
 )
 def test_what_no_leader_sends_is_refused(entries: list[Entry]) -> None:
     """H7, H9: gaps, wrong terms and kinds of entry that the library would unpickle never reach it; only the link is closed."""
-    table, seat = follower()
+    table, node = follower()
     send(table, append(log_of(10), 2, 6, 1))
-    before = list(seat.alive.journal.entries)
+    before = list(node.alive.journal.entries)
     with pytest.raises(ProtocolError):
-        seat.alive.receive("n1", m.AppendEntries(2, 1, 1, 5, 1, entries))
-    assert seat.alive.journal.entries == before
+        node.alive.receive("n1", m.AppendEntries(2, 1, 1, 5, 1, entries))
+    assert node.alive.journal.entries == before
 
 
 # F9, F10, F11, H12.
@@ -395,20 +402,20 @@ def test_a_divergent_follower_catches_up_under_load(guarded: bool) -> None:
 
 def snapshot_into(table: Table, node_id: str, leader: Core) -> None:
     """What the driver does with a fetched snapshot: state, journal and core anew."""
-    seat = table.seats[node_id]
-    old = seat.alive
+    node = table.nodes[node_id]
+    old = node.alive
     index = leader.applied_index
     previous, last = leader.journal.entry_at(index - 1), leader.journal.entry_at(index)
     state: State = restore(leader.state.freeze().chunks())
-    seat.flush()
-    seat.frames = [old.journal.reset_frame(previous, last)]
-    seat.core = table.make_core(
+    node.flush()
+    node.frames = [old.journal.reset_frame(previous, last)]
+    node.core = table.make_core(
         node_id,
-        RaftLog.rebased(old.journal, previous, last, leader.journal.placed_at(index)),
+        RaftLog.rebased(old.journal, previous, last, leader.journal.membership_at(index)),
         state,
         (previous, last),
     )
-    seat.core.inherit(old)
+    node.core.inherit(old)
 
 
 def test_a_follower_behind_the_log_needs_a_snapshot_and_costs_little_meanwhile() -> None:
@@ -424,8 +431,8 @@ def test_a_follower_behind_the_log_needs_a_snapshot_and_costs_little_meanwhile()
     table.restart(away)
     assert table.run(2.0, lambda: leader.guard.needs_snapshot == {away})
     sent = len(table.log)
-    assert table.seats[away].execute(500, register("late"), timeout_seconds=20.0)
-    table.seats[away].alive.read(1)
+    assert table.nodes[away].execute(500, register("late"), timeout_seconds=20.0)
+    table.nodes[away].alive.read(1)
     table.run(3.0)
     assert leader.guard.leading
     to_it = [message for _, _, b, message in table.log[sent:] if b == away]
@@ -437,9 +444,9 @@ def test_a_follower_behind_the_log_needs_a_snapshot_and_costs_little_meanwhile()
     leader.snapshot_shipped(away, table.core(away).journal.last_index)
     assert table.run(3.0, table.agreed)
     assert table.core(away).state.checksum() == leader.state.checksum()
-    assert table.run(1.0, lambda: 500 in table.seats[away].answers)
-    assert table.seats[away].answers[500].ok
-    assert 1 in table.seats[away].reads
+    assert table.run(1.0, lambda: 500 in table.nodes[away].answers)
+    assert table.nodes[away].answers[500].ok
+    assert 1 in table.nodes[away].reads
     assert not leader.guard.needs_snapshot
 
 
@@ -449,7 +456,7 @@ def test_a_leader_forgets_who_needs_a_snapshot_when_it_stops_leading() -> None:
     leader = table.born()
     away = table.followers(leader)[0]
     leader.guard.needs_snapshot.add(away)
-    leader.elections.settle_sight()
+    leader.elections.sync_visible_peers()
     table.elect(table.followers(leader)[1])
     assert not leader.guard.needs_snapshot
     again = table.elect(leader.node_id)
@@ -463,13 +470,13 @@ def test_entries_at_the_batch_limit_travel_whole() -> None:
     leader = table.born()
     away = table.followers(leader)[0]
     table.isolate(away)
-    seat = table.seats[leader.node_id]
+    node = table.nodes[leader.node_id]
     padding = "x" * (requests_module.MAX_COMMAND_BYTES - 300)
     data = envelope(1, register("user", padding))
     assert len(data) <= requests_module.MAX_COMMAND_BYTES
     for number in range(100):
-        assert seat.execute(1000 + number, register(f"user{number}", padding), 60.0)
-    assert table.run(5.0, lambda: len(seat.answers) >= 101)
+        assert node.execute(1000 + number, register(f"user{number}", padding), 60.0)
+    assert table.run(5.0, lambda: len(node.answers) >= 101)
     sizes = [len(command) for command, _, _ in leader.journal.entries]
     assert max(sizes) > requests_module.MAX_BATCH_BYTES
     assert max(sizes) < requests_module.MAX_BATCH_BYTES + requests_module.MAX_COMMAND_BYTES + 100
@@ -553,13 +560,13 @@ def test_a_minority_with_another_digest_stops(
         table.core(node_id).state.digest = bytes([number] * 16)
     right = next(node_id for node_id in table.ids if node_id not in wrong)
     for number in range(8):
-        table.seats[right].execute(200 + number, register(f"user{number}"), 5.0)
+        table.nodes[right].execute(200 + number, register(f"user{number}"), 5.0)
         table.run(0.3, watching)
     table.run(2.0, watching)
     assert alarms == []
-    for node_id, seat in table.seats.items():
-        assert (seat.core is None) == (node_id in wrong), node_id
-        assert ("cannot be trusted" in seat.failed) == (node_id in wrong)
+    for node_id, node in table.nodes.items():
+        assert (node.core is None) == (node_id in wrong), node_id
+        assert ("cannot be trusted" in node.failed) == (node_id in wrong)
 
 
 def test_without_a_majority_nobody_guesses(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -568,7 +575,7 @@ def test_without_a_majority_nobody_guesses(monkeypatch: pytest.MonkeyPatch) -> N
     for number, core in enumerate(table.cores()):
         core.state.digest = bytes([number] * 16)
     for number in range(8):
-        table.seats["n1"].execute(200 + number, register(f"user{number}"), 5.0)
+        table.nodes["n1"].execute(200 + number, register(f"user{number}"), 5.0)
         table.run(0.3)
     table.run(1.0)
     assert len(table.cores()) == 3
@@ -594,7 +601,7 @@ def test_few_that_agree_are_no_disagreement(monkeypatch: pytest.MonkeyPatch) -> 
     core = table.core("n4")
     index, digest = core.digests.newest
     core._heard_at.clear()
-    core.digests._told.clear()
+    core.digests._reported.clear()
     core.digests.reached(index, digest)
     core.digests.said("n5", index, digest)
     assert core.alarm == ""

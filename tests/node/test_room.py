@@ -75,7 +75,7 @@ class Desks(Table):
         assert self.run(10.0, until=lambda: bool(self.leaders))
         (self.first,) = self.leaders.values()
         self.others = [node_id for node_id in self.ids if node_id != self.first]
-        self.seats[self.first].execute(1, BIRTH)
+        self.nodes[self.first].execute(1, BIRTH)
         self.run(1.0)
 
     def fill(self, *node_ids: str) -> None:
@@ -89,32 +89,32 @@ def test_what_grows_is_refused_on_every_member_and_the_rest_goes_on() -> None:
     """Decided before the log; with room it is taken again, under the same key."""
     desks = Desks()
     desks.fill(desks.others[0])
-    assert desks.seats[desks.first].execute(10, register("one low disk"))
+    assert desks.nodes[desks.first].execute(10, register("one low disk"))
     desks.run(0.5)
-    assert desks.seats[desks.first].answers[10].ok
+    assert desks.nodes[desks.first].answers[10].ok
     desks.fill(*desks.others)
     last_index = desks.core(desks.first).journal.last_index
     for number, node_id in enumerate(desks.ids):
-        desks.seats[node_id].execute(20 + number, register(f"u{number}"), key=f"k{number}")
+        desks.nodes[node_id].execute(20 + number, register(f"u{number}"), key=f"k{number}")
     desks.run(0.5)
-    assert [seat.failures for seat in desks.seats.values()] == [
+    assert [node.failures for node in desks.nodes.values()] == [
         {20: "no-room"},
         {21: "no-room"},
         {22: "no-room"},
     ]
     assert desks.core(desks.first).journal.last_index == last_index
     for number, node_id in enumerate(desks.ids):
-        desks.seats[node_id].execute(30 + number, CancelBooking("b"))
-        desks.seats[node_id].execute(40 + number, register("one low disk"), key="key 10")
+        desks.nodes[node_id].execute(30 + number, CancelBooking("b"))
+        desks.nodes[node_id].execute(40 + number, register("one low disk"), key="key 10")
     desks.run(0.5)
     for number, node_id in enumerate(desks.ids):
-        assert desks.seats[node_id].answers[30 + number].code == "unauthenticated", "the log has decided"
-        assert desks.seats[node_id].answers[40 + number].ok, "what was done is told again"
+        assert desks.nodes[node_id].answers[30 + number].code == "unauthenticated", "the log has decided"
+        assert desks.nodes[node_id].answers[40 + number].ok, "what was done is told again"
     desks.fill()
     for number, node_id in enumerate(desks.ids):
-        desks.seats[node_id].execute(50 + number, register(f"u{number}"), key=f"k{number}")
+        desks.nodes[node_id].execute(50 + number, register(f"u{number}"), key=f"k{number}")
     desks.run(0.5)
-    assert all(seat.answers[50 + number].ok for number, seat in enumerate(desks.seats.values()))
+    assert all(node.answers[50 + number].ok for number, node in enumerate(desks.nodes.values()))
 
 
 def test_what_may_be_in_a_log_is_not_refused_for_want_of_room() -> None:
@@ -122,7 +122,7 @@ def test_what_may_be_in_a_log_is_not_refused_for_want_of_room() -> None:
     desks = Desks()
     follower = desks.others[0]
     desks.hold = lambda _a, _b, message: isinstance(message, m.Forward)
-    desks.seats[follower].execute(10, register("lost"), timeout_seconds=2.0)
+    desks.nodes[follower].execute(10, register("lost"), timeout_seconds=2.0)
     desks.run(0.2)
     desks.hold = lambda _a, _b, _message: False
     desks.fill(*desks.ids)
@@ -130,7 +130,7 @@ def test_what_may_be_in_a_log_is_not_refused_for_want_of_room() -> None:
     desks.heal()
     desks.connect(follower)
     desks.run(3.0)
-    assert desks.seats[follower].failures == {10: "unknown"}
+    assert desks.nodes[follower].failures == {10: "unknown"}
 
 
 def test_a_snapshot_that_does_not_fit_is_not_fetched() -> None:

@@ -26,7 +26,7 @@ KEY = RecoveryKey.generate()
 HOUR_MS = 3_600_000
 
 
-class Ground:
+class FakeHost:
     """A member that leads, as far as backups know it."""
 
     archive: ArchiveReader  # never asked: nothing is archived
@@ -35,7 +35,7 @@ class Ground:
         world = World()
         world.booked()
         self.state: State = world.state
-        self.tells = True
+        self.is_active_leader = True
         self.founding = "a" * 32
         self.clock_ms = 1_790_000_000_000
 
@@ -52,10 +52,10 @@ class Ground:
 
 
 @pytest.fixture
-def ground(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Ground:
+def ground(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHost:
     """With a schedule: every hour, two kept."""
     monkeypatch.setattr(scheduled_backups, "PAUSE_SECONDS", 0)
-    ground = Ground()
+    ground = FakeHost()
     ground.state.backup_schedule = [BackupSchedule(60, 2, str(tmp_path))]
     return ground
 
@@ -64,11 +64,11 @@ def files(folder: Path, pattern: str = "test-2*.backup") -> list[Path]:
     return sorted(folder.glob(pattern))
 
 
-def made(ground: Ground, *keys: RecoveryKey) -> ScheduledBackups:
+def made(ground: FakeHost, *keys: RecoveryKey) -> ScheduledBackups:
     return ScheduledBackups(ground, Keyring(["s" * 40], [key.backup_key for key in keys]), "test")
 
 
-async def test_one_an_hour_and_the_newest_two_stay(ground: Ground, tmp_path: Path) -> None:
+async def test_one_an_hour_and_the_newest_two_stay(ground: FakeHost, tmp_path: Path) -> None:
     (tmp_path / "test-notes.backup").write_text("not ours")
     backups = made(ground, KEY)
     counts = []
@@ -84,7 +84,7 @@ async def test_one_an_hour_and_the_newest_two_stay(ground: Ground, tmp_path: Pat
     assert not files(tmp_path, ".*")
 
 
-async def test_a_cluster_that_began_anew_leaves_the_old_backups(ground: Ground, tmp_path: Path) -> None:
+async def test_a_cluster_that_began_anew_leaves_the_old_backups(ground: FakeHost, tmp_path: Path) -> None:
     """All disks were lost, and the nodes were started empty with the same file."""
     await made(ground, KEY).turn()
     (good,) = files(tmp_path)
@@ -98,31 +98,31 @@ async def test_a_cluster_that_began_anew_leaves_the_old_backups(ground: Ground, 
         newest_in(Folder(tmp_path), "test")
 
 
-async def test_a_name_from_the_future_stops_no_backups(ground: Ground, tmp_path: Path) -> None:
+async def test_a_name_from_the_future_stops_no_backups(ground: FakeHost, tmp_path: Path) -> None:
     ground.state.backup_schedule = [BackupSchedule(60, 1, str(tmp_path))]
     (tmp_path / "test-20990101T000000Z-1-aaaaaaaa.backup").touch()
     await made(ground, KEY).turn()
     assert examine_backup(files(tmp_path)[0], KEY).proved
 
 
-async def test_only_who_leads_makes_them_and_all_see_them(ground: Ground) -> None:
+async def test_only_who_leads_makes_them_and_all_see_them(ground: FakeHost) -> None:
     follower = made(ground, KEY)
-    ground.tells = False
+    ground.is_active_leader = False
     await follower.turn()
     assert follower.last_made_at == 0
-    ground.tells = True
+    ground.is_active_leader = True
     await made(ground, KEY).turn()
-    ground.tells = False
+    ground.is_active_leader = False
     await follower.turn()
     assert follower.last_made_at == ground.clock_ms // 1000
-    ground.tells = True  # it leads now, and none is due
+    ground.is_active_leader = True  # it leads now, and none is due
     before = os.listdir(ground.state.backup_schedule[0].folder)
     await follower.turn()
     assert os.listdir(ground.state.backup_schedule[0].folder) == before
 
 
 async def test_a_failure_is_told_and_tried_again(
-    ground: Ground, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ground: FakeHost, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     without_key = made(ground)
     await without_key.turn()
@@ -143,7 +143,7 @@ async def test_a_failure_is_told_and_tried_again(
 
 
 async def test_what_does_not_read_back_is_no_backup(
-    ground: Ground, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ground: FakeHost, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The disk has kept something else than was written."""
     write = scheduled_backups._write
@@ -154,7 +154,9 @@ async def test_what_does_not_read_back_is_no_backup(
     assert not files(tmp_path) and backups.last_made_at == 0
 
 
-async def test_what_is_wrong_with_a_bucket_is_told_without_its_secret(ground: Ground, tmp_path: Path) -> None:
+async def test_what_is_wrong_with_a_bucket_is_told_without_its_secret(
+    ground: FakeHost, tmp_path: Path
+) -> None:
     ground.state.backup_schedule = [BackupSchedule(60, 2, "s3://backups")]
     backups, file = made(ground, KEY), tmp_path / "credentials"
     await backups.turn()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import count
 
-from deskraft.node.observed_events import SIGHTINGS_KEPT, ObservedEvents
+from deskraft.node.observed_events import OBSERVED_EVENTS_KEPT, ObservedEvents
 
 
 def seen(sightings: ObservedEvents) -> list[tuple[str, str | None, int]]:
@@ -37,6 +37,8 @@ def test_changes_are_noted_once() -> None:
 
 def test_only_the_last_ones_are_kept() -> None:
     sightings = ObservedEvents("n1", lambda: 0)
-    for term in range(2 * SIGHTINGS_KEPT):
+    for term in range(2 * OBSERVED_EVENTS_KEPT):
         sightings.leader("n1", term)
-    assert [each[2] for each in seen(sightings)] == list(range(SIGHTINGS_KEPT, 2 * SIGHTINGS_KEPT))
+    assert [each[2] for each in seen(sightings)] == list(
+        range(OBSERVED_EVENTS_KEPT, 2 * OBSERVED_EVENTS_KEPT)
+    )

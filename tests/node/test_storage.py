@@ -46,7 +46,7 @@ FOUNDED = Configuration(
     ),
 )
 IN_FORCE = ConfigurationAt(1, FOUNDED)
-IDENTITY = data_directory.Identity(1, "desks", "n1", "1" * 32, BIRTH)
+IDENTITY = data_directory.DiskIdentity(1, "desks", "n1", "1" * 32, BIRTH)
 
 
 @pytest.fixture(params=["real", "simulated"])

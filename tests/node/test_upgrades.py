@@ -99,7 +99,7 @@ def test_a_held_version_does_not_rise() -> None:
     leader = table.elect()
     assert upgrades.due(leader) is None, "nobody has been born"
     leader_id = leader.node_id
-    table.seats[leader_id].execute(1, BIRTH)
+    table.nodes[leader_id].execute(1, BIRTH)
     assert table.run(2.0, lambda: all(core.state.born for core in table.cores()))
     assert upgrades.due(leader) == 2
     leader.state.upgrades_held = True

@@ -100,7 +100,7 @@ class Member:
     def snapshot(self) -> None:
         index = self.journal.last_index
         head = SnapshotHead(
-            self.journal.entry_at(index - 1), self.journal.entry_at(index), self.journal.placed_at(index)
+            self.journal.entry_at(index - 1), self.journal.entry_at(index), self.journal.membership_at(index)
         )
         writer = SnapshotWriter(self.disk, head, self.world.state.freeze())
         writer.write_all()
@@ -427,7 +427,7 @@ def test_a_backup_from_before_the_first_release_is_refused(backup: tuple[Path, W
     assert "before the first release" in examine_backup(path, KEY).faults[0]
 
 
-def opened(folder: Path, node_id: str) -> tuple[data_directory.Opened, data_directory.Identity]:
+def opened(folder: Path, node_id: str) -> tuple[data_directory.Opened, data_directory.DiskIdentity]:
     disk = RealDisk(folder)
     try:
         identity = data_directory.read_identity(disk, "test", node_id, BORN)
@@ -452,8 +452,8 @@ def test_a_restore_makes_the_members_of_a_new_cluster(backup: tuple[Path, World]
         assert content.state.accounts.sessions == {} and world.state.accounts.sessions
         assert content.state.digest != world.state.digest
         assert content.journal.term == 4
-        placed.add(content.journal.placed)
-        seat = content.journal.placed.configuration.by_id[folder.name]
+        placed.add(content.journal.membership)
+        seat = content.journal.membership.configuration.by_id[folder.name]
         assert seat.incarnation == identity.incarnation
     (one,) = placed
     assert one.index == restored.index and one.configuration.founding == restored.founding

@@ -25,10 +25,11 @@ from scripts.tools.release import kept, making, peers, session
 __all__ = ["real_clock_afterwards"]
 
 TREE = "the tree"
+# of the follower's own clients, who are not there when it is told again
 OWN_WISHES = (
     m.Forward,
     m.ReadRequest,
-)  # of the follower's own clients, who are not there when it is told again
+)
 FOR_EVER = ("MemberEntry", "Configuration", "ConfigurationAt", "RaiseVersion")
 ANOTHER_VERSION = (
     "was released. What is new comes with the next version: raise VERSION in statemachine/versions.py, enter it in SINCE there, and let rules "
@@ -131,9 +132,8 @@ def misplaced() -> list[str]:
 def array_structs(kind: type[msgspec.Struct]) -> Iterator[type[msgspec.Struct]]:
     """All that is written as an array of its fields."""
     for each in kind.__subclasses__():
-        module = sys.modules.get(
-            each.__module__
-        )  # another one, when a release was loaded beside this program
+        # another one, when a release was loaded beside this program
+        module = sys.modules.get(each.__module__)
         is_ours = each.__module__.startswith("deskraft.") and getattr(module, each.__name__, None) is each
         if each.__struct_config__.array_like and is_ours:
             yield each

@@ -37,9 +37,8 @@ def test_it_runs_a_cluster_and_books_a_desk(
     installed, folder = tmp_path / "installed", tmp_path / "folder"
     folder.mkdir()
     zipfile.ZipFile(wheel).extractall(installed)
-    monkeypatch.setenv(
-        "PYTHONPATH", str(installed)
-    )  # before the checkout, which this interpreter has installed as well
+    # before the checkout, which this interpreter has installed as well
+    monkeypatch.setenv("PYTHONPATH", str(installed))
     monkeypatch.chdir(folder)
     where = [sys.executable, "-c", "import deskraft.node.raft.core as it; print(it.__file__)"]
     assert str(installed) in subprocess.run(where, capture_output=True, text=True, check=True).stdout

@@ -271,9 +271,8 @@ def test_indexes_rise() -> None:
     world = World()
     with pytest.raises(AssertionError):
         world.state.apply(world.state.index, encode_batch(NOW_MS, []))
-    world.state.apply(
-        world.state.index + 10, encode_batch(NOW_MS, [])
-    )  # entries without commands were between
+    # entries without commands were between
+    world.state.apply(world.state.index + 10, encode_batch(NOW_MS, []))
 
 
 def test_the_digest_covers_index_payload_and_outcomes() -> None:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from deskraft.statemachine import event_log as feed_module
 from deskraft.statemachine.commands import CancelBooking, RegisterUser, encode_batch
-from deskraft.statemachine.event_log import BEGINNING, EventLog, Place
+from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
 from deskraft.statemachine.events import BookingCancelled, ClusterBorn, SeatBooked, UserRegistered
 from deskraft.statemachine.snapshot.frames import SnapshotError
 from deskraft.statemachine.state import restore
@@ -29,7 +29,7 @@ def event(at_ms: int = 0) -> ClusterBorn:
     return ClusterBorn("root", at_ms)
 
 
-def places(feed: EventLog, after: Place = BEGINNING, limit: int = 1_000) -> list[Place]:
+def places(feed: EventLog, after: EventPosition = BEGINNING, limit: int = 1_000) -> list[EventPosition]:
     return [told[:2] for told in feed.after(after, limit)]
 
 

@@ -187,9 +187,8 @@ def test_a_long_walk_over_users_without_sessions_lets_others_have_their_turn() -
             *(world.envelope(RegisterUser(f"u{n}", f"u{n}", f"u{n}", "h")) for n in range(first, first + 100))
         )
     chunks = list(world.state.freeze().chunks())
-    assert (
-        chunks.count(b"") >= 5_000 // frozen_view.USERS_EXAMINED - 2
-    )  # the first and the last have rows, or no full count
+    # the first and the last have rows, or no full count
+    assert chunks.count(b"") >= 5_000 // frozen_view.USERS_EXAMINED - 2
     assert restore(chunks).checksum() == world.state.checksum()
 
 

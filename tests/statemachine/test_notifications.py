@@ -8,7 +8,7 @@ from deskraft.statemachine.commands import CancelBooking, JoinWaitlist, MoveBook
 from deskraft.statemachine.commands.accounts import EraseAccount, SetStaff
 from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications, TellReports
 from deskraft.statemachine.delivery.notifications import addressee
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events.delivery import BookingReminded, NotificationsSet, ReportDue
 from deskraft.statemachine.limits import MAX_ADDRESSES_PER_DAY
 from deskraft.statemachine.records import CELL_MS
@@ -44,7 +44,7 @@ def test_nothing_is_mailed_before_the_address_is_confirmed() -> None:
     world = World()
     first = world.do(WANT, session="s-ann")
     assert told(world) == ["NotificationsSet ann@example.org"]
-    place: Place = (first.index, first.position)
+    place: EventPosition = (first.index, first.position)
     event = world.applied.events[0][1]
     world.book("b1")
     assert told(world) == []

@@ -24,7 +24,7 @@ from deskraft.statemachine.commands.delivery import (
     Settle,
 )
 from deskraft.statemachine.delivery import sinks
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import SeatBooked
 from deskraft.statemachine.events.delivery import SinkChanged
 from deskraft.statemachine.limits import MAX_DEAD_LETTERS, MAX_HELD_EVENTS, MAX_SINKS
@@ -36,7 +36,7 @@ from scripts.tools.model.builders import FREE_CELL, HOUR, World
 HOOK = CreateWebhook("hook", "https://hooks.example/in", "mine", ("deskraft.booking",), (), "kid.1")
 
 
-def settle(sink: Sink, cursor: Place, **more: object) -> Settle:
+def settle(sink: Sink, cursor: EventPosition, **more: object) -> Settle:
     fields = {"delivered": 0, "taken": (), "held": (), "buried": (), "trouble": "", "gone": ""} | more
     return Settle(sink.id, sink.turn, cursor, **fields)  # type: ignore[arg-type]
 
@@ -47,7 +47,7 @@ def with_hook() -> World:
     return world
 
 
-def booked(world: World, count: int) -> list[Place]:
+def booked(world: World, count: int) -> list[EventPosition]:
     """The places of so many bookings, one after the other."""
     places = []
     for _ in range(count):
@@ -288,7 +288,7 @@ def test_every_event_is_accounted_for_whatever_the_runners_do(data: st.DataObjec
     """
     world = with_hook()
     start = sink_of(world).cursor
-    delivered: set[Place] = set()
+    delivered: set[EventPosition] = set()
     stale = settle(sink_of(world), sink_of(world).cursor)
     for _ in range(data.draw(st.integers(1, 8))):
         booked(world, data.draw(st.integers(0, 3)))

@@ -37,14 +37,14 @@ from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World, new_sp
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences
 
-EVENING = (
-    FREE_CELL + 13 * HOUR
-)  # 23:00 UTC: what is booked from there on lies on both sides of midnight, and on one local day
+# 23:00 UTC: what is booked from there on lies on both sides of midnight, and on one local day
+EVENING = FREE_CELL + 13 * HOUR
 WINDOWS = tuple((EVENING - 4 * HOUR + CELLS_PER_DAY * day, 14) for day in range(4))
+# two days of one, two of the next
 WEEKS = (
     (0, WINDOWS[2][0]),
     (WINDOWS[2][0], WINDOWS[2][0] + 7 * CELLS_PER_DAY),
-)  # two days of one, two of the next
+)
 MONTHS = ((0, WINDOWS[3][0]), (WINDOWS[3][0], WINDOWS[3][0] + 31 * CELLS_PER_DAY))
 LIMIT_OF = {
     "beyond-horizon": "horizon_days",

@@ -18,7 +18,7 @@ from deskraft.statemachine.commands import Consent, DayGrid
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, Booking
-from deskraft.statemachine.records.spaces import Affected, Outage, Policy, SeatDetails, Then
+from deskraft.statemachine.records.spaces import Affected, OnAffected, Outage, Policy, SeatDetails
 from deskraft.statemachine.spaces import rules_of, token_of
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, HOUR, HOUR_MS, NOW_CELL
@@ -191,7 +191,7 @@ class Run:
     def policy(self, policy: Policy) -> None:
         assert self.world.revise(policy=policy).ok
 
-    def close(self, ranges: list[tuple[int, int]], fate: Then, look: bool) -> None:
+    def close(self, ranges: list[tuple[int, int]], fate: OnAffected, look: bool) -> None:
         cells = cells_of(ranges)
         touched = Reader(self.world).touched(cells, SEATS)
         closing, until_cell = runs_of(cells), MAX_CELL
@@ -199,7 +199,7 @@ class Run:
             lambda consent: self.world.revise(closing=closing, until_cell=until_cell, consent=consent), touched, fate, look
         )  # fmt: skip
 
-    def outages(self, seat: str, ranges: list[tuple[int, int]], fate: Then, look: bool) -> None:
+    def outages(self, seat: str, ranges: list[tuple[int, int]], fate: OnAffected, look: bool) -> None:
         details = self.world.state.spaces.details_of("hq", seat)
         known = (
             {cell for each in details.outages for cell in range(each.start_cell, each.end_cell)}
@@ -213,13 +213,13 @@ class Run:
             touched = []  # those that it has were kept when it was retired
         self.agree(lambda consent: self.world.seat(seat, consent, outages=outages), touched, fate, look)
 
-    def retire(self, seat: str, retired: bool, fate: Then, look: bool) -> None:
+    def retire(self, seat: str, retired: bool, fate: OnAffected, look: bool) -> None:
         details = self.world.state.spaces.details_of("hq", seat) or SeatDetails("hq", seat, seat)
         fresh = retired and not details.retired
         touched = Reader(self.world).touched(cells_of([(0, SLOTS)]), (seat,)) if fresh else []
         self.agree(lambda consent: self.world.seat(seat, consent, retired=retired), touched, fate, look)
 
-    def agree(self, change: Any, touched: list[Booking], fate: Then, look: bool) -> None:
+    def agree(self, change: Any, touched: list[Booking], fate: OnAffected, look: bool) -> None:
         before = {booking.id for booking in Reader(self.world).live()}
         if not look:
             outcome: Outcome = change(Consent("", "cancel", ""))

@@ -36,7 +36,7 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
             "space_id", "is needed for seats and zones: others have some of the same name"
         )
     spaces = [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
-    with context.services.chores.report():
+    with context.services.concurrency.report():
         total, found = await figures_of(
             state, context.services.replica.archive, [span_of(space, first, last) for space in spaces], by
         )

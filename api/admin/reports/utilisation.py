@@ -46,7 +46,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     if seat_days > MAX_REPORT_SEAT_DAYS:
         detail = f"{seat_days} seats times days; {MAX_REPORT_SEAT_DAYS} are the limit. Ask for fewer days or one space."
         raise Refusal("report-too-large", detail, members={"limit": MAX_REPORT_SEAT_DAYS})
-    with context.services.chores.report():
+    with context.services.concurrency.report():
         hourly = by in ("hour", "weekday-hour")
         tallies = [
             (space, await tally_of(state, archive, space, first, days, hourly=hourly)) for space in spaces

@@ -78,8 +78,8 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         find, rows = await asyncio.to_thread(_maker, body, context.services.replica.now_ms())
     except LineError as error:
         if dry_run:
-            return json_answer(ImportView(True, 0, 0, 0, 0, 0, 0, [_told(error)]), context.index)
-        raise _refused([_told(error)]) from None
+            return json_answer(ImportView(True, 0, 0, 0, 0, 0, 0, [_error_view(error)]), context.index)
+        raise _refused([_error_view(error)]) from None
     last: list[Made] = []
 
     def work(state: State) -> Work:
@@ -161,7 +161,7 @@ def _people(state: State, rows: list[Row], now_ms: int) -> Made:
             people.append(_person(row, groups, now_ms))
             lines.append(row.line)
         except LineError as error:
-            wrong.append(_told(error))
+            wrong.append(_error_view(error))
     return Made(ImportPeople(tuple(people)), lines, wrong)
 
 
@@ -186,7 +186,7 @@ def _seats(state: State, rows: list[Row], space_id: str | None) -> Made:
             space = _space_of(state, row, space_id)
             details = _details(state, space, row)
         except LineError as error:
-            wrong.append(_told(error))
+            wrong.append(_error_view(error))
             continue
         line, _ = found.setdefault(space.id, {}).setdefault(details.seat_id, (row.line, details))
         if line != row.line:
@@ -277,7 +277,7 @@ def _bookings(
             items.append(_booking(state, space, row, start_cell, end_cell, now_ms))
             lines.append(row.line)
         except LineError as error:
-            wrong.append(_told(error))
+            wrong.append(_error_view(error))
     as_guests = sum(bool(each.guest) for each in items)
     return Made(ImportBookings(tuple(items)), lines, wrong, skipped, as_guests)
 
@@ -362,7 +362,7 @@ def _seat_id(state: State, space: Space, name: str) -> str | None:
     return next((seat.id for seat in space.seats if seat.label.casefold() == name.casefold()), None)
 
 
-def _told(error: LineError) -> LineView:
+def _error_view(error: LineError) -> LineView:
     return LineView(error.line, error.code, error.detail, error.value)
 
 

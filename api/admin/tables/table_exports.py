@@ -53,7 +53,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         raise Refusal("unknown-space")
     spaces = [each for each in state.spaces.by_id.values() if space_id in (None, each.id)]
     rows: list[Cells] = []
-    with context.services.chores.report():
+    with context.services.concurrency.report():
         async for row in _ROWS[what](context, state, spaces):
             rows.append(row)
             if len(rows) > MAX_EXPORTED:

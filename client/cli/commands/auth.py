@@ -69,8 +69,8 @@ def login(login: str | None, sso: bool, provider: str) -> None:
         return (await client.login(login, secret)).login
 
     name = context.run(work)
-    told = f"Logged in as {name}. See the free seats with: deskraft seats{context.server_option()}"
-    context.show({"login": name}, told)
+    message = f"Logged in as {name}. See the free seats with: deskraft seats{context.server_option()}"
+    context.show({"login": name}, message)
 
 
 def _open_browser(url: str) -> None:
@@ -115,8 +115,8 @@ def logout() -> None:
         return there_was_one
 
     there_was_one = context.run(work)
-    told = "Logged out." if there_was_one else "Nobody was logged in."
-    context.show({"logged_out": there_was_one}, told)
+    message = "Logged out." if there_was_one else "Nobody was logged in."
+    context.show({"logged_out": there_was_one}, message)
 
 
 COMMANDS: dict[str, click.Command] = {

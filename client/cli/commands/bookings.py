@@ -52,12 +52,12 @@ def wish_of(
     having = [space.id for space in spaces.values() if any(each.id == seat for each in space.seats)]
     chosen = space_id or (having[0] if len(having) == 1 else None)
     if chosen is None:
-        told = (
+        message = (
             f"several spaces have the seat {seat}: choose one with --space"
             if having
             else f"no space has a seat {seat}"
         )
-        raise click.UsageError(told)
+        raise click.UsageError(message)
     return Wish(chosen, seat, date=date, time=time, slots=slots)
 
 
@@ -93,10 +93,10 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
     bookings = context.run(
         work, explain=lambda refused: _offer_basket(refused, [each[0] for each in places], spaces, space_id)
     )
-    context.show({"items": bookings}, *(_told(render.booked(each), each, spaces) for each in bookings))
+    context.show({"items": bookings}, *(_describe(render.booked(each), each, spaces) for each in bookings))
 
 
-def _tell_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> None:
+def _print_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> None:
     """What would have become of each wish, and what is free instead."""
     for name, item in zip(asked, refused.problem.items, strict=False):
         terminal.echo(f"  {name}: {'free' if item.code == 'ok' else _why(item)}", err=True)
@@ -118,7 +118,7 @@ def _why(item: Placed | Occurrence | Moved) -> str:
 
 def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], space_id: str | None) -> None:
     """What would have become of each wish, and the same basket with the first free place for each that is taken."""
-    _tell_each(refused, asked, spaces)
+    _print_each(refused, asked, spaces)
     items = refused.problem.items
     if not items:
         hints.advise(refused)
@@ -138,7 +138,7 @@ def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], 
     terminal.echo(f"Book this instead:\n  deskraft basket {line}{option}{context.server_option()}", err=True)
 
 
-def _told(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
+def _describe(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
     space = spaces.get(booking.space_id)
     when = render.span(booking.starts_at, booking.ends_at, space.timezone if space else None)
     return f"{what} {booking.seat_id} in {space.name if space else booking.space_id}: {when}  {booking.id}"
@@ -190,7 +190,7 @@ def move(booking_id: str, seat: str | None, date: str | None, time: str | None, 
 
     booking = context.run(work, explain=explain)
     waits = ["It waits for approval there."] if booking.status == "requested" else []
-    context.show(booking, _told("Moved to", booking, spaces), *waits)
+    context.show(booking, _describe("Moved to", booking, spaces), *waits)
 
 
 @click.command()
@@ -273,7 +273,7 @@ def series_book(
         return await client.plan(wish_of(spaces, space_id, seat, date, time, slots), rule, whole=not free)
 
     def explain(refused: Refused) -> None:
-        _tell_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
+        _print_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
         if not refused.problem.items:
             hints.advise(refused, date=date)
         elif not free:
@@ -283,7 +283,7 @@ def series_book(
     lines = [
         f"Not {item.starts_at:%Y-%m-%d %H:%M}: {_why(item)}"
         if item.booking is None
-        else _told(render.booked(item.booking), item.booking, spaces)
+        else _describe(render.booked(item.booking), item.booking, spaces)
         for item in planned.items
     ]
     lines += [f"Not {day}: the clocks skip that time" for day in planned.passed_over]
@@ -396,11 +396,11 @@ def series_move(
 
     def explain(refused: Refused) -> None:
         terminal.echo("You keep what you have.", err=True)
-        _tell_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
+        _print_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
 
     items = context.run(work, explain=explain)
     lines = [
-        _told(
+        _describe(
             "Moved to" if each.code == "ok" else f"Stays ({_why(each)}):",
             each.booking,
             spaces,

@@ -45,11 +45,11 @@ def now(space_id: str) -> None:
     table = render.table("Seat", "Now", "Until", "Then taken")
     for each in found.seats:
         until = f"{each.until:%Y-%m-%d %H:%M}" if each.until else ""
-        table.add_row(each.label, each.state, until, _told(each.next))
+        table.add_row(each.label, each.state, until, _describe(each.next))
     context.show(found, table)
 
 
-def _told(booking: NextBooking | None) -> str:
+def _describe(booking: NextBooking | None) -> str:
     return "" if booking is None else f"{booking.starts_at:%Y-%m-%d %H:%M}–{booking.ends_at:%H:%M}"
 
 

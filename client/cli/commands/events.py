@@ -56,8 +56,8 @@ def events(follow: bool, spaces: tuple[str, ...], types: tuple[str, ...], after:
 
     async def work(client: Client) -> None:
         if follow:
-            async for told in client.events(after=after, spaces=spaces, types=types):
-                _show(told)
+            async for event in client.events(after=after, spaces=spaces, types=types):
+                _show(event)
             return
         place = after
         while True:
@@ -76,15 +76,15 @@ def events(follow: bool, spaces: tuple[str, ...], types: tuple[str, ...], after:
         terminal.echo("", err=True)  # the way to end it, not a failure
 
 
-def _show(told: Told | Reset) -> None:
+def _show(event: Told | Reset) -> None:
     from deskraft.client.events import Reset  # loaded by now, and not for --help
 
-    if isinstance(told, Reset):
-        _show_reset(told.id, told.reason)
+    if isinstance(event, Reset):
+        _show_reset(event.id, event.reason)
     else:
-        data = " ".join(f"{name}={_short(value)}" for name, value in told.data.items())
-        line = f"{told.id:>10}  {told.time[:19]}Z  {told.type.removeprefix('deskraft.'):<22} {data}"
-        context.show(told, line)
+        data = " ".join(f"{name}={_short(value)}" for name, value in event.data.items())
+        line = f"{event.id:>10}  {event.time[:19]}Z  {event.type.removeprefix('deskraft.'):<22} {data}"
+        context.show(event, line)
 
 
 def _show_reset(place: str, reason: str) -> None:

@@ -120,24 +120,24 @@ def _kinds(text: str) -> list[str]:
 
 
 def _show(settings: Notifications) -> None:
-    told = ["Email notifications are off. Turn them on with: deskraft notifications set --address …"]
+    messages = ["Email notifications are off. Turn them on with: deskraft notifications set --address …"]
     hints = []
     if settings.address is not None:
         state = "confirmed" if settings.confirmed else "not confirmed yet, so nothing is sent"
         remind = f"{settings.remind_minutes} minutes before the start" if settings.remind_minutes else "none"
-        told = [
+        messages = [
             f"Address: {settings.address} ({state})",
             f"Language: {settings.language}",
             f"About: {', '.join(settings.kinds) or 'none'}",
             f"Reminder: {remind}",
         ]
         if settings.monthly_report:
-            told.append("Monthly report: yes")
+            messages.append("Monthly report: yes")
         if not settings.confirmed:
             hints.append("A code was sent there. Run: deskraft notifications confirm CODE")
     if not settings.available:
         hints.append("This cluster cannot send emails: no mail server is configured.")
-    invocation.show(settings, *told, hint="\n".join(hints))
+    invocation.show(settings, *messages, hint="\n".join(hints))
 
 
 COMMANDS: dict[str, click.Command] = {"notifications": notifications}

@@ -45,8 +45,8 @@ def limit_options(command: Command) -> Command:
     )(command)
 
 
-def told_policy(policy: Policy) -> str:
+def format_policy(policy: Policy) -> str:
     """The limits that there are."""
     limits = {name: getattr(policy, name) for name in policy.__struct_fields__}
-    told = ", ".join(f"{name.replace('_', ' ')} {value}" for name, value in limits.items() if value)
-    return told or "no limits"
+    message = ", ".join(f"{name.replace('_', ' ')} {value}" for name, value in limits.items() if value)
+    return message or "no limits"

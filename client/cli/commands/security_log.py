@@ -62,11 +62,11 @@ def show(everybody: bool, who: str | None, address: str, what: str, limit: int, 
     page = context.run(work, explain=hints.advise)
     table = render.table("No.", "At (UTC)", "What", "Whom", "By", "From")
     for each in page.items:
-        told = " ".join(filter(None, (each.what, f"×{each.count}" * (each.count > 1), each.detail)))
+        message = " ".join(filter(None, (each.what, f"×{each.count}" * (each.count > 1), each.detail)))
         by = "" if each.actor == each.subject else each.actor_login or each.actor
         where = ", ".join(filter(None, (each.address, each.device, each.provider)))
         table.add_row(
-            str(each.number), render.utc(each.at), told, each.subject_login or each.subject, by, where
+            str(each.number), render.utc(each.at), message, each.subject_login or each.subject, by, where
         )
     context.show(page, table, hint=f"For older ones add: --cursor {page.next}" if page.next else "")
 
@@ -151,10 +151,14 @@ def verify(file: Path | None, kept: Path | None) -> None:
         receipts.append(context.run(lambda client: client.security_receipt(), explain=hints.advise))
         records = context.run(lambda client: _exported(client, 0))
     verdict = checks.verify(records, receipts, datetime.now(UTC))
-    told = verdict.problems[:MAX_PROBLEMS_SHOWN] or [f"{verdict.records} records are intact."]
-    told += [f"The receipt is older than all that is kept of the chain {each}." for each in verdict.unchecked]
+    message = verdict.problems[:MAX_PROBLEMS_SHOWN] or [f"{verdict.records} records are intact."]
+    message += [
+        f"The receipt is older than all that is kept of the chain {each}." for each in verdict.unchecked
+    ]
     context.show(
-        verdict, *told, hint="" if kept else "Only --receipt shows that the log was not rewritten as a whole."
+        verdict,
+        *message,
+        hint="" if kept else "Only --receipt shows that the log was not rewritten as a whole.",
     )
     if verdict.problems:
         sys.exit(1)

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from deskraft.client.accounts import Barred, OwnLimits, OwnPolicy, Profile
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.audit import audit
-from deskraft.client.cli.commands.policy_options import NO_LIMITS, limit_options, told_policy
+from deskraft.client.cli.commands.policy_options import NO_LIMITS, format_policy, limit_options
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -197,7 +197,7 @@ def _state(profile: Profile) -> str:
     states += ["has to change the password"] if profile.password_change_needed else []
     states += [f"staff of {', '.join(profile.staff_of)}"] if profile.staff_of else []
     states += [f"in {', '.join(each.name for each in profile.groups)}"] if profile.groups else []
-    states += [f"{told_policy(each.policy)} in {each.space_id}" for each in profile.limits.policies]
+    states += [f"{format_policy(each.policy)} in {each.space_id}" for each in profile.limits.policies]
     if profile.limits.barred:
         states.append(f"no seat until {profile.limits.barred.ends_at:%Y-%m-%d %H:%M} UTC")
     return ", ".join(states)
@@ -252,7 +252,7 @@ def list_bookings(who: str, when: str) -> None:
     context.show({"items": found}, render.bookings_table(found, spaces))
 
 
-def _act(name: str, told: str, explanation: str) -> None:
+def _act(name: str, message: str, explanation: str) -> None:
     async def work(client: Client, who: str) -> None:
         await getattr(client.people, name.replace("-", "_"))(await client.people.find(who))
 
@@ -260,7 +260,7 @@ def _act(name: str, told: str, explanation: str) -> None:
     @context.writing
     def act(who: str) -> None:
         context.run(lambda client: work(client, who), explain=hints.advise)
-        context.show({"user": who, "done": name}, told.format(who))
+        context.show({"user": who, "done": name}, message.format(who))
 
     act.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft user {name} annie"
     user.command(name)(act)
@@ -303,8 +303,8 @@ def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None)
         fresh = [] if as_others else [OwnPolicy(space_id, replace(known, **given))]
         return replace(before, policies=[*others, *fresh])
 
-    told = "the limits of others" if as_others else "limits of their own"
-    _limit(who, change, f"{who} has {told} in {space_id}.")
+    message = "the limits of others" if as_others else "limits of their own"
+    _limit(who, change, f"{who} has {message} in {space_id}.")
 
 
 @user.command()
@@ -326,18 +326,18 @@ def bar(who: str, begins: str | None, ends: str | None, lift: bool) -> None:
     if lift == bool(begins and ends) or (lift and (begins or ends)):
         raise click.UsageError("give --from and --until, or --lift")
     barred = None if lift else Barred(_instant(begins), _instant(ends))
-    told = "can have a seat at any time" if lift else f"has no seat from {begins} until {ends}"
-    _limit(who, lambda before: replace(before, barred=barred), f"{who} {told}.")
+    message = "can have a seat at any time" if lift else f"has no seat from {begins} until {ends}"
+    _limit(who, lambda before: replace(before, barred=barred), f"{who} {message}.")
 
 
-def _limit(who: str, change: Callable[[OwnLimits], OwnLimits], told: str) -> None:
+def _limit(who: str, change: Callable[[OwnLimits], OwnLimits], message: str) -> None:
     async def work(client: Client) -> OwnLimits:
         user_id = await client.people.find(who)
         limits = change((await client.people.user(user_id)).limits)
         await client.people.set_limits(user_id, limits)
         return limits
 
-    context.show(context.run(work, explain=hints.advise), told)
+    context.show(context.run(work, explain=hints.advise), message)
 
 
 def _instant(text: str | None) -> datetime:

@@ -1,11 +1,11 @@
 """Event transports, one for each kind of sink.
 
-A courier makes **one attempt** and says how it ended; everything else is the runner's (`node/delivery/outbox.py`): which
+A transport makes **one attempt** and says how it ended; everything else is the runner's (`node/delivery/outbox.py`): which
 event, in which order, when again, how many at a time, the time limit (`DELIVERY_SECONDS`, after which the attempt is cancelled and
-counts as `Retry`), and writing down what has become of it. A courier keeps nothing between attempts but connections.
+counts as `Retry`), and writing down what has become of it. A transport keeps nothing between attempts but connections.
 
 **At least once.** After a change of leaders, or when an answer is lost, the same event comes again with the same `event_id`:
-a courier hands that id on (`webhook-id`, `Nats-Msg-Id`, `Message-ID`), so that the receiver can drop the repeat.
+a transport hands that id on (`webhook-id`, `Nats-Msg-Id`, `Message-ID`), so that the receiver can drop the repeat.
 
 **How an attempt ends:**
 
@@ -18,7 +18,7 @@ a courier hands that id on (`webhook-id`, `Nats-Msg-Id`, `Message-ID`), so that 
 - `Rejected(why)`: will never be taken (a mail address that does not exist, a message too large): a dead letter at once.
 - `PermanentFailure(why)`: the sink wants nothing any more (410): it is disabled until an administrator enables it.
 
-`why` is one line for administrators: no secrets, no bodies, at most `MAX_WHY_CHARS` (the rest is cut). An exception that a courier does not
+`why` is one line for administrators: no secrets, no bodies, at most `MAX_WHY_CHARS` (the rest is cut). An exception that a transport does not
 catch counts as `Retry`, with a line in the node's log.
 """
 
@@ -29,7 +29,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
 from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import Place, Sink
+from deskraft.statemachine.records.delivery import EventPosition, Sink
 from deskraft.statemachine.state import State
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ class Delivery:
     """
 
     sink: Sink
-    place: Place
+    place: EventPosition
     event: Event
     cloud: Mapping[str, Any]
     attempt: int
@@ -96,7 +96,7 @@ Result = Delivered | Retry | Rejected | PermanentFailure
 class SinkTransport(Protocol):
     """Carries events to the sinks of one kind."""
 
-    def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
+    def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
         """Whether the event is for this sink at all. Cheap, without I/O; asked for every event, perhaps more than once."""
         ...
 

@@ -19,25 +19,25 @@ from deskraft.statemachine.records.delivery import SinkKind
 def transports_of(
     cluster: str, config: OutboxConfig, secret: Keyring, public_url: str = ""
 ) -> dict[SinkKind, SinkTransport]:
-    """The couriers by the kind of sink. A kind without one is not delivered to while this node leads.
+    """The transports by the kind of sink. A kind without one is not delivered to while this node leads.
 
     Raises `Mistake` for what cluster.yml asks and this node does not have.
     """
     poster = WebhookPoster(AllowedHosts.of(config.webhook_allow))
-    couriers: dict[SinkKind, SinkTransport] = {"webhook": WebhookTransport(SigningKeys(secret), poster)}
+    transports: dict[SinkKind, SinkTransport] = {"webhook": WebhookTransport(SigningKeys(secret), poster)}
     if config.smtp is not None:
-        couriers["mail"] = MailTransport(cluster, config.smtp, secret)
+        transports["mail"] = MailTransport(cluster, config.smtp, secret)
     if config.nats is not None:
-        couriers["broker"] = NatsTransport(cluster, config.nats)
+        transports["broker"] = NatsTransport(cluster, config.nats)
         if config.nats.security_log:
-            couriers["security-broker"] = NatsTransport(cluster, config.nats)
+            transports["security-broker"] = NatsTransport(cluster, config.nats)
     if config.syslog is not None:
-        couriers["syslog"] = SyslogTransport(cluster, config.syslog)
+        transports["syslog"] = SyslogTransport(cluster, config.syslog)
     if can_push(public_url):
-        couriers["push"] = PushTransport(
+        transports["push"] = PushTransport(
             PushKeys(secret), public_url, WebhookPoster(AllowedHosts.of(config.webhook_allow))
         )
-    return couriers
+    return transports
 
 
 def can_push(public_url: str) -> bool:

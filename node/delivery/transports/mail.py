@@ -48,7 +48,7 @@ from deskraft.statemachine.events.delivery import BookingReminded, Notifications
 from deskraft.statemachine.records import Booking
 from deskraft.statemachine.records.access_tokens import TokenMade
 from deskraft.statemachine.records.bursts import ColleagueBooked
-from deskraft.statemachine.records.delivery import Place, Sink
+from deskraft.statemachine.records.delivery import EventPosition, Sink
 from deskraft.statemachine.records.factors import CodesThrottled, FactorsChanged
 from deskraft.statemachine.records.notifications import Notifications
 from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
@@ -74,7 +74,7 @@ _COMPLETE = (
 
 
 class MailTransport:
-    """See `couriers.Courier`."""
+    """See `SinkTransport`."""
 
     def __init__(self, cluster: str, smtp: Smtp, secret: Keyring) -> None:
         name, address = parseaddr(smtp.sender)
@@ -86,7 +86,7 @@ class MailTransport:
         self._resets = DerivedSecrets(secret, RESET)
         self._server = MailServer(smtp, self._sender.addr_spec)
 
-    def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
+    def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
         """Whether the event has a recipient."""
         return addressee(state, place, event) is not None
 

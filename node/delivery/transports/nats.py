@@ -9,7 +9,7 @@
 - **Away.** One connection, made when something is to be delivered and dropped at the first sign of trouble. nats-py would reconnect by
   itself and keep what is published meanwhile in memory; both are the outbox's part, which also survives this node.
 
-nats-py is an optional dependency (`deskraft[nats]`) and is imported when a courier is made, so that nobody else needs it.
+nats-py is an optional dependency (`deskraft[nats]`) and is imported when a transport is made, so that nobody else needs it.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from deskraft.node.config.delivery import Nats, NatsTls
 from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import Place, Sink
+from deskraft.statemachine.records.delivery import EventPosition, Sink
 from deskraft.statemachine.state import State
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ class NatsTransport:
         self._client: Client | None = None
         self._stream: JetStreamContext | None = None
 
-    def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
+    def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
         """Everything."""
         return True
 

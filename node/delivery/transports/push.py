@@ -15,11 +15,11 @@ from deskraft.node.delivery import mail_content
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.push_encryption import PushKeys, encrypted, to_bytes
 from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookPoster
-from deskraft.statemachine.delivery.notifications import devices_told
+from deskraft.statemachine.delivery.notifications import devices_to_notify
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.events.delivery import BookingReminded
 from deskraft.statemachine.records import Device
-from deskraft.statemachine.records.delivery import Place, Sink
+from deskraft.statemachine.records.delivery import EventPosition, Sink
 from deskraft.statemachine.state import State
 
 KEPT_SECONDS = 12 * 3600  # for a device that is switched off
@@ -34,19 +34,19 @@ class PushTransport:
         self._contact = contact
         self._poster = poster
 
-    def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
+    def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
         """Whether any device is to be notified."""
-        return bool(devices_told(state, place, event))
+        return bool(devices_to_notify(state, place, event))
 
     async def deliver(self, delivery: Delivery) -> Result:
         """Notify all devices concurrently."""
-        devices = devices_told(delivery.state, delivery.place, delivery.event)
+        devices = devices_to_notify(delivery.state, delivery.place, delivery.event)
         messages = [(device, self._message(delivery, device)) for device in devices]
         sent = await asyncio.gather(
             *(
-                self._send(device, told, delivery.now_ms, delivery.state)
-                for device, told in messages
-                if told is not None
+                self._send(device, message, delivery.now_ms, delivery.state)
+                for device, message in messages
+                if message is not None
             )
         )
         failed = next(filter(None, sent), "")
@@ -81,8 +81,8 @@ class PushTransport:
             letter = mail_content.about(event, state, device.language)
         if letter is None:
             return None
-        told = {"title": letter.subject, "body": letter.opening, "tag": delivery.event_id}
-        return msgspec.json.encode(told)
+        message = {"title": letter.subject, "body": letter.opening, "tag": delivery.event_id}
+        return msgspec.json.encode(message)
 
     async def close(self) -> None:
         """Let connections go."""

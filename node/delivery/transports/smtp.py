@@ -96,8 +96,8 @@ class MailServer:
 
 def _why(what: str, error: Exception, recipient: str) -> str:
     """One line without the address, which servers like to repeat: a reason outlives an account that is erased."""
-    told = str(error) or type(error).__name__
+    message = str(error) or type(error).__name__
     if isinstance(error, SMTPResponseException):
-        told = f"{error.code} {error.message}"
-    told = re.sub(re.escape(recipient), "(address)", " ".join(told.split()), flags=re.IGNORECASE)
-    return f"{what}: {told}"
+        message = f"{error.code} {error.message}"
+    message = re.sub(re.escape(recipient), "(address)", " ".join(message.split()), flags=re.IGNORECASE)
+    return f"{what}: {message}"

@@ -30,12 +30,10 @@ MAX_URL_CHARACTERS = 1024
 MAX_HOST_CHARACTERS = 253  # RFC 1035
 HTTP_PORTS = {"http": 80, "https": 443}
 
-_URL_CHARACTERS = re.compile(
-    r"[!-~]+"
-)  # visible ASCII: no spaces, no controls, nothing that a parser would repair
-_NEVER_IN_URL = re.compile(
-    r'[\\"<>^`{|}]'
-)  # RFC 3986 has none of them; parsers differ on what they do with a backslash
+# visible ASCII: no spaces, no controls, nothing that a parser would repair
+_URL_CHARACTERS = re.compile(r"[!-~]+")
+# RFC 3986 has none of them; parsers differ on what they do with a backslash
+_NEVER_IN_URL = re.compile(r'[\\"<>^`{|}]')
 _LABEL = r"[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?"  # at most 63 characters (RFC 1035)
 _NAME = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 _NUMERIC = re.compile(  # the last label is a number: WHATWG URL reads it as IPv4, and `inet_aton` takes 127.1 and 0x7f000001

@@ -19,7 +19,7 @@ from deskraft.node.delivery.security_stream import SECURITY_TYPE, has_record
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.nats import tls_context
 from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import Place, Sink
+from deskraft.statemachine.records.delivery import EventPosition, Sink
 from deskraft.statemachine.state import State
 
 STEP_SECONDS = 2.0  # to connect, for the handshake, to send, for the end
@@ -47,7 +47,7 @@ class SyslogTransport:
         self._tls = None if config.tls is None else tls_context("syslog", config.tls)
         self._turn = asyncio.Lock()  # one thread at most, whatever the server does
 
-    def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
+    def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
         """The security log."""
         return has_record(sink, place, event, state)
 

@@ -28,13 +28,13 @@ import msgspec
 from aiohttp.abc import AbstractResolver
 from standardwebhooks.webhooks import Webhook as Signer
 
-from deskraft.node.delivery.chat_messages import is_told, line_about, payload_of
+from deskraft.node.delivery.chat_messages import has_message, line_about, payload_of
 from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Result, Retry
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_literal, target_of
 from deskraft.node.delivery.transports.webhook_signature import SigningKeys
 from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import Place, Sink, Webhook
+from deskraft.statemachine.records.delivery import EventPosition, Sink, Webhook
 from deskraft.statemachine.state import State
 
 TOTAL_SECONDS = 9.0  # of one attempt, from the look-up of the name to the head of the answer
@@ -55,7 +55,7 @@ _DELTA_SECONDS = re.compile(r"[0-9]{1,10}")
 
 
 @dataclass(frozen=True)
-class Message:
+class WebhookMessage:
     """What is sent. `now_ms` is the time of the attempt."""
 
     id: str
@@ -78,7 +78,7 @@ class Message:
 
 
 @dataclass(frozen=True)
-class Answer:
+class WebhookResponse:
     """What a receiver said, without its body."""
 
     status: int
@@ -137,12 +137,14 @@ class WebhookPoster:
         while self._sessions:
             await self._sessions.popitem()[1].close()
 
-    async def post(self, url: str, message: Message, keys: Sequence[bytes]) -> Answer:
+    async def post(self, url: str, message: WebhookMessage, keys: Sequence[bytes]) -> WebhookResponse:
         """Send one message, signed with every key. Raises PostFailedError."""
         assert keys, "a webhook is never sent unsigned"
         return await self.send(url, message.payload, message.headers(keys), message.now_ms)
 
-    async def send(self, url: str, payload: bytes, headers: Mapping[str, str], now_ms: int) -> Answer:
+    async def send(
+        self, url: str, payload: bytes, headers: Mapping[str, str], now_ms: int
+    ) -> WebhookResponse:
         """Send something to an address that somebody has typed. Raises PostFailedError."""
         try:
             target = target_of(url)
@@ -156,7 +158,7 @@ class WebhookPoster:
             ) as response:
                 waits_ms = _retry_after_ms(response.headers.get("Retry-After"), now_ms)
                 await _throw_body_away(response)
-                return Answer(response.status, waits_ms)
+                return WebhookResponse(response.status, waits_ms)
         except TimeoutError as error:
             reached = not isinstance(error, aiohttp.ConnectionTimeoutError)
             seconds = self._limits.total if reached else self._limits.connect
@@ -175,10 +177,10 @@ class WebhookTransport:
         self._keys = keys
         self._poster = poster
 
-    def wants(self, sink: Sink, place: Place, event: Event, state: State) -> bool:
+    def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
         """By the types and the spaces that its administrator chose."""
         webhook = sink.webhook
-        if webhook is not None and webhook.chat and not is_told(event):
+        if webhook is not None and webhook.chat and not has_message(event):
             return False
         if webhook is None or not (webhook.types or webhook.space_ids):
             return webhook is not None
@@ -197,7 +199,7 @@ class WebhookTransport:
             return Retry(
                 "its key came from a line that is no longer in the secret file: rotate it", away=True
             )
-        message = Message(delivery.event_id, delivery.now_ms, msgspec.json.encode(delivery.cloud))
+        message = WebhookMessage(delivery.event_id, delivery.now_ms, msgspec.json.encode(delivery.cloud))
         if sink.webhook.chat:
             line = line_about(delivery.event, delivery.state, sink.webhook.language or "en")
             if line is None:  # a dead letter of before
@@ -214,13 +216,13 @@ class WebhookTransport:
         await self._poster.close()
 
 
-def chat_message(webhook: Webhook, event_id: str, now_ms: int, line: str) -> Message:
+def chat_message(webhook: Webhook, event_id: str, now_ms: int, line: str) -> WebhookMessage:
     """A line of text as the chat of a webhook takes it."""
     payload = msgspec.json.encode(payload_of(webhook.chat, line, webhook.url))
-    return Message(event_id, now_ms, payload, PLAIN_JSON)
+    return WebhookMessage(event_id, now_ms, payload, PLAIN_JSON)
 
 
-def result_of(answer: Answer) -> Result:
+def result_of(answer: WebhookResponse) -> Result:
     """What an answer means."""
     status = answer.status
     if 200 <= status <= 299:

@@ -50,9 +50,8 @@ async def run(folder: Path, seconds: float) -> list[LibraryFigures]:
                         await response.read()
 
                 def by_blocking() -> float:
-                    begun = (
-                        time.perf_counter()
-                    )  # in its thread: the way to the thread and back is not the client's
+                    # in its thread: the way to the thread and back is not the client's
+                    begun = time.perf_counter()
                     blocking.cluster()
                     return time.perf_counter() - begun
 

@@ -126,7 +126,7 @@ class Load:
             await asyncio.sleep(0.5)
             now = time.perf_counter()
             for connection in self.connections:
-                connection.look(now)
+                connection.tick(now)
 
 
 class _Link(asyncio.Protocol):
@@ -303,7 +303,7 @@ class _Connection:
             return False
         return True
 
-    def look(self, now: float) -> None:
+    def tick(self, now: float) -> None:
         """An attempt that is not answered in time is given up."""
         if self._request is not None and self._transport is not None and now - self._sent > ANSWER_SECONDS:
             self._load.tally.violate(f"no answer within {ANSWER_SECONDS} s from target {self._target}")

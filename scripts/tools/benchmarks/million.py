@@ -102,7 +102,7 @@ def age(config: Config, node_id: str, index: int, ahead: int, count: int, space_
         populate(state, count, space_ids)
         term = journal.entry_at(index)[2]
         head = SnapshotHead(
-            (NO_OP, index + ahead - 1, term), (NO_OP, index + ahead, term), journal.placed_at(index)
+            (NO_OP, index + ahead - 1, term), (NO_OP, index + ahead, term), journal.membership_at(index)
         )
         writer = SnapshotWriter(disk, head, state.freeze())
         writer.write_all()

@@ -70,10 +70,11 @@ class Space:
     def __init__(self, member: str, address: str) -> None:
         self.address = address
         self._file = _new_space()
+        # a command that becomes the next
         self.enter = (
             "nsenter",
             f"--net=/proc/{os.getpid()}/fd/{self._file}",
-        )  # a command that becomes the next
+        )
         self._weather: dict[str, Weather] = {}
         port = f"to-{member}"
         _tool("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", self.enter[1][6:])

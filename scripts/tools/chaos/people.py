@@ -74,9 +74,8 @@ class Diary:
 
     operations: list[Operation] = field(default_factory=list)
     calls: list[Call] = field(default_factory=list)
-    asked: Counter[int] = field(
-        default_factory=Counter
-    )  # second -> requests, those to nodes that are down too
+    # second -> requests, those to nodes that are down too
+    asked: Counter[int] = field(default_factory=Counter)
     passwords: dict[str, str] = field(default_factory=dict)  # user id -> login
     keys: list[Keyed] = field(default_factory=list)
     strange: list[str] = field(default_factory=list)  # answers that no document allows

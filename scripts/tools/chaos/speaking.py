@@ -85,11 +85,11 @@ class RawPerson(Person):
             self._earlier.popleft()
         settled = [each for each in self._earlier if now - each.moment > self.storm.settle_seconds]
         if settled and self.rng.random() < LOOKS_BACK:
-            await self._look_back(self.rng.choice(settled))
+            await self._record_attempt(self.rng.choice(settled))
         else:
             await super()._one()
 
-    async def _look_back(self, account: Account) -> None:
+    async def _record_attempt(self, account: Account) -> None:
         """Read a history that lies partly in the archive, and cancel once more what has settled."""
         own = self.user_id, self._token
         self.user_id, self._token = account.user_id, account.token

@@ -43,10 +43,11 @@ from scripts.tools.cluster.cluster import ProcessCluster, free_ports, running_cl
 NETWORKS = ("proxies", "namespaces")
 WATCH_SECONDS = 0.1
 SNAPSHOT_ENTRIES = 2000  # often, for a storm that is short
+# the state of a long one is larger: still one in a minute and a half
 LONG_SECONDS, LONG_SNAPSHOT_ENTRIES = (
     900.0,
     10_000,
-)  # the state of a long one is larger: still one in a minute and a half
+)
 PROGRESS_SECONDS = 10.0
 SETTLE_SECONDS = 30.0
 WRITING_SHARE = 0.6  # of what people do, and a little more

@@ -70,9 +70,8 @@ class _Return:
     bit: int
     changing: list[tuple[int, Operation]]  # others under way that may change the state: their bits, and they
     unchanging: list[tuple[int, Operation]]  # those that do not, this one included
-    claims: list[
-        tuple[int, Operation]
-    ]  # those that claim an earlier place in the log, in that order; then this one
+    # those that claim an earlier place in the log, in that order; then this one
+    claims: list[tuple[int, Operation]]
     unclaimed: list[tuple[int, Operation]]  # of those that may change the state, those that claim no place
     bits: dict[int, int]  # by number of the operation
 
@@ -93,9 +92,8 @@ def _place(operation: Operation) -> tuple[float, bool, int]:
     return (operation.index or math.inf, isinstance(operation.ask, ReadSeat | ReadUser), operation.position)
 
 
-_Way: TypeAlias = tuple[
-    State, int, tuple[Operation, ...]
-]  # a state, what has taken effect, and in which order
+# a state, what has taken effect, and in which order
+_Way: TypeAlias = tuple[State, int, tuple[Operation, ...]]
 
 
 class _UndecidedError(Exception):

@@ -47,9 +47,8 @@ USER = {"login": "ada", "password": "a long pass phrase"}
 ADMIN = {"login": ADMIN_LOGIN, "password": ADMIN_PASSWORD}
 LEARNER = "n4"  # a member that is never started: what is done to members is done to it
 MEMBERS = ("n1", "n2", "n3")
-EXTRA = {
-    "outbox": {"webhook_allow": ["127.0.0.1"]}
-}  # of cluster.yml: webhooks lead to a closed port of this machine
+# of cluster.yml: webhooks lead to a closed port of this machine
+EXTRA = {"outbox": {"webhook_allow": ["127.0.0.1"]}}
 TIMEOUT_SECONDS = 10.0
 MAX_SHOWN = 12
 PAGES = "/api/v1/auth/browser"  # and below: what pages call, with a cookie
@@ -96,7 +95,7 @@ class Report:
         return f"{len(told)} findings\n\n" + "\n\n".join(told[:MAX_SHOWN])
 
 
-class Ground:
+class Testbed:
     """Things that are really there, made over HTTP, and what may be put into a request of the guide's."""
 
     def __init__(self, url: str) -> None:
@@ -210,7 +209,7 @@ class Ground:
 class Guide:
     """Changes requests before they leave. Every choice is made from the request itself, so that a seed repeats it."""
 
-    def __init__(self, ground: Ground, role: Role) -> None:
+    def __init__(self, ground: Testbed, role: Role) -> None:
         self._ground = ground
         self._role = role
         self._ids = ground.ids["user" if role in ("user", "nobody", "leaver") else "admin"]
@@ -222,9 +221,8 @@ class Guide:
         )
         positive = case.meta is None or case.meta.generation.mode.is_positive
         for name in case.path_parameters or {}:
-            made = _MADE.fullmatch(
-                str(case.path_parameters[name])
-            )  # by a call before, which a link has followed
+            # by a call before, which a link has followed
+            made = _MADE.fullmatch(str(case.path_parameters[name]))
             if name in self._ids and made is None and dice.random() < 0.8:
                 case.path_parameters[name] = dice.choice(self._ids[name])
         if positive:
@@ -313,7 +311,7 @@ class Guide:
             case.path_parameters["session_id"] = tokens["refresh_token"].partition(".")[0]
 
 
-def explore(url: str, ground: Ground, plan: Plan, seed: int) -> Report:
+def explore(url: str, ground: Testbed, plan: Plan, seed: int) -> Report:
     """Ask one node everything in one role."""
     whole = schemathesis.openapi.from_url(f"{url}/openapi.json", config=_config(plan, seed))
     if plan.role == "leaver":
@@ -418,7 +416,7 @@ async def campaign(seed: int, minutes: float, examples: int) -> int:
     reports: list[Report] = []
     with tempfile.TemporaryDirectory() as folder:
         async with running_cluster(Path(folder), extra=EXTRA) as cluster:
-            ground = await asyncio.to_thread(Ground, cluster["n1"].url)
+            ground = await asyncio.to_thread(Testbed, cluster["n1"].url)
             ends_at = time.monotonic() + minutes * 60
             for number in itertools.count():
                 for role in ROLES:

@@ -17,7 +17,7 @@ from deskraft.node.errors import FailStopError
 from deskraft.node.raft import engine
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
-from deskraft.node.raft.effects import Answer, Changed, Effect, Fail, ReadReady, Send
+from deskraft.node.raft.effects import Changed, CommandResult, Effect, Fail, ReadReady, Send
 from deskraft.node.raft.log import Entry, RaftLog
 from deskraft.node.raft.membership import Change, ConfigurationAt, birth
 from deskraft.node.raft.proposals import Failure
@@ -50,7 +50,7 @@ def register(name: str, padding: str = "") -> RegisterUser:
     return RegisterUser(name, name, name, f"hash {padding}")
 
 
-class Seat:
+class HarnessNode:
     """One member at the table: what survives a crash, and the core while it lives."""
 
     def __init__(self, table: Table, node_id: str) -> None:
@@ -108,7 +108,7 @@ class Seat:
             case Send(peer_id, message):
                 self.sent += 1
                 self.table.sent(self.node_id, peer_id, message)
-            case Answer(request_id, outcome):
+            case CommandResult(request_id, outcome):
                 assert request_id not in self.answers
                 assert request_id not in self.failures
                 self.answers[request_id] = outcome
@@ -148,14 +148,14 @@ class Table:
         self.blocked: set[tuple[str, str]] = set()  # ways that `tending` does not open again
         # Dial whom the configuration names and close links that it forbids, as the driver does.
         self.tending = False
-        self._looked_at: dict[str, tuple[Core, int]] = {}
+        self._checked_at: dict[str, tuple[Core, int]] = {}
         self.log: list[tuple[float, str, str, m.Message]] = []  # everything ever sent
         self.leaders: dict[int, str] = {}  # by term
         engine.set_clock(lambda: self.now)
         random.seed(seed)
-        self.seats = {node_id: Seat(self, node_id) for node_id in self.ids}
-        for seat in self.seats.values():
-            seat.boot()
+        self.nodes = {node_id: HarnessNode(self, node_id) for node_id in self.ids}
+        for node in self.nodes.values():
+            node.boot()
         for a, b in sorted(self.links):
             self._connect(a, b)
 
@@ -164,9 +164,9 @@ class Table:
     ) -> Core:
         return Core(
             node_id=node_id,
-            incarnation=self.seats[node_id].incarnation,
-            known_index=self.seats[node_id].birth.index,
-            wants_vote=self.seats[node_id].wants_vote,
+            incarnation=self.nodes[node_id].incarnation,
+            known_index=self.nodes[node_id].birth.index,
+            wants_vote=self.nodes[node_id].wants_vote,
             journal=journal,
             state=state,
             applied_index=restored[1][1] if restored else 1,
@@ -177,10 +177,10 @@ class Table:
         )
 
     def core(self, node_id: str) -> Core:
-        return self.seats[node_id].alive
+        return self.nodes[node_id].alive
 
     def cores(self) -> list[Core]:
-        return [seat.core for seat in self.seats.values() if seat.core is not None]
+        return [node.core for node in self.nodes.values() if node.core is not None]
 
     # The network.
 
@@ -199,22 +199,22 @@ class Table:
     def deliver(self, item: tuple[str, str, m.Message]) -> None:
         """One message arrives; what follows from it is sent at once."""
         a, b, message = item
-        seat = self.seats[b]
-        if seat.core is None:
+        node = self.nodes[b]
+        if node.core is None:
             return
         try:
-            seat.core.receive(a, message)
+            node.core.receive(a, message)
         except FailStopError as error:
-            seat.failed = str(error)
-            seat.core = None
+            node.failed = str(error)
+            node.core = None
             return
-        seat.step()
-        self._note_leader(seat)
+        node.step()
+        self._note_leader(node)
 
-    def _note_leader(self, seat: Seat) -> None:
-        if seat.core is not None and seat.core.guard.leading:
-            leader = self.leaders.setdefault(seat.core.guard.term, seat.node_id)
-            assert leader == seat.node_id, f"two leaders in term {seat.core.guard.term}"
+    def _note_leader(self, node: HarnessNode) -> None:
+        if node.core is not None and node.core.guard.leading:
+            leader = self.leaders.setdefault(node.core.guard.term, node.node_id)
+            assert leader == node.node_id, f"two leaders in term {node.core.guard.term}"
 
     def take(
         self, kind: type, a: str | None = None, b: str | None = None
@@ -242,9 +242,9 @@ class Table:
         while True:
             if self.tending:
                 self._tend()
-            for seat in self.seats.values():
-                seat.step()
-                self._note_leader(seat)
+            for node in self.nodes.values():
+                node.step()
+                self._note_leader(node)
             while self._on_the_way and self._on_the_way[0][0] <= self.now:
                 self.wire.append(self._on_the_way.pop(0)[1])
             self.flow()
@@ -272,44 +272,44 @@ class Table:
             self.links = {(a, b) for a in self.ids for b in self.ids if a != b}
 
     def _tend(self) -> None:
-        for seat in self.seats.values():
-            core = seat.core
+        for node in self.nodes.values():
+            core = node.core
             if core is None:
                 continue
-            if self._looked_at.get(seat.node_id) != (core, core.configuration_version):
-                self._looked_at[seat.node_id] = (core, core.configuration_version)
+            if self._checked_at.get(node.node_id) != (core, core.configuration_version):
+                self._checked_at[node.node_id] = (core, core.configuration_version)
                 for a, b in sorted(self.links):
-                    if b == seat.node_id and core.judge(core.introductions[a]).code:
+                    if b == node.node_id and core.judge(core.introductions[a]).code:
                         self._break(a, b)
             for other in core.addresses():
-                way = (seat.node_id, other)
-                known = other in self.seats and self.seats[other].core is not None
+                way = (node.node_id, other)
+                known = other in self.nodes and self.nodes[other].core is not None
                 if known and way not in self.links and way not in self.blocked:
                     self._connect(*way)
 
     def _break(self, a: str, b: str) -> None:
         self.links.discard((a, b))
         self.wire = [item for item in self.wire if (item[0], item[1]) != (a, b)]
-        if (core := self.seats[a].core) is not None:
+        if (core := self.nodes[a].core) is not None:
             core.link_down(b)
-        if (core := self.seats[b].core) is not None:
+        if (core := self.nodes[b].core) is not None:
             core.peer_silent(a)
 
     def wipe(self, node_id: str) -> None:
         """The disk of a stopped member is lost; the next start makes a new one."""
-        seat = self.seats[node_id]
-        assert seat.core is None
-        seat.frames = []
-        seat.incarnation += " again"
+        node = self.nodes[node_id]
+        assert node.core is None
+        node.frames = []
+        node.incarnation += " again"
 
     def join(self, node_id: str, through: str, *, wants_vote: bool = True) -> Core:
         """A member that was added starts with the configuration that another one shows it."""
-        seat = self.seats[node_id] = Seat(self, node_id)
-        seat.birth = self.core(through).applied_placed
-        seat.wants_vote = wants_vote
+        node = self.nodes[node_id] = HarnessNode(self, node_id)
+        node.birth = self.core(through).applied_membership
+        node.wants_vote = wants_vote
         self.ids = sorted({*self.ids, node_id})
         self.blocked = {way for way in self.blocked if node_id not in way}
-        return seat.boot()
+        return node.boot()
 
     def break_links(self, node_id: str) -> None:
         """All connections of a member break and both sides notice."""
@@ -318,15 +318,15 @@ class Table:
                 continue
             for a, b in ((node_id, other), (other, node_id)):
                 self.cut((a, b))
-                if (core := self.seats[a].core) is not None:
+                if (core := self.nodes[a].core) is not None:
                     core.link_down(b)
-                if (core := self.seats[b].core) is not None:
+                if (core := self.nodes[b].core) is not None:
                     core.peer_silent(a)
 
     def connect(self, node_id: str) -> None:
         """All connections of a member are made anew."""
         for other in self.ids:
-            if other == node_id or self.seats[other].core is None or self.seats[node_id].core is None:
+            if other == node_id or self.nodes[other].core is None or self.nodes[node_id].core is None:
                 continue
             for a, b in ((node_id, other), (other, node_id)):
                 self._connect(a, b)
@@ -346,11 +346,11 @@ class Table:
 
     def crash(self, node_id: str) -> None:
         """A member dies with everything that was not durable; its connections break."""
-        self.seats[node_id].core = None
+        self.nodes[node_id].core = None
         self.break_links(node_id)
 
     def restart(self, node_id: str) -> Core:
-        core = self.seats[node_id].boot()
+        core = self.nodes[node_id].boot()
         self.connect(node_id)
         return core
 
@@ -382,7 +382,7 @@ class Table:
                     break
                 core.guard.engine.transferLeadership(engine.Peer(node_id))
                 core.step()
-                self.seats[core.node_id].flush()
+                self.nodes[core.node_id].flush()
                 self.run(0.2)
                 assert self.run(10.0, settled)
         leader = self.leader()
@@ -393,12 +393,12 @@ class Table:
     def change(self, node_id: str, change: Change, seconds: float = 3.0) -> Changed:
         """Ask through a member, again while no leader could say; its end."""
         end = self.now + seconds
-        seat = self.seats[node_id]
+        node = self.nodes[node_id]
         while True:
             request_id = self.rng.getrandbits(40)
-            seat.alive.change(request_id, change)
-            self.run(0.5, lambda request_id=request_id: request_id in seat.changes)  # type: ignore[misc]  # a bound default
-            ended = seat.changes.get(request_id, Changed(request_id, "silence", "", 0))
+            node.alive.change(request_id, change)
+            self.run(0.5, lambda request_id=request_id: request_id in node.changes)  # type: ignore[misc]  # a bound default
+            ended = node.changes.get(request_id, Changed(request_id, "silence", "", 0))
             if ended.code not in ("not-leader", "silence") or self.now >= end:
                 return ended
 
@@ -415,10 +415,10 @@ class Table:
 
     def execute(self, node_id: str, request_id: int, command: Command, key: str | None = None) -> Outcome:
         """A command with everything it takes."""
-        seat = self.seats[node_id]
-        assert seat.execute(request_id, command, key=key)
-        assert self.run(5.0, lambda: request_id in seat.answers or request_id in seat.failures)
-        return seat.answers[request_id]
+        node = self.nodes[node_id]
+        assert node.execute(request_id, command, key=key)
+        assert self.run(5.0, lambda: request_id in node.answers or request_id in node.failures)
+        return node.answers[request_id]
 
     def born(self, node_id: str | None = None) -> Core:
         """A settled cluster that has been born; its leader."""

@@ -17,7 +17,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft.membership import Introduction, Verdict
 from deskraft.node.transport import handshake
 from deskraft.node.transport.certificates import Certificate
-from deskraft.node.transport.handshake import Answer, Hello
+from deskraft.node.transport.handshake import Hello, HelloReply
 from deskraft.node.transport.mesh import Mesh
 
 LINES = ["one " + "0" * 40, "two " + "1" * 40, "three " + "2" * 40]
@@ -198,7 +198,7 @@ class Net:
     def __init__(self) -> None:
         self.addresses = {node_id: ("127.0.0.1", free_port()) for node_id in ("n1", "n2", "n3")}
         self._opened: list[End | Proxy] = []
-        self._strangers: list[asyncio.StreamWriter] = []
+        self._unauthenticated: list[asyncio.StreamWriter] = []
 
     async def end(
         self,
@@ -227,11 +227,11 @@ class Net:
 
     async def stranger(self, to: str = "n1") -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         reader, writer = await asyncio.open_connection(*self.addresses[to])
-        self._strangers.append(writer)
+        self._unauthenticated.append(writer)
         return reader, writer
 
     async def close(self) -> None:
-        for writer in self._strangers:
+        for writer in self._unauthenticated:
             writer.transport.abort()
         for opened in self._opened:
             await opened.close()
@@ -267,7 +267,7 @@ def hello_bytes(
 
 def answer_bytes(secret: Keyring, hello: bytes, verdict: Verdict) -> bytes:
     """An answer as a listener makes it."""
-    raw = msgspec.msgpack.encode(Answer(secrets.token_bytes(32), verdict))
+    raw = msgspec.msgpack.encode(HelloReply(secrets.token_bytes(32), verdict))
     return (
         len(raw).to_bytes(2, "little") + raw + handshake.keyed_mac(secret.derive(b"peer accept"), hello, raw)
     )

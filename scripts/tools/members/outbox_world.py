@@ -11,7 +11,7 @@ from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Ou
 from deskraft.node.delivery.sink_scheduler import Flight
 from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Delivery, Result, Retry
 from deskraft.statemachine.commands.delivery import CreateWebhook
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.records.delivery import Sink, SinkKind
 from deskraft.statemachine.state import State
@@ -21,7 +21,7 @@ HANGS = "hangs"
 Answer = Callable[[Delivery], Result | str]  # HANGS: nothing until the time limit
 
 
-def only_bookings(_sink: Sink, _place: Place, event: Event, _state: State) -> bool:
+def only_bookings(_sink: Sink, _place: EventPosition, event: Event, _state: State) -> bool:
     return hasattr(event, "booking")
 
 
@@ -33,13 +33,13 @@ class Desk:
     answer: Answer = lambda _: Delivered()
     seed: int = 0
     now: float = 0.0
-    heard: list[tuple[str, Place]] = field(default_factory=list)
-    tried: list[tuple[str, Place, int]] = field(default_factory=list)
+    heard: list[tuple[str, EventPosition]] = field(default_factory=list)
+    tried: list[tuple[str, EventPosition, int]] = field(default_factory=list)
     commands: int = 0
     loses: Callable[[], bool] = lambda: False  # whether the next command never gets into the log
     unheard: Callable[[], bool] = lambda: False  # whether its outcome never comes back
     read_index: Callable[[], int | None] | None = None
-    wants: Mapping[SinkKind, Callable[[Sink, Place, Event, State], bool]] = field(
+    wants: Mapping[SinkKind, Callable[[Sink, EventPosition, Event, State], bool]] = field(
         default_factory=lambda: {"webhook": only_bookings}
     )
 
@@ -97,7 +97,7 @@ def with_hooks(*names: str) -> World:
     return world
 
 
-def book(world: World) -> Place:
+def book(world: World) -> EventPosition:
     """One more booking; the place of its event."""
     number = len(world.state.bookings.by_id)
     start = FREE_CELL + HOUR * (number // 6)
@@ -106,15 +106,15 @@ def book(world: World) -> Place:
     return outcome.index, outcome.position
 
 
-def wanted(world: World, after: Place) -> list[Place]:
+def wanted(world: World, after: EventPosition) -> list[EventPosition]:
     """The places of what a sink that wants bookings is to hear."""
     return [row[:2] for row in world.state.feed.after(after, 10**6) if hasattr(row[2], "booking")]
 
 
-def misordered(state: State, heard: list[tuple[str, Place]]) -> list[str]:
+def misordered(state: State, heard: list[tuple[str, EventPosition]]) -> list[str]:
     """First hearings of one subject that came in another order than that of the log."""
     events = {row[:2]: row[2] for row in state.feed.after((0, 0), 10**6)}
-    latest: dict[tuple[str, str], Place] = {}
+    latest: dict[tuple[str, str], EventPosition] = {}
     found = []
     for sink_id, place in dict.fromkeys(heard):
         subject = (sink_id, story_of(events[place]).subject)

@@ -50,13 +50,11 @@ class Model:
     hashes: dict[str, str] = field(default_factory=dict)  # user -> password hash
     logins: set[str] = field(default_factory=set)
     administrators: set[str] = field(default_factory=set)
-    sessions: dict[str, tuple[str, int, int, int, int]] = field(
-        default_factory=dict
-    )  # id -> user, generation, end, created, rotated
+    # id -> user, generation, end, created, rotated
+    sessions: dict[str, tuple[str, int, int, int, int]] = field(default_factory=dict)
     bookings: dict[str, Taken] = field(default_factory=dict)
-    keys: dict[tuple[str, str], tuple[bytes, int, str]] = field(
-        default_factory=dict
-    )  # fingerprint, end, code
+    # fingerprint, end, code
+    keys: dict[tuple[str, str], tuple[bytes, int, str]] = field(default_factory=dict)
 
     def tick(self, stamp_ms: int) -> None:
         self.now_ms = max(self.now_ms, stamp_ms)

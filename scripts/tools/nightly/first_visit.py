@@ -41,12 +41,13 @@ SCORES = {"performance": 98, "accessibility": 100, "best-practices": 100, "seo":
 DESKTOP_SCORES = {**SCORES, "performance": 99}
 TOLD = ("first-contentful-paint", "total-blocking-time", "speed-index", "total-byte-weight")  # without a goal
 FIGURES = {"largest-contentful-paint": 1_500, "cumulative-layout-shift": 0.02}  # ms and a sum, at most
+# ms, bytes/s
 SLOW = {
     "offline": False,
     "latency": 400,
     "downloadThroughput": 50_000,
     "uploadThroughput": 50_000,
-}  # ms, bytes/s
+}
 SLOWER_PROCESSOR = 4
 FRAME_MS, DAY_MS = 2_000, 4_000  # until something is there, and until one sees what is free
 SETTLE_SECONDS = 2  # a browser that has just started is busy with itself

@@ -351,7 +351,6 @@ def _verdict(parts: list[Part], seed: int, commit: str, folder: Path, interrupte
 
 
 if __name__ == "__main__":
-    signal.signal(
-        signal.SIGINT, signal.default_int_handler
-    )  # a shell's background jobs begin with it ignored
+    # a shell's background jobs begin with it ignored
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     sys.exit(main())

@@ -65,13 +65,13 @@ def a_lost_command_ends(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
         requests._forget_attempts = lambda: None  # type: ignore[method-assign]  # the defect
         requests.expire = lambda now: None  # type: ignore[method-assign]  # the defect
     table.hold = lambda _a, _b, message: isinstance(message, m.Forward)
-    seat = table.seats[one]
-    seat.execute(50, register("ann"), 2.0)
+    node = table.nodes[one]
+    node.execute(50, register("ann"), 2.0)
     table.run(0.1)
     table.hold = lambda _a, _b, _message: False
     table.crash(leader.node_id)
     table.run(5.0)
-    demand(50 in seat.answers or 50 in seat.failures, "the caller never hears of its command")
+    demand(50 in node.answers or 50 in node.failures, "the caller never hears of its command")
 
 
 # H9: pickle.
@@ -134,7 +134,7 @@ def a_cut_off_leader_gives_up(guarded: bool, _patch: pytest.MonkeyPatch) -> None
 
 # H11, H18: dump and journal.
 
-IDENTITY = data_directory.Identity(
+IDENTITY = data_directory.DiskIdentity(
     1,
     "desks",
     "n1",
@@ -235,11 +235,11 @@ def a_tail_nobody_compared_stays_uncommitted(guarded: bool, _patch: pytest.Monke
     A message that ends at the limit of 4 MiB is such a one.
     """
     table = Table()
-    seat = table.seats["n2"]
+    node = table.nodes["n2"]
     if not guarded:
-        worlds.commit_index_believed_whole(seat)  # type: ignore[arg-type]  # it only needs the core of it
+        worlds.commit_index_believed_whole(node)  # type: ignore[arg-type]  # it only needs the core of it
     stale = [(b"\x00" + encode_batch(0, []), index, 1) for index in range(2, 12)]
-    core = seat.alive
+    core = node.alive
     core.receive("n1", m.AppendEntries(1, 1, 1, 1, 0, stale))
     core.receive("n3", m.AppendEntries(3, 1, 11, 1, 0, stale[:3]))
     demand(core.guard.commit_index <= 4, f"committed through {core.guard.commit_index}, compared through 4")
@@ -359,13 +359,13 @@ def a_member_gone_astray_stops(guarded: bool, patch: pytest.MonkeyPatch) -> None
     table.born("n1")
     if not guarded:
         for core in table.cores():
-            core.digests._compare = lambda index, told: None  # type: ignore[method-assign]  # the defect
+            core.digests._compare = lambda index, reported: None  # type: ignore[method-assign]  # the defect
     table.core("n3").state.digest = bytes(16)
     for number in range(8):
-        table.seats["n1"].execute(200 + number, register(f"user{number}"), 5.0)
+        table.nodes["n1"].execute(200 + number, register(f"user{number}"), 5.0)
         table.run(0.3)
     table.run(2.0)
-    demand(table.seats["n3"].core is None, "a member with another state than the majority's goes on")
+    demand(table.nodes["n3"].core is None, "a member with another state than the majority's goes on")
 
 
 def log_time_never_runs_back(guarded: bool, patch: pytest.MonkeyPatch) -> None:

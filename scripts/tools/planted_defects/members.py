@@ -54,7 +54,7 @@ def one_change_at_a_time(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     table.isolate("n1", "n2")
     for number, member_id in enumerate(("n5", "n4")):
         leader.change(number, Change("remove", member_id))
-        table.seats["n1"].step()
+        table.nodes["n1"].step()
     table.run(0.3)
     table.run(3.0, lambda: any(table.core(node_id).own_term_applied() for node_id in rest))
     _one_history(table)
@@ -68,7 +68,7 @@ def a_fresh_leader_changes_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> 
         patch.setattr(Core, "own_term_applied", lambda self: self.guard.leading)
     table.isolate("n1")
     first.change(1, Change("remove", "n2"))  # in its log alone: n1, n3 and n4 would be the voters
-    table.seats["n1"].step()
+    table.nodes["n1"].step()
     table.hold = lambda a, b, message: (a, b) == ("n2", "n4") and isinstance(message, m.AppendEntries)
     _only_may_lead(table, "n2")
     table.run(3.0, lambda: table.core("n2").guard.leading)
@@ -95,11 +95,11 @@ def a_learner_does_not_count(guarded: bool, patch: pytest.MonkeyPatch) -> None:
         table.run(3.0, table.agreed)
     if not guarded:
         leader.guard.engine.count(("n1", "n2", "n3", "n4", "n5"))
-        leader.elections.settle_sight()
+        leader.elections.sync_visible_peers()
         table.run(1.0)
     _cut_between(table, ("n1", "n4", "n5"), ("n2", "n3"))
-    seat = table.seats["n1"]
-    seat.execute(50, register("ann"))
+    node = table.nodes["n1"]
+    node.execute(50, register("ann"))
     table.run(0.3)
     table.run(4.0, lambda: any(table.core(node_id).own_term_applied() for node_id in ("n2", "n3")))
     _one_history(table)
@@ -145,7 +145,7 @@ def two_empty_disks_begin_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> N
     table.wipe("n1")
     table.isolate("n2")
     for node_id in ("n1", "n3"):
-        table.seats[node_id].boot()
+        table.nodes[node_id].boot()
     table.blocked -= {("n1", "n3"), ("n3", "n1")}
     table.run(5.0)
     for node_id in ("n1", "n3"):
@@ -164,8 +164,8 @@ def _welcome(_core: Core, _introduction: Introduction) -> Verdict:
 
 
 def _by_name(configuration: Configuration, member_id: str, _incarnation: str | None) -> bool:
-    seat = configuration.by_id.get(member_id)
-    return seat is not None and seat.voter
+    node = configuration.by_id.get(member_id)
+    return node is not None and node.voter
 
 
 def a_removed_leader_does_not_lead(guarded: bool, patch: pytest.MonkeyPatch) -> None:
@@ -177,5 +177,5 @@ def a_removed_leader_does_not_lead(guarded: bool, patch: pytest.MonkeyPatch) -> 
     leader = table.born("n1")
     table.change("n2", Change("remove", "n1"))
     table.run(0.5)
-    removed = "n1" not in leader.applied_placed.configuration.by_id
+    removed = "n1" not in leader.applied_membership.configuration.by_id
     demand(not (removed and leader.guard.leading), "a member that is no member any more goes on leading")

@@ -10,7 +10,7 @@ OWN: list[Control] = [
         "fetched-snapshots-stay",
         "found 34",
         "a snapshot that was being fetched when the newest was written stays on the disk for good",
-        "`Pipeline._look_after_snapshots` drops what nobody fetches any more",
+        "`Pipeline._maintain_snapshots` drops what nobody fetches any more",
         "it does not",
         InWorld(kinds.fetches, patch=worlds.keep_what_was_fetched),
         "though nobody fetches any",

@@ -205,13 +205,13 @@ def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None
     """An account is erased in several entries, and between them a change tells of a booking that is still to be made anonymous."""
     patch.setattr(administration, "ERASE_STEP", 1)
     if not guarded:
-        forget = Tables.forget_told
+        forget = Tables.erase_from_events
 
         def only_at_first(tables: Tables, user_id: str) -> None:
             if tables.accounts.users[user_id].login_key:
                 forget(tables, user_id)
 
-        patch.setattr(Tables, "forget_told", only_at_first)
+        patch.setattr(Tables, "erase_from_events", only_at_first)
     world = World()
     for number in range(4):
         world.booked(f"b{number}", f"A{number + 1}")

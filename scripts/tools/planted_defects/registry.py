@@ -28,10 +28,11 @@ from scripts.tools.model.logs import Batch
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.world import Settings, World
 
+# a judge complains, a member refuses to start, an assertion of the product holds
 CAUGHT = (
     AssertionError,
     StorageError,
-)  # a judge complains, a member refuses to start, an assertion of the product holds
+)
 SEEDS = Path(__file__).with_name("seeds.json")
 
 

@@ -175,7 +175,7 @@ def damaged_dump_is_empty(patch: pytest.MonkeyPatch) -> None:
 
     def lenient(
         disk: Disk,
-        identity: data_directory.Identity,
+        identity: data_directory.DiskIdentity,
         segment_bytes: int = Settings.segment_bytes,
         *,
         versions: range = VERSIONS,
@@ -226,7 +226,7 @@ def founding_from_what_is_applied(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(pipeline, "FIRST_SNAPSHOT_ENTRIES", 1 << 40)
 
     def awaits(self: Birth) -> list[str]:
-        configuration = self._journal.placed.configuration
+        configuration = self._journal.membership.configuration
         if configuration.founded or self._journal.last_index > 1:
             return []
         others = [voter_id for voter_id in configuration.voters if voter_id != self._node_id]

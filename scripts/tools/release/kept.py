@@ -44,9 +44,8 @@ class Facts(Struct, frozen=True):
     trail: dict[int, str]  # of the member's state, by index
     rows: str  # of the member's state in the end: a hash over all tables
     backup: tuple[str, str]  # digest, and hash over all tables
-    logs: list[
-        str
-    ]  # of each recorded log the digest in the end, which is of all entries before, and the hash over all tables
+    # of each recorded log the digest in the end, which is of all entries before, and the hash over all tables
+    logs: list[str]
 
 
 def releases() -> list[Path]:

@@ -46,7 +46,7 @@ def record() -> Conversation:
     for number, node_id in enumerate(table.ids):
         assert table.execute(node_id, 100 + number, register(f"user{number}")).ok
     table.core(FOLLOWER).read(1)
-    assert table.run(2.0, lambda: 1 in table.seats[FOLLOWER].reads)
+    assert table.run(2.0, lambda: 1 in table.nodes[FOLLOWER].reads)
     assert leader.transfer_leadership("n3")
     assert table.run(5.0, lambda: table.leads("n3"))
     assert table.execute("n1", 110, register("later")).ok
@@ -92,7 +92,7 @@ def heard(link: Link) -> list[m.Message]:
 def say_again(conversation: Conversation) -> tuple[int, bytes, list[m.Message]]:
     """A follower of this program is told all of it: where it stands in the end, and what it has said."""
     table = Table()
-    for node_id, seat in table.seats.items():
+    for node_id, seat in table.nodes.items():
         if node_id != FOLLOWER:
             seat.core = None  # the others speak from the record
     told = [

@@ -92,7 +92,7 @@ def campaigns_without_pre_vote(core: Core) -> None:
     """F6: the library sees the others always, and campaigns by its own timer."""
     for peer_id in core.others:
         core.guard.engine.show(peer_id)
-    core.elections.settle_sight = lambda: None  # type: ignore[method-assign]
+    core.elections.sync_visible_peers = lambda: None  # type: ignore[method-assign]
 
 
 def in_sight_after_stepping_down(core: Core) -> None:
@@ -194,8 +194,8 @@ def leaders_remove_themselves(core: Core) -> None:
     propose = core.changes._propose
 
     def ask(change: Change, on_answer: Callable[[str, str, int], None], now: float) -> None:
-        propose(changed(core.journal.placed.configuration, change))
-        core.changes._wait(core.journal.placed.index, on_answer)
+        propose(changed(core.journal.membership.configuration, change))
+        core.changes._wait(core.journal.membership.index, on_answer)
 
     core.changes.ask = ask  # type: ignore[method-assign]
 

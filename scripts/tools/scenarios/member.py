@@ -13,7 +13,7 @@ from deskraft.node.errors import FailStopError
 from deskraft.node.pipeline import OnJournal, OnThread, Pipeline, Sequence
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
-from deskraft.node.raft.effects import Answer, Changed, Fail, ReadReady
+from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import ConfigurationAt, birth
 from deskraft.node.storage import data_directory
@@ -173,9 +173,9 @@ class Member:
     def flush(self) -> None:
         pass
 
-    def perform(self, effect: Answer | Fail | ReadReady | Changed) -> None:
+    def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         match effect:
-            case Answer(request_id, outcome):
+            case CommandResult(request_id, outcome):
                 self.world.answers[request_id] = outcome
             case Fail(request_id, failure):
                 self.world.answers[request_id] = failure

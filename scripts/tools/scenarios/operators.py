@@ -74,7 +74,8 @@ def change_waits(play: Play, operation: str) -> Verdict:
 def configuration_is(play: Play, members: Sequence[str], text: str) -> Verdict:
     """Of the newest in the log, committed or not."""
     actual = {
-        node_id: words.members(play.world.core(node_id).journal.placed.configuration) for node_id in members
+        node_id: words.members(play.world.core(node_id).journal.membership.configuration)
+        for node_id in members
     }
     return Verdict(
         set(actual.values()) == {text}, "; ".join(f"{node_id}: {held}" for node_id, held in actual.items())
@@ -85,7 +86,8 @@ def configuration_is(play: Play, members: Sequence[str], text: str) -> Verdict:
 def applied_is(play: Play, members: Sequence[str], text: str) -> Verdict:
     """Of the newest that is committed and carried out."""
     actual = {
-        node_id: words.members(play.world.core(node_id).applied_placed.configuration) for node_id in members
+        node_id: words.members(play.world.core(node_id).applied_membership.configuration)
+        for node_id in members
     }
     return Verdict(
         set(actual.values()) == {text}, "; ".join(f"{node_id}: {held}" for node_id, held in actual.items())
@@ -101,7 +103,9 @@ def is_learner(play: Play, member: str) -> Verdict:
 @_expectation("{members} is/are founded")
 def founded(play: Play, members: Sequence[str]) -> Verdict:
     """The founding configuration is committed and carried out."""
-    named = {node_id: play.world.core(node_id).applied_placed.configuration.founded for node_id in members}
+    named = {
+        node_id: play.world.core(node_id).applied_membership.configuration.founded for node_id in members
+    }
     return Verdict(
         all(named.values()),
         ", ".join(f"{node_id}: {'yes' if one else 'no'}" for node_id, one in named.items()),

@@ -42,9 +42,8 @@ class World:
         self.born: list[str] = []  # those that cluster.yml names
         self.links: set[tuple[str, str]] = set()  # connections that stand
         self.blocked: set[tuple[str, str]] = set()  # ways on which nothing gets through
-        self.torn: set[tuple[str, str]] = (
-            set()
-        )  # ways on which something was lost that nobody has noticed yet
+        # ways on which something was lost that nobody has noticed yet
+        self.torn: set[tuple[str, str]] = set()
         self.answers: dict[int, Outcome | str] = {}
         self.reads: dict[int, frozenset[str]] = {}
         self.changes: dict[int, Changed] = {}
@@ -56,13 +55,12 @@ class World:
         self._leaders: dict[int, str] = {}
         self._committed: dict[int, tuple[str, Entry]] = {}
         self._checked: dict[str, int] = {}
-        self._looked_at: dict[str, tuple[Core, int]] = {}
+        self._checked_at: dict[str, tuple[Core, int]] = {}
         self._digests: dict[int, tuple[str, bytes]] = {}
         self._patched: list[tuple[Any, str, Any]] = []
         engine.set_clock(lambda: self.now)
-        self.patch(
-            pipeline, "FIRST_SNAPSHOT_ENTRIES", NO_SNAPSHOT
-        )  # so that logs are shown from their first entry
+        # so that logs are shown from their first entry
+        self.patch(pipeline, "FIRST_SNAPSHOT_ENTRIES", NO_SNAPSHOT)
         random.seed(0)  # the library's own timers; they never fire, because it sees nobody then
 
     def patch(self, module: Any, name: str, value: Any) -> None:
@@ -194,8 +192,8 @@ class World:
             core = member.core
             if core is None or member.frozen:
                 continue
-            if self._looked_at.get(node_id) != (core, core.configuration_version):
-                self._looked_at[node_id] = (core, core.configuration_version)
+            if self._checked_at.get(node_id) != (core, core.configuration_version):
+                self._checked_at[node_id] = (core, core.configuration_version)
                 for a, b in sorted(self.links):
                     if b == node_id and core.judge(core.introductions[a]).code:
                         self.note(f"{b} closes the connection of {a}")
@@ -238,7 +236,7 @@ class World:
 
     def join(self, node_id: str, through: str, *, wants_vote: bool) -> None:
         """A new member starts with the configuration that another one shows it."""
-        placed = self.core(through).applied_placed
+        placed = self.core(through).applied_membership
         self.ids = sorted({*self.ids, node_id})
         member = self.members[node_id] = Member(self, node_id)
         member.joined_by, member.wants_vote = placed, wants_vote

@@ -59,7 +59,7 @@ class Archives:
         self._world = world
         self._dice: random.Random = stream(world.seed, "archive")
         self._harmed: set[int] = set()  # segments; each on one member only
-        self._told_at: dict[str, float] = {}  # by the damage
+        self._warned_at: dict[str, float] = {}  # by the damage
         self._read: dict[tuple[object, ...], dict[str, Booking]] = {}
 
     def start(self) -> None:
@@ -120,7 +120,7 @@ class Archives:
 
     def has_cause(self, alarm: str) -> bool:
         """Whether it tells of a fault that there was."""
-        self._told_at[alarm.partition(": it is fetched")[0]] = self._world.now
+        self._warned_at[alarm.partition(": it is fetched")[0]] = self._world.now
         unreadable = alarm.startswith("archive-") and " cannot be read " in alarm
         return unreadable or alarm.startswith(tuple(map(segments.name_of, self._harmed)))
 
@@ -180,7 +180,7 @@ class Archives:
         assert node.pipeline is not None
         state = node.pipeline.core.state
         if any(
-            self._told_at.get(why, 0.0) < self._world.now - REPAIR_SECONDS
+            self._warned_at.get(why, 0.0) < self._world.now - REPAIR_SECONDS
             for why in node.pipeline.archive.damaged.values()
         ):
             raise ViolationError(

@@ -33,7 +33,7 @@ class Judge:
         self._world = world
         self.leaders: dict[int, str] = {}
         self._committed: dict[int, tuple[bytes, int]] = {}
-        self.placed_at = 0  # the entry of the newest committed configuration
+        self.membership_at = 0  # the entry of the newest committed configuration
         self.configuration: Configuration | None = None  # the newest committed one
         self._digests: dict[int, bytes] = {}
         self._checked: dict[
@@ -41,7 +41,7 @@ class Judge:
         ] = {}  # by member: its boots, and the index up to which its log was compared
         self.log_time_promised = True
         self.began_anew = False
-        self._looked_at: dict[str, tuple[object, ...]] = {}
+        self._checked_at: dict[str, tuple[object, ...]] = {}
         self.newest_answer = 0
         self.newest_read = 0
 
@@ -53,8 +53,8 @@ class Judge:
     def begin_anew(self) -> None:
         """No disk holds anything any more: what comes is another cluster."""
         self.began_anew = True
-        self.placed_at, self.configuration = 0, None
-        for known in (self.leaders, self._committed, self._digests, self._checked, self._looked_at):
+        self.membership_at, self.configuration = 0, None
+        for known in (self.leaders, self._committed, self._digests, self._checked, self._checked_at):
             known.clear()
 
     def has_committed(self, index: int) -> bool:
@@ -72,7 +72,7 @@ class Judge:
         assert core is not None
         guard = core.guard
         what = (core, node.boots, guard.leading, guard.term, guard.commit_index, core.applied_index)
-        if self._looked_at.get(node.node_id) == what:
+        if self._checked_at.get(node.node_id) == what:
             return  # most turns change nothing
         if guard.leading:
             leader = self.leaders.setdefault(guard.term, node.node_id)
@@ -85,7 +85,7 @@ class Judge:
             raise ViolationError(
                 f"{node.node_id} shows entry {applied}, and has {node.durable_index} on its disk"
             )
-        self._looked_at[node.node_id] = what
+        self._checked_at[node.node_id] = what
         boots, start = self._checked.get(node.node_id, (-1, 0))
         if boots != node.boots:
             start = core.journal.first_index
@@ -104,14 +104,14 @@ class Judge:
         for index in range(max(start + 1, journal.first_index), commit + 1):
             entry = journal.entry_at(index)
             if self._committed.setdefault(index, (entry[0], entry[2])) != (entry[0], entry[2]):
-                founding = node.core.applied_placed.configuration.founding
+                founding = node.core.applied_membership.configuration.founding
                 if self.configuration is not None and self.configuration.founding not in ("", founding):
                     raise ViolationError(
                         f"{node.node_id} belongs to an empty cluster beside data, with another committed entry {index}"
                     )
                 raise ViolationError(f"{node.node_id} holds another committed entry {index}")
-            if entry[0][:2] == ENTRY_PREFIX and index > self.placed_at:
-                self.placed_at, self.configuration = index, decode_entry(entry[0])
+            if entry[0][:2] == ENTRY_PREFIX and index > self.membership_at:
+                self.membership_at, self.configuration = index, decode_entry(entry[0])
         self._checked[node.node_id] = node.boots, max(start, commit)
 
     def no_place(self, node: SimNode) -> None:
@@ -178,9 +178,8 @@ class Judge:
             }
             raise ViolationError(f"members did not converge: {described}")
         if len({core.state.checksum() for core in cores}) != 1:
-            raise ViolationError(
-                "members have equal digests and other tables"
-            )  # a digest is of what was done, not of what there is
+            # a digest is of what was done, not of what there is
+            raise ViolationError("members have equal digests and other tables")
         for core in cores:
             if core.alarm:
                 raise ViolationError(f"{core.node_id} is still alarmed: {core.alarm}")
@@ -196,7 +195,7 @@ class Judge:
                 self._world.archives.judge(node)
             if self._world.settings.forgets_soon and node.core is not None:
                 self._has_forgotten(node, node.core.state)
-        if {core.journal.placed for core in cores} != {cores[0].applied_placed}:
+        if {core.journal.membership for core in cores} != {cores[0].applied_membership}:
             raise ViolationError("members disagree about who they are")
         leaders = [core for core in cores if core.guard.leading]
         if len(leaders) != 1:

@@ -21,7 +21,7 @@ from deskraft.node.pipeline import OnJournal, OnThread, Pause, Pipeline, Sequenc
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.admission import NoPlaceError
 from deskraft.node.raft.core import Core
-from deskraft.node.raft.effects import Answer, Changed, Fail, ReadReady
+from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import Change, ConfigurationAt, birth
 from deskraft.node.snapshot_transfer import SnapshotFetcher
@@ -77,7 +77,7 @@ class SimNode:
         self.wants_vote = True
         self.joined_by: ConfigurationAt | None = None  # what a member that joins a living cluster was told
         self.changes: dict[int, Callable[[Changed], None]] = {}
-        self._links_looked_at = -1
+        self._links_checked_at = -1
         self.trims_as_usual()
 
     @property
@@ -156,7 +156,7 @@ class SimNode:
         self.world.upgrades.opened(self)
         self._mutate()
         self._later(self.world.rng.uniform(0, TICK_SECONDS), self._tick)
-        self._links_looked_at = -1
+        self._links_checked_at = -1
         self.world.sinks.attend(self)
 
     def _mutate(self) -> None:
@@ -359,9 +359,8 @@ class SimNode:
         self._submitted = self._commits.submit(payload, max_index, preamble)
         self._unsynced.append((self._submitted, max_index))
         if not self._journal_busy:
-            self._later(
-                0.0, self._work_journal, thread=True
-            )  # the thread takes what the turn leaves, as a rule
+            # the thread takes what the turn leaves, as a rule
+            self._later(0.0, self._work_journal, thread=True)
         return self._submitted
 
     def send(self, peer_id: str, payload: bytes) -> None:
@@ -379,15 +378,15 @@ class SimNode:
     def flush(self) -> None:
         pass
 
-    def perform(self, effect: Answer | Fail | ReadReady | Changed) -> None:
+    def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         if self._late:
             self._later(self._late, partial(self._perform, effect))
         else:
             self._perform(effect)
 
-    def _perform(self, effect: Answer | Fail | ReadReady | Changed) -> None:
+    def _perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         match effect:
-            case Answer(request_id, outcome):
+            case CommandResult(request_id, outcome):
                 if (callback := self.results.pop(request_id, None)) is not None:
                     callback(outcome, "")
             case Fail(request_id, failure):
@@ -406,8 +405,8 @@ class SimNode:
 
     def turned(self, applied: bool) -> None:
         assert self.core is not None
-        if self.core.configuration_version != self._links_looked_at:
-            self._links_looked_at = self.core.configuration_version
+        if self.core.configuration_version != self._links_checked_at:
+            self._links_checked_at = self.core.configuration_version
             self.world.network.members_changed(self.node_id)
         if self.world.life.is_spoiled(self.node_id):
             self._spoil_row(self.core.state)

@@ -56,9 +56,8 @@ class Minimiser:
             return self._smallest
         granularity = 2
         if (kept := self._first_failing([numbers])) is None:
-            return (
-                self._failed
-            )  # only what happens after them makes it fail: cannot be, since nothing of it had happened
+            # only what happens after them makes it fail: cannot be, since nothing of it had happened
+            return self._failed
         while len(kept) >= 2:
             parts = _split(kept, granularity)
             rests = [[number for number in kept if number not in set(part)] for part in parts]

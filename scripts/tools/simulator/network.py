@@ -34,15 +34,15 @@ LONG_DELAY_SECONDS = (0.01, 0.1)
 LONG_DELAY_SHARE = 0.03
 # Of the messages sent into a cut, those at which the sender gives the connection up.
 NOTICED_IN_CUT_SHARE = 0.02
+# silence for 1.5 s, and 3 s more, make a member dial anew (`node.asyncio_driver`)
 HALF_OPEN_SECONDS = (
     4.5,
     5.0,
-)  # silence for 1.5 s, and 3 s more, make a member dial anew (`node.asyncio_driver`)
+)
 LINGER_SHARE = 0.5  # of the broken connections, those from which the receiver still gets what is under way
 WHOLE_FRAMES = 4
-MAX_UNSENT_BYTES = (
-    128 << 10
-)  # small beside that of `node.transport.connection`, so that a backlog that is sent at once overflows
+# small beside that of `node.transport.connection`, so that a backlog that is sent at once overflows
+MAX_UNSENT_BYTES = 128 << 10
 GARBLINGS = ("changed", "repeated", "lost", "overtaken")  # what may become of a frame on a living connection
 _SECRET = Keyring(["the secret of all simulated members " * 2])
 

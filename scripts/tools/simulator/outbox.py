@@ -16,7 +16,7 @@ from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Ou
 from deskraft.node.delivery.sink_scheduler import MAX_AHEAD, MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Result, Retry
 from deskraft.statemachine.commands import Command, Envelope, encode_envelope
-from deskraft.statemachine.event_log import Place
+from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.events.delivery import SinkChanged
 from deskraft.statemachine.limits import MAX_HELD_EVENTS
@@ -29,7 +29,7 @@ from scripts.tools.simulator.member import SimNode, ViolationError
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
 
-LOOK_SECONDS = 0.1
+POLL_SECONDS = 0.1
 AWAY_CAP_SECONDS = 4.0  # instead of a minute: a longer pause would not fit into the calm
 TIME_LIMIT_SECONDS = 3.0  # of an attempt, instead of ten seconds
 ANSWER_SECONDS = 2.0
@@ -45,11 +45,11 @@ class Sinks:
     def __init__(self, world: World) -> None:
         self._world = world
         self.rng = stream(world.seed, "sinks")
-        self.heard: list[tuple[str, Place, Event]] = []
+        self.heard: list[tuple[str, EventPosition, Event]] = []
         self._subjects: dict[
-            Place, str
+            EventPosition, str
         ] = {}  # as a leader saw them first: before an account was erased, most often
-        self._noted: Place = (0, 0)
+        self._noted: EventPosition = (0, 0)
         self._told = 0  # how many of these there were when it was last asked whether there are more
         self._modes = dict.fromkeys(KINDS, "well")
         self._tokens = 0
@@ -70,7 +70,7 @@ class Sinks:
         """A member has started: it has an outbox from now on, in a world with sinks."""
         if self._world.settings.sinks:
             desk = Desk(self, node)
-            self._world.at(self.rng.uniform(0, LOOK_SECONDS), desk.look)
+            self._world.at(self.rng.uniform(0, POLL_SECONDS), desk.tick)
 
     def token(self) -> int:
         """A number that no other request of this world has."""
@@ -127,7 +127,7 @@ class Sinks:
             self._judge(state, kind)
 
     def _judge(self, state: State, kind: str) -> None:
-        heard: dict[Place, Event] = {}
+        heard: dict[EventPosition, Event] = {}
         for sink_id, place, event in self.heard:
             if sink_id == kind and not _same(heard.setdefault(place, event), event):
                 raise ViolationError(f"{kind} was told two things under the name {place}")
@@ -158,7 +158,7 @@ class Sinks:
             if place not in committed or not _same(committed[place], event):
                 raise ViolationError(f"{kind} was told of {place}, which was never committed")
         # `users/erased` is of several people, whose events had no order among them before. Those of each keep theirs.
-        latest: dict[tuple[str, str], Place] = {}
+        latest: dict[tuple[str, str], EventPosition] = {}
         for place, event in heard.items():
             told, subject = story_of(event).subject, self._subjects[place]
             if subject == f"users/{ERASED}":
@@ -189,12 +189,12 @@ class Desk:
         self.outbox = Outbox(wants, lambda *_: {}, sinks.rng, AWAY_CAP_SECONDS)  # type: ignore[arg-type]  # KINDS are kinds
         self._leading = 0  # how often it has begun to: answers to an earlier one are nobody's
 
-    def look(self) -> None:
+    def tick(self) -> None:
         """A turn, as long as this process lives."""
         node, core = self._node, self._node.core
         if node.pipeline is not self._pipeline or core is None:
             return
-        self._world.at(LOOK_SECONDS, self.look)
+        self._world.at(POLL_SECONDS, self.tick)
         if node.paused:
             return
         leads = core.own_term_applied() and not core.draining

@@ -15,10 +15,11 @@ from scripts.tools.simulator.world import World
 
 LEFT, WIDTH = 70, 1330
 BAR, GAP = 26, 12
+# height of a fault in the panel of the whole run, and in the close one, where it has its name
 MARK, CLOSE_MARK = (
     7,
     13,
-)  # height of a fault in the panel of the whole run, and in the close one, where it has its name
+)
 MARK_ROWS = 3  # faults that overlap on one member are drawn below each other
 CLOSE_SECONDS = 5.0  # the second panel: so much before the violation
 GOLDEN_ANGLE = 137.5  # between the hues of terms that follow each other

@@ -28,9 +28,8 @@ BYTES_PER_ENTRY = 700  # what a follower lacks may come in one frame, which fill
 SMALL_LIMITS_SHARE = 0.25  # of the worlds: there everything takes several pieces
 SCARCE_SHARE = 0.15  # of the worlds
 SINKS_SHARE = 0.25  # of the worlds; the others stay as they were
-PATIENCE = Limits(
-    sync_seconds=3.0, call_seconds=3.0
-)  # a fault lasts for seconds; a slow disk takes 0.6 for a call
+# a fault lasts for seconds; a slow disk takes 0.6 for a call
+PATIENCE = Limits(sync_seconds=3.0, call_seconds=3.0)
 GATE_TURNS = (1, 2, 3, 30, 300)
 UNSYNCED_BYTES = (1, 10_000, 1 << 20)
 LOSS_SHARE = 0.15  # of the worlds
@@ -62,14 +61,12 @@ class Settings:
     snapshot_every: int = 60
     trim_behind: int = 5
     trim_behind_bytes: int = 64 << 10
-    window_bytes: int = (
-        16 << 10
-    )  # of entries on the way to one follower; less than what somebody lacks who was away for some seconds
+    # of entries on the way to one follower; less than what somebody lacks who was away for some seconds
+    window_bytes: int = 16 << 10
     message_bytes: int = 4 << 10
     delays: float = 1.0  # how many times slower than on one machine's loopback messages travel
-    zone_shifts: tuple[int, ...] = (
-        0,
-    )  # in cells: nodes with other time zone data resolve a local day to another grid
+    # in cells: nodes with other time zone data resolve a local day to another grid
+    zone_shifts: tuple[int, ...] = (0,)
     segment_bytes: int = 512 << 10  # of the journal: small, so that segments turn over
     # How often the people of `product` do something; None: there are none.
     product_every_seconds: float | None = None
@@ -82,9 +79,8 @@ class Settings:
     sinks: bool = False  # events are told to sinks that fail, hang and recover: see `outbox`
     limits: Limits = PATIENCE  # of what may wait for a disk
     loses_disks: bool = False  # the world ends with the loss of any number of disks: see `loss`
-    small_limits: Mapping[str, int] = field(
-        default_factory=dict
-    )  # constants by module.NAME: see `scripts.tools.small_limits`
+    # constants by module.NAME: see `scripts.tools.small_limits`
+    small_limits: Mapping[str, int] = field(default_factory=dict)
     forgets_soon: bool = False  # disks have to forget who was erased within seconds
     archives: bool = False  # bookings settle within seconds: see `archive`
     scarce_disks: bool = False  # all disks are nearly full for a while: see `scarcity`

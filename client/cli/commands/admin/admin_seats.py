@@ -11,7 +11,7 @@ import click
 
 from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
 from deskraft.client.cli import completion, context
-from deskraft.client.cli.commands.admin.space_consent import carry_out, changing, explain, tell
+from deskraft.client.cli.commands.admin.space_consent import carry_out, changing, explain, show_change
 from deskraft.client.models import Outage, Seat
 
 if TYPE_CHECKING:
@@ -101,7 +101,7 @@ def add(
         )  # fmt: skip
 
     change = context.run(work, explain)
-    tell(change, f"Added {seat_id} to {space_id}.")
+    show_change(change, f"Added {seat_id} to {space_id}.")
 
 
 @seat.command(name="set")
@@ -138,7 +138,7 @@ def set_seat(
         )  # fmt: skip
 
     change = context.run(work, explain)
-    tell(change, f"Changed {seat_id}.")
+    show_change(change, f"Changed {seat_id}.")
 
 
 @seat.command(name="retire")
@@ -175,7 +175,7 @@ def restore_seat(space_id: str, seat_id: str) -> None:
     change = context.run(
         lambda client: client.premises.revise_seat(space_id, seat_id, retired=False), explain
     )
-    tell(change, f"{seat_id} can be booked again.")
+    show_change(change, f"{seat_id} can be booked again.")
 
 
 @seat.command()
@@ -217,7 +217,7 @@ def back(space_id: str, seat_id: str) -> None:
       deskraft space seat back hq A1
     """
     change = context.run(lambda client: client.premises.revise_seat(space_id, seat_id, outages=[]), explain)
-    tell(change, f"{seat_id} is in service.")
+    show_change(change, f"{seat_id} is in service.")
 
 
 def _instant(text: str, timezone: str) -> datetime:
@@ -229,7 +229,7 @@ def _instant(text: str, timezone: str) -> datetime:
         raise click.UsageError(f"this machine does not know the zone {timezone}") from None
 
 
-def told_outages(one: Seat) -> str:
+def format_outages(one: Seat) -> str:
     """When the seat is out of service, by its own clocks."""
     times = [f"{each.starts_at:%Y-%m-%d %H:%M} to {each.ends_at:%Y-%m-%d %H:%M}" for each in one.outages]
     return f"out of service {', '.join(times)}" if times else ""

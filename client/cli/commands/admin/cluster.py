@@ -168,16 +168,16 @@ async def _patiently(
     """The answer, or the refusal that is not one of `codes` or has outlasted `seconds`. It stays one request, under one key."""
     key = client.make_key()
     give_up_at = time.monotonic() + seconds
-    told = ""
+    message = ""
     while True:
         try:
             return await ask(key)
         except Refused as refused:
             if refused.code not in codes or time.monotonic() >= give_up_at:
                 raise
-            if str(refused) != told and not context.wants_json():
-                told = str(refused)
-                terminal.echo(f"Waiting: {told}", err=True)
+            if str(refused) != message and not context.wants_json():
+                message = str(refused)
+                terminal.echo(f"Waiting: {message}", err=True)
         await asyncio.sleep(ASK_AGAIN_SECONDS)
 
 

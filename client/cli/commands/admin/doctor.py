@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 LOG_BYTES = 4 << 20  # of the end of each log
-LOOKED_AT = (
+CHECKED = (
     "addresses, clocks, secrets, versions, certificates, disks, speed, files, memory, backups, time zones"
 )
 # Configuration files and logs may contain secrets.
@@ -66,7 +66,7 @@ def _lines(examined: Examined, found: list[Finding]) -> Iterator[str]:
         faults = sum(each.level == "fault" for each in found)
         yield f"Faults: {faults}. Warnings: {len(found) - faults}. Nodes: {nodes}."
     else:
-        yield f"Nothing found on {nodes}. Looked at: {LOOKED_AT}{through}."
+        yield f"Nothing found on {nodes}. Looked at: {CHECKED}{through}."
 
 
 @click.command()
@@ -135,9 +135,9 @@ async def _collected(client: Client) -> dict[str, bytes]:
             if node.diagnosis is None:
                 continue
             try:
-                told = await ask(node.url)
+                reported = await ask(node.url)
                 files[f"{member_id}/{name}"] = (
-                    told.encode() if isinstance(told, str) else msgspec.json.encode(told)
+                    reported.encode() if isinstance(reported, str) else msgspec.json.encode(reported)
                 )
             except DeskraftError as error:  # metrics may have an address of their own
                 files[f"{member_id}/{name}"] = f"not told: {error}".encode()

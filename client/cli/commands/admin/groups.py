@@ -104,7 +104,7 @@ def remove(group_id: str) -> None:
     context.show({"removed": group_id}, f"Removed the group {group_id}.")
 
 
-def _change(name: str, told: str, explanation: str) -> None:
+def _change(name: str, message: str, explanation: str) -> None:
     async def work(client: Client, group_id: str, logins: tuple[str, ...]) -> None:
         ids = [await client.people.find(each) for each in logins]
         add, remove = (ids, []) if name == "add" else ([], ids)
@@ -115,7 +115,7 @@ def _change(name: str, told: str, explanation: str) -> None:
     @context.writing
     def change(group_id: str, logins: tuple[str, ...]) -> None:
         context.run(lambda client: work(client, group_id, logins), hints.advise)
-        context.show({"group": group_id, name: logins}, told.format(", ".join(logins), group_id))
+        context.show({"group": group_id, name: logins}, message.format(", ".join(logins), group_id))
 
     change.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft group {name} founders ann bob"
     group.command(name)(change)

@@ -125,8 +125,8 @@ def add(days: int, uses: int, groups: tuple[str, ...], admin: bool, address: str
         ),
         explain=hints.advise,
     )
-    told = f"Invited {made.address} by mail." if made.address else f"Pass this link on: {made.url}"
-    context.show(made, told, f"It works until {render.utc(made.expires_at)} UTC.")
+    message = f"Invited {made.address} by mail." if made.address else f"Pass this link on: {made.url}"
+    context.show(made, message, f"It works until {render.utc(made.expires_at)} UTC.")
 
 
 @invitation.command("list")

@@ -226,15 +226,15 @@ def drop(sink_id: str, events: tuple[str, ...], every: bool, yes: bool) -> None:
     _counted(sink_id, "dropped", "Deleted", count, ids)
 
 
-def _counted(sink_id: str, done: str, told: str, count: int, ids: list[str] | None) -> None:
+def _counted(sink_id: str, done: str, message: str, count: int, ids: list[str] | None) -> None:
     hint = ""
     if ids is not None and count != len(ids):
-        told = f"{told}: {count} of {len(ids)}."
+        message = f"{message}: {count} of {len(ids)}."
         line = f"deskraft sink letters {sink_id}{context.server_option()}"
         hint = f"The others are no dead letters, or there was no room. What there is: {line}"
     else:
-        told = f"{told}: {count}."
-    context.show({"sink": sink_id, done: count}, told, hint=hint)
+        message = f"{message}: {count}."
+    context.show({"sink": sink_id, done: count}, message, hint=hint)
     if ids and not count:
         click.get_current_context().exit(context.EXIT_REFUSED)
 

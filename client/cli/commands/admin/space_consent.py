@@ -68,10 +68,10 @@ def carry_out(change: Change, terms: dict[str, Any], done: str) -> None:
         _list_bookings(made.bookings, made.affected)
         terminal.echo(f"{made.affected} bookings would be affected; nothing was done.")
         return
-    tell(made, done)
+    show_change(made, done)
 
 
-def tell(change: SpaceChange, done: str) -> None:
+def show_change(change: SpaceChange, done: str) -> None:
     """What was done, and what became of the bookings."""
     became = (
         f"{change.cancelled} bookings cancelled." if change.cancelled else f"{change.affected} bookings kept."

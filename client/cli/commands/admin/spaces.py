@@ -13,11 +13,11 @@ from msgspec.structs import replace
 
 from deskraft.client.admin.admin_spaces import ManagedSpace, SpaceChange
 from deskraft.client.cli import completion, context, render
-from deskraft.client.cli.commands.admin.admin_seats import seat, told_outages
-from deskraft.client.cli.commands.admin.space_consent import carry_out, changing, explain, tell
+from deskraft.client.cli.commands.admin.admin_seats import format_outages, seat
+from deskraft.client.cli.commands.admin.space_consent import carry_out, changing, explain, show_change
 from deskraft.client.cli.commands.admin.tables import closures, holidays
 from deskraft.client.cli.commands.door import kiosk, now, qr
-from deskraft.client.cli.commands.policy_options import NO_LIMITS, limit_options, told_policy
+from deskraft.client.cli.commands.policy_options import NO_LIMITS, format_policy, limit_options
 from deskraft.client.models import (
     DayPart,
     GroupName,
@@ -95,16 +95,16 @@ def show(space_id: str) -> None:
     lines = [f"{here.name} ({here.id}), {here.timezone}, slots of {here.slot_minutes} min{retired}"]
     for day, hours in msgspec.structs.asdict(here.hours).items():
         lines.append(f"  {day}  {f'{hours.opens}-{hours.closes}' if hours else 'closed'}")
-    lines += [f"  {_told_days(days)}" for days in here.special_days]
-    lines.append(f"Policy: {told_policy(here.policy)}")
-    lines += [f"Policy for {each.group.name}: {told_policy(each.policy)}" for each in here.group_policies]
-    lines += [f"Zone {_told_zone(each)}" for each in here.zone_rules]
+    lines += [f"  {_format_days(days)}" for days in here.special_days]
+    lines.append(f"Policy: {format_policy(here.policy)}")
+    lines += [f"Policy for {each.group.name}: {format_policy(each.policy)}" for each in here.group_policies]
+    lines += [f"Zone {_format_zone(each)}" for each in here.zone_rules]
     lines += [f"Part of the day: {each.name}, {each.starts}-{each.ends}" for each in here.day_parts]
-    lines += [f"Field of seats: {_told_field(each)}" for each in here.seat_fields]
+    lines += [f"Field of seats: {_format_field(each)}" for each in here.seat_fields]
     table = render.table("Seat", "Label", "Zone", "Attributes", "At", "")
     for each in [*here.seats, *one.retired_seats]:
         at = f"{each.x},{each.y}" if each.x is not None and each.y is not None else ""
-        state = "retired" if each in one.retired_seats else told_outages(each)
+        state = "retired" if each in one.retired_seats else format_outages(each)
         has = [
             *each.attributes,
             *(name if value is True else f"{name}={value}" for name, value in each.fields.items()),
@@ -146,7 +146,7 @@ def create(
         ),
         explain,
     )
-    tell(change, f"Created {space_id} with {len(ids)} seats.")
+    show_change(change, f"Created {space_id} with {len(ids)} seats.")
 
 
 @space.command()
@@ -239,7 +239,7 @@ def rename(space_id: str, name: str) -> None:
       deskraft space rename hq "The first floor"
     """
     change = context.run(lambda client: client.premises.revise(space_id, name=name), explain)
-    tell(change, f"{space_id} is called {name} now.")
+    show_change(change, f"{space_id} is called {name} now.")
 
 
 @space.command()
@@ -271,7 +271,7 @@ def restore(space_id: str) -> None:
       deskraft space restore hq
     """
     change = context.run(lambda client: client.premises.revise(space_id, retired=False), explain)
-    tell(change, f"{space_id} can be booked again.")
+    show_change(change, f"{space_id} can be booked again.")
 
 
 @space.command()
@@ -388,7 +388,7 @@ def policy(
         )
 
     whose = f" for {group_id}" if group_id else ""
-    tell(context.run(work, explain), f"The policy of {space_id}{whose} is set.")
+    show_change(context.run(work, explain), f"The policy of {space_id}{whose} is set.")
 
 
 @space.command()
@@ -442,7 +442,7 @@ def zone(
 
     whose = f"for {', '.join(groups)}" if groups else "for everybody"
     waits = ", and staff approves bookings there" if approval_minutes else ""
-    tell(context.run(work, explain), f"{name} in {space_id} is {whose}{waits}.")
+    show_change(context.run(work, explain), f"{name} in {space_id} is {whose}{waits}.")
 
 
 @space.command()
@@ -459,7 +459,9 @@ def anonymous(space_id: str, off: bool) -> None:
       deskraft space anonymous hq
     """
     change = context.run(lambda client: client.premises.revise(space_id, anonymous=not off), explain)
-    tell(change, f"Who sits in {space_id} is seen by {'whom people choose' if off else 'staff alone'}.")
+    show_change(
+        change, f"Who sits in {space_id} is seen by {'whom people choose' if off else 'staff alone'}."
+    )
 
 
 @space.command()
@@ -480,7 +482,7 @@ def parts(space_id: str, given: tuple[str, ...]) -> None:
         name, _, hours_text = text.rpartition("=")
         hours = _parsed_hours(hours_text)
         found.append(DayPart(name, hours.opens, hours.closes))
-    tell(
+    show_change(
         context.run(lambda client: client.premises.revise(space_id, day_parts=found), explain),
         f"The parts of the day in {space_id} are set.",
     )
@@ -531,7 +533,7 @@ def field(
         return await client.premises.revise(space_id, seat_fields=fields, if_match=here.revision)
 
     done = "is removed from" if remove else "can be told of"
-    tell(context.run(work, explain), f"{field_id} {done} the seats in {space_id}.")
+    show_change(context.run(work, explain), f"{field_id} {done} the seats in {space_id}.")
 
 
 @space.command()
@@ -587,12 +589,12 @@ def picture(
     context.show({"space_id": space_id, "floor": floor}, done)
 
 
-def _told_field(one: SeatField) -> str:
+def _format_field(one: SeatField) -> str:
     kinds = {"number": f"a number{f' in {one.unit}' if one.unit else ''}", "choice": ", ".join(one.options)}
     return f"{one.id}: {one.name} ({kinds.get(one.kind, 'yes or no')})"
 
 
-def _told_zone(rules: ZoneRules) -> str:
+def _format_zone(rules: ZoneRules) -> str:
     whose = ", ".join(each.name for each in rules.groups) or "everybody"
     approved = f", approved by staff within {rules.approval_minutes} min" if rules.approval_minutes else ""
     released = f", for everybody {rules.release_minutes} min before" if rules.release_minutes else ""
@@ -615,7 +617,7 @@ def _parsed_hours(text: str) -> Hours:
     return Hours(opens, closes)
 
 
-def _told_days(days: SpecialDays) -> str:
+def _format_days(days: SpecialDays) -> str:
     dates = days.first if days.first == days.last else f"{days.first} to {days.last}"
     hours = f"{days.opens}-{days.closes}" if days.opens else "closed"
     return f"{dates}  {hours}{f'  ({days.reason})' if days.reason else ''}"

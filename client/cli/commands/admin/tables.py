@@ -61,14 +61,16 @@ def import_(
     for each in found.lines if not context.wants_json() else ():
         terminal.echo(f"  line {each.line}: {each.detail}", err=True)
     would = "would be " if dry_run else ""
-    told = [f"{found.added} {would}added, {found.changed} {would}changed, {found.unchanged} there already."]
+    messages = [
+        f"{found.added} {would}added, {found.changed} {would}changed, {found.unchanged} there already."
+    ]
     if found.skipped:
-        told.append(f"{found.skipped} left out: they have begun, or were cancelled.")
+        messages.append(f"{found.skipped} left out: they have begun, or were cancelled.")
     if found.as_guests:
-        told.append(f"{found.as_guests} for people without an account: as guests, under their name.")
+        messages.append(f"{found.as_guests} for people without an account: as guests, under their name.")
     if found.lines:
-        told = ["Nothing would be imported before these lines are right."]
-    context.show(found, *told)
+        messages = ["Nothing would be imported before these lines are right."]
+    context.show(found, *messages)
     if found.lines:
         sys.exit(context.EXIT_REFUSED)
 

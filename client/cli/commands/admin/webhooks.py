@@ -88,13 +88,13 @@ def _shown(found: Webhook) -> None:
     context.show(found, *lines)
 
 
-def _with_secret(made: WebhookWithSecret, told: str) -> None:
-    def tell() -> str:
-        terminal.echo(told)
+def _with_secret(made: WebhookWithSecret, message: str) -> None:
+    def print_secret() -> str:
+        terminal.echo(message)
         terminal.echo("Its secret, which will not be shown again:", err=True)
         return made.secret
 
-    context.show(made, tell)
+    context.show(made, print_secret)
 
 
 @webhook.command()
@@ -232,11 +232,11 @@ def test(webhook_id: str) -> None:
     Example:
       deskraft webhook test 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    told = context.run(lambda client: client.webhooks.test(webhook_id))
-    if told.delivered:
-        context.show(told, f"Delivered: answered {told.status} in {told.duration_ms} ms.")
+    message = context.run(lambda client: client.webhooks.test(webhook_id))
+    if message.delivered:
+        context.show(message, f"Delivered: answered {message.status} in {message.duration_ms} ms.")
     else:
-        context.show(told, hint=f"Not delivered: {told.why}")
+        context.show(message, hint=f"Not delivered: {message.why}")
         click.get_current_context().exit(1)
 
 

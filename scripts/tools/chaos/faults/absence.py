@@ -18,7 +18,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft.membership import Introduction, Verdict
 from deskraft.node.raft.messages import Forward, encode
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
-from deskraft.node.storage.data_directory import Identity
+from deskraft.node.storage.data_directory import DiskIdentity
 from deskraft.node.transport.mesh import Mesh, parse_address
 from scripts.tools.chaos.faults.field import Field, Return, again
 from scripts.tools.cluster.cluster import NodeProcess
@@ -58,7 +58,7 @@ async def write_backlog(
     node_id: str, data_dir: Path, secret: Keyring, others: Mapping[str, str], leader: Callable[[], str | None]
 ) -> None:
     """Speak for the dead member: forward commands to whoever leads, which finds them malformed when they are in the log."""
-    identity = msgspec.json.decode((data_dir / "identity.json").read_bytes(), type=Identity)
+    identity = msgspec.json.decode((data_dir / "identity.json").read_bytes(), type=DiskIdentity)
     introduction = Introduction(node_id, identity.incarnation, "", 0, "127.0.0.1:1", program=PROGRAM)
     linked: set[str] = set()
     mesh = Mesh(

@@ -93,9 +93,8 @@ async def hash_flood(at: Field, seconds: float) -> None:
         while time.monotonic() < until:
             login = f"nobody-{at.rng.getrandbits(40):x}"
             path = at.rng.choice((LOG_IN, REGISTER))
-            status, _ = await send(
-                node, path, {"login": login, "password": login + "1"}
-            )  # too weak to register
+            # too weak to register
+            status, _ = await send(node, path, {"login": login, "password": login + "1"})
             await asyncio.sleep(0.0 if status in (401, 422) else 0.1)
 
     with at.striking("hash-flood", node.id, down=False):
@@ -157,9 +156,8 @@ async def slow_readers(at: Field, _seconds: float) -> None:
                 with suppress(OSError):  # the member may be struck by something else meanwhile
                     await loop.sock_connect(reader, (host, int(port)))
                     await loop.sock_sendall(reader, request)
-                await asyncio.sleep(
-                    COMING_SECONDS
-                )  # the wires between members are this process, and must not stand still
+                # the wires between members are this process, and must not stand still
+                await asyncio.sleep(COMING_SECONDS)
             most = before + SLOW_READERS // 2
             await _until(lambda: _files(node) > most, COME_SECONDS)
             if not await _until(lambda: _files(node) <= most, CUT_SECONDS):

@@ -14,11 +14,12 @@ from scripts.tools.cluster.listeners import Listener, allow_descriptors, open_st
 STREAMS = 2000
 ALL_EARS = 40  # of them hear everything
 QUIET = "?type=deskraft.space"  # nobody changes a space in a storm
+# what a member may answer that has no leader, or enough
 TURNED_AWAY = (
     b"lost",
     b"HTTP/1.1 429",
     b"HTTP/1.1 503",
-)  # what a member may answer that has no leader, or enough
+)
 DESCRIPTORS = 3 * STREAMS + 1000  # of this process: the crowd, that of an overlapping one, and all else
 
 

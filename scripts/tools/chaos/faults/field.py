@@ -21,12 +21,13 @@ from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 
 READY_SECONDS = 60.0
 ROOM_NOTICED_SECONDS = 5.0
+# no fault of the cluster's: people who mean harm
 ABUSES = (
     "log-in-burst",
     "hash-flood",
     "key-flood",
     "slow-readers",
-)  # no fault of the cluster's: people who mean harm
+)
 
 
 @dataclass
@@ -57,16 +58,14 @@ class Field:
     network: Network
     rng: random.Random
     struck: list[Struck] = field(default_factory=list)
-    down: dict[str, int] = field(
-        default_factory=dict
-    )  # members that nobody may expect answers of: by how many faults
+    # members that nobody may expect answers of: by how many faults
+    down: dict[str, int] = field(default_factory=dict)
     returns: list[Return] = field(default_factory=list)
     leader: str = ""  # as last seen by the watcher
     receiver: Receiver | None = None  # of webhooks
     stage: Stage = field(default_factory=Stage)
-    ended: set[tuple[str, int]] = field(
-        default_factory=set
-    )  # processes that were seen to end without a fault
+    # processes that were seen to end without a fault
+    ended: set[tuple[str, int]] = field(default_factory=set)
     wrong: list[str] = field(default_factory=list)  # what a fault itself has seen go wrong, in words
 
     def up(self, member: str) -> bool:

@@ -100,9 +100,8 @@ def _small_disk(folder: Path, member: str) -> Iterator[Path]:
     at.mkdir(parents=True)
     with image.open("wb") as file:
         file.truncate(DISK_BYTES)
-    _tool(
-        "mkfs.ext4", "-q", "-m", "0", str(image)
-    )  # no blocks kept back for root, as whom the members may run
+    # no blocks kept back for root, as whom the members may run
+    _tool("mkfs.ext4", "-q", "-m", "0", str(image))
     _tool("mount", "-o", "loop", str(image), str(at))
     try:
         (at / "lost+found").rmdir()

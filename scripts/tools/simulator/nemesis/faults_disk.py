@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 RELIED_UPON_SECONDS = (0.2, 2.0)  # how long a member goes on after a failed sync before the power fails
 INSTALL_SECONDS = 0.6  # within which a member that was cut off is sent a snapshot
 SNAPSHOTS_MEANWHILE = 8
-HUNG_LOOK_SECONDS = 0.25
+HUNG_POLL_SECONDS = 0.25
 THREADS_SHARE = 0.3  # of the hung disks, those that lose a thread alone
 # Time in which a member stood still does not count for it, and is told here only roughly.
 HUNG_GRACE_SECONDS = 1.0
 FETCH_BEGINS_SECONDS = 2.0
-LOOK_SECONDS = 0.001
+POLL_SECONDS = 0.001
 AHEAD_SECONDS = 0.1  # in which the others write their snapshots
 
 
@@ -51,19 +51,19 @@ def _hung_disk(world: World, fault: Fault, victim: SimNode, _dice: random.Random
         victim.hangs = True
     boots, limits, waited = victim.boots, world.settings.limits, 0.0
 
-    def look() -> None:
+    def tick() -> None:
         nonlocal waited
         if victim.boots != boots:
             return
         if not victim.alive or world.calm:
-            world.faults.crash(victim, HUNG_LOOK_SECONDS)
+            world.faults.crash(victim, HUNG_POLL_SECONDS)
             return
-        waited += HUNG_LOOK_SECONDS if victim.stuck and not victim.paused else 0.0
+        waited += HUNG_POLL_SECONDS if victim.stuck and not victim.paused else 0.0
         if waited > max(limits.sync_seconds, limits.call_seconds) + HUNG_GRACE_SECONDS:
             raise ViolationError(f"{victim.node_id} goes on with a disk that does not answer")
-        world.at(HUNG_LOOK_SECONDS, look)
+        world.at(HUNG_POLL_SECONDS, tick)
 
-    world.at(HUNG_LOOK_SECONDS, look)
+    world.at(HUNG_POLL_SECONDS, tick)
 
 
 def _full_disk(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
@@ -177,15 +177,15 @@ def _when_fetching(world: World, fault: Fault, victim: SimNode, action: Callable
     """Do it once, when the victim has begun to fetch a snapshot."""
     end = world.now + fault.duration + FETCH_BEGINS_SECONDS
 
-    def look() -> None:
+    def tick() -> None:
         if world.calm or world.now > end:
             return
         if victim.pipeline is not None and _is_fetching(victim):
             action()
         else:
-            world.at(LOOK_SECONDS, look)
+            world.at(POLL_SECONDS, tick)
 
-    world.at(fault.duration, look)
+    world.at(fault.duration, tick)
 
 
 def _is_fetching(node: SimNode) -> bool:

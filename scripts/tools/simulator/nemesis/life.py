@@ -138,9 +138,8 @@ class Life:
                 self._remove(configuration, dice.choice(sorted(configuration.by_id)), dice)
 
     def _leads(self, node_id: str) -> bool:
-        node = self._world.nodes.get(
-            node_id
-        )  # none yet: it was added this moment, and its machine is still to come
+        # none yet: it was added this moment, and its machine is still to come
+        node = self._world.nodes.get(node_id)
         return node is not None and node.core is not None and node.core.guard.leading
 
     def _add(self, configuration: Configuration, dice: random.Random) -> None:
@@ -169,9 +168,9 @@ class Life:
         if node.alive:
             return
         tellers = [
-            other.core.applied_placed
+            other.core.applied_membership
             for _, other in sorted(world.nodes.items())
-            if other.core is not None and node.node_id in other.core.applied_placed.configuration.by_id
+            if other.core is not None and node.node_id in other.core.applied_membership.configuration.by_id
         ]
         if not tellers:
             if self.belongs(node.node_id):
@@ -206,16 +205,15 @@ class Life:
         def done(code: str) -> None:
             self._leaving -= member.voter
             if code == "gave-up" and member.voter:
-                self._maybe_left = (
-                    self._world.judge.placed_at
-                )  # it may stand in somebody's log, and count there already
+                # it may stand in somebody's log, and count there already
+                self._maybe_left = self._world.judge.membership_at
             told(code)
 
         self.ask(Change("remove", node_id), dice, done)
 
     def _may_lose_a_disk(self, configuration: Configuration) -> bool:
         """Only with one voter to spare: whose removal is under way, or may be, is none (Ongaro's thesis, 4.1: the newest entry of a log counts)."""
-        certain = not self._leaving and self._maybe_left < self._world.judge.placed_at
+        certain = not self._leaving and self._maybe_left < self._world.judge.membership_at
         return certain and not self._lost and len(configuration.voters) >= MIN_VOTERS
 
     def _replace(self, configuration: Configuration, victim: SimNode, dice: random.Random) -> None:

@@ -102,7 +102,7 @@ class Loss:
         committed = self._world.judge.configuration
         if committed is None or not committed.founded:
             return False
-        configurations = [committed, *(opened.journal.placed.configuration for opened in left.values())]
+        configurations = [committed, *(opened.journal.membership.configuration for opened in left.values())]
         return all(self._counted(each, left) >= each.majority for each in configurations)
 
     def _counted(self, configuration: Configuration, left: dict[str, data_directory.Opened]) -> int:

@@ -49,7 +49,7 @@ TREE = Program("tree", MIN_VERSION, ("",) * len(VERSIONS))  # in worlds without 
 NEWS = ("SetStaff", "AccountStatus.staff_of")  # a command, and the field that it sets
 BACK_SHARE = 0.4  # of the restarts of a member that has the newer program
 ALL_BY = 0.8  # of the time with faults
-LOOK_SECONDS = 0.3  # as a leader does for an upgrade that is due
+POLL_SECONDS = 0.3  # as a leader does for an upgrade that is due
 DOWN_SECONDS = (0.1, 2.0)
 ASK_SECONDS = 0.5
 
@@ -155,14 +155,14 @@ class Upgrades:
                 core.execute(request_id, encode_envelope(envelope, core.state.version), 1.0)
         if self._world.calm and self._world.settings.upgrades:
             self._remove_absent()
-        self._world.at(LOOK_SECONDS, self._look)
+        self._world.at(POLL_SECONDS, self._look)
 
     def _remove_absent(self) -> None:
         """A member that was added and never got a machine holds the version back, until its operator removes it."""
         life = self._world.life
         if (configuration := life.configuration()) is not None:
             for node_id in sorted(configuration.by_id.keys() - self._world.nodes.keys()):
-                life.ask(Change("remove", node_id), self._dice, lambda _: None, LOOK_SECONDS)
+                life.ask(Change("remove", node_id), self._dice, lambda _: None, POLL_SECONDS)
 
     def judge(self, node: SimNode) -> None:
         """After each step of a member."""

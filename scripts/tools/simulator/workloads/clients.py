@@ -237,9 +237,8 @@ class Clients:
             revision = self.revision()
             if revision is None:
                 return
-            shift = rng.choice(
-                world.settings.zone_shifts
-            )  # the node that resolved the day may have other time zone data
+            # the node that resolved the day may have other time zone data
+            shift = rng.choice(world.settings.zone_shifts)
             grid = DayGrid(revision, 12, ((FIRST_DAY + shift, DAY_CELLS),))
             command = BookSeat(f"b{number}", "hq", seat, cell + shift, 1, grid)
             operation = Operation(f"k{number}", "book", command, world.now, cell, seat)

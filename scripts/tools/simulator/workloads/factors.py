@@ -30,11 +30,12 @@ from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.clients import Operation
 from scripts.tools.simulator.workloads.people import DEPUTY, HEAD, Chosen
 
+# not "everybody": plain clients cannot enrol
 POLICIES: tuple[RequiredOf, ...] = (
     "nobody",
     "admins",
     "staff",
-)  # not "everybody": plain clients cannot enrol
+)
 WITHOUT_FACTOR = ("log-in", "add-factor", "change-password", "log-out-everywhere", "erase")
 WITHOUT_SESSION = ("add-data-key", "rewrap", "renew-key")  # what nodes do by themselves
 

@@ -54,12 +54,12 @@ from deskraft.statemachine.records import LIVE, Booking, Series, ShownTo
 from deskraft.statemachine.records.seat_fields import Condition, FieldValue, SeatField
 from deskraft.statemachine.records.spaces import (
     CLOSED,
+    OnAffected,
     Outage,
     Policy,
     SeatDetails,
     SpaceRules,
     SpecialDays,
-    Then,
     ZoneRules,
 )
 from deskraft.statemachine.spaces import affected_by_revision, affected_by_seat, rules_of, token_of
@@ -314,7 +314,7 @@ def administrator(
             "role",
             SetRole(DEPUTY, "user" if state.accounts.users[DEPUTY].role == "admin" else "admin"),
         ), ()
-    then: Then = dice.choice(("keep", "cancel"))
+    then: OnAffected = dice.choice(("keep", "cancel"))
     change = _seat(name, state, then, dice) if roll < 0.6 else _space(name, state, then, dice)
     touched: list[Booking] | None
     if isinstance(change, PutSeat):
@@ -326,7 +326,7 @@ def administrator(
     return ("seat" if isinstance(change, PutSeat) else "space", change), tuple(each.id for each in listed)
 
 
-def _space(name: str, state: State, then: Then, dice: random.Random) -> ReviseSpace:
+def _space(name: str, state: State, then: OnAffected, dice: random.Random) -> ReviseSpace:
     space, rules = state.spaces.by_id[ANNEX], rules_of(state, ANNEX)
     title, closing = space.name, ()
     roll = dice.random()
@@ -363,7 +363,7 @@ def _space(name: str, state: State, then: Then, dice: random.Random) -> ReviseSp
     )
 
 
-def _seat(name: str, state: State, then: Then, dice: random.Random) -> PutSeat:
+def _seat(name: str, state: State, then: OnAffected, dice: random.Random) -> PutSeat:
     seat_id = dice.choice(SEATS)
     before = state.spaces.details_of(ANNEX, seat_id)
     roll = dice.random()

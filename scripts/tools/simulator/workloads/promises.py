@@ -69,7 +69,7 @@ from scripts.tools.simulator.workloads.quotas import Quotas, Range
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.product import Act
 
-Place = tuple[int, int]
+EventPosition = tuple[int, int]
 ALWAYS = (0, 1 << 40)
 
 
@@ -125,10 +125,10 @@ class Replay:
         self._now_ms = 0
         self._expected: tuple[int, str, set[str]] = (0, "", set())  # index, reason, who is still to be told
 
-    def _complain(self, place: Place, what: str) -> None:
+    def _complain(self, place: EventPosition, what: str) -> None:
         self.found.append(f"{what} at {place[0]}.{place[1]}")
 
-    def see(self, place: Place, event: Event) -> None:
+    def see(self, place: EventPosition, event: Event) -> None:
         """The next event."""
         if place[0] != self._index:
             self._nobody_waits_in_vain((self._index, 0))
@@ -222,7 +222,7 @@ class Replay:
             case WaiterPromoted(waiter=waiter, booking=booking) if waiter.id in self._line:
                 self._promoted(place, self._line.pop(waiter.id), booking)
 
-    def _chosen(self, place: Place) -> None:
+    def _chosen(self, place: EventPosition) -> None:
         """The event says whose choices have changed, and the act what they are. Seats that one likes concern nobody else."""
         act = self._choices.get(place)
         match None if act is None else act.operation.command:
@@ -241,11 +241,11 @@ class Replay:
         """Whether somebody may act for another one; of whom, nobody knows any more when the other one is erased."""
         return user_id in (self._deputies_ever if owner_id == ERASED else self._deputies.get(owner_id, ()))
 
-    def _by_administrator(self, place: Place, user_id: str) -> None:
+    def _by_administrator(self, place: EventPosition, user_id: str) -> None:
         if user_id not in self._administrators:
             self._complain(place, f"{user_id}, who administers nothing, changed the annex")
 
-    def _by_staff(self, place: Place, event: SeatBooked | BookingApproved, user_id: str) -> None:
+    def _by_staff(self, place: EventPosition, event: SeatBooked | BookingApproved, user_id: str) -> None:
         """What has to be approved is so by staff alone."""
         space_id = event.booking.space_id
         if user_id not in self._administrators and space_id not in self._staff.get(user_id, ()):
@@ -253,7 +253,7 @@ class Replay:
                 place, f"{user_id}, who is no staff of {space_id}, has approved {event.booking.id}"
             )
 
-    def _by_who_may(self, place: Place, event: Event) -> None:
+    def _by_who_may(self, place: EventPosition, event: Event) -> None:
         """Nobody does anything about other people's bookings but staff of the space, administrators and deputies; the cluster has no name."""
         match event:
             case (
@@ -277,7 +277,7 @@ class Replay:
 
     # Changes and whom they touch.
 
-    def _changed(self, place: Place, touched: list[Booking]) -> None:
+    def _changed(self, place: EventPosition, touched: list[Booking]) -> None:
         self._settled(place)
         act = self._changes.get(place)
         names = {booking.id for booking in touched}
@@ -289,7 +289,7 @@ class Replay:
         reason = act.operation.key if act is not None else ""
         self._expected = (place[0], reason, names if act is not None else set())
 
-    def _told(self, place: Place, booking: Booking, reason: str) -> None:
+    def _told(self, place: EventPosition, booking: Booking, reason: str) -> None:
         index, name, left = self._expected
         if not name or place[0] != index:
             return
@@ -298,7 +298,7 @@ class Replay:
                 self._complain(place, f"{name} touched {booking.id}, which is not in its way")
             left.discard(booking.id)
 
-    def _settled(self, place: Place) -> None:
+    def _settled(self, place: EventPosition) -> None:
         _, name, left = self._expected
         if left:
             self._complain(place, f"{name} touched {sorted(left)} and told nobody")
@@ -332,7 +332,7 @@ class Replay:
         others = [(each.start_cell, each.end_cell) for each in had if each.user_id == user_id]
         return user_id in NOBODY or self._quotas.allow(user_id, others, new, old)
 
-    def _booked(self, place: Place, booking: Booking, by_user_id: str) -> None:
+    def _booked(self, place: EventPosition, booking: Booking, by_user_id: str) -> None:
         user_id, cells = booking.user_id, (booking.start_cell, booking.end_cell)
         if user_id != ERASED and user_id in self._blocked:
             self._complain(place, f"{user_id} is blocked and has booked {booking.id}")
@@ -351,7 +351,7 @@ class Replay:
         is_staff = by_user_id in self._administrators or ANNEX in self._staff.get(by_user_id, ())
         return by_user_id if is_staff else user_id
 
-    def _placed(self, place: Place, booking: Booking, hindered: list[Range] | None = None) -> None:
+    def _placed(self, place: EventPosition, booking: Booking, hindered: list[Range] | None = None) -> None:
         if _meets(booking, self._hindered(booking.seat_id) if hindered is None else hindered):
             self._complain(place, f"{booking.id} has what is closed or out of service")
         for other in self._live.values():
@@ -361,7 +361,7 @@ class Replay:
 
     # The line.
 
-    def _promoted(self, place: Place, waiter: WaitlistEntry, booking: Booking) -> None:
+    def _promoted(self, place: EventPosition, waiter: WaitlistEntry, booking: Booking) -> None:
         self._live.pop(booking.id)  # as it was when the line was asked
         if waiter.conditions and booking.seat_id not in self._large:
             self._complain(place, f"{waiter.id} got a seat that is not as it was wished")
@@ -385,7 +385,7 @@ class Replay:
         """When a seat cannot even be had by who has been accepted for that time."""
         return [ALWAYS] if seat_id in self._retired else list(self._out.get(seat_id, ()))
 
-    def _nobody_waits_in_vain(self, place: Place) -> None:
+    def _nobody_waits_in_vain(self, place: EventPosition) -> None:
         """After an entry: nobody waits for one seat that they could have."""
         for waiter in self._line.values():
             seat_id, start, end = _wish(waiter)
@@ -450,10 +450,10 @@ def _kept(acts: list[Act], state: State, bookings: Container[str]) -> list[str]:
     return found
 
 
-def _sessions(acts: list[Act], events: list[tuple[Place, Event]]) -> list[str]:
+def _sessions(acts: list[Act], events: list[tuple[EventPosition, Event]]) -> list[str]:
     """No session was good for anything after it had been ended, no one-time password for anything but another one."""
-    ends: list[tuple[Place, str]] = []
-    resets: list[tuple[Place, str, bool]] = []  # whether a reset, or the change after it
+    ends: list[tuple[EventPosition, str]] = []
+    resets: list[tuple[EventPosition, str, bool]] = []  # whether a reset, or the change after it
     for at, event in events:
         if isinstance(event, UserBlocked | PasswordReset) or (
             isinstance(event, SessionEnded) and event.reason == "ended-by-administrator"
@@ -462,7 +462,7 @@ def _sessions(acts: list[Act], events: list[tuple[Place, Event]]) -> list[str]:
         if isinstance(event, PasswordReset | PasswordChanged):
             resets.append((at, event.user_id, isinstance(event, PasswordReset)))
     done = [(act, _place_of(act)) for act in acts]
-    opened: dict[str, Place] = {}
+    opened: dict[str, EventPosition] = {}
     for act, place in done:
         if place is not None and act.operation.kind == "log-in":
             opened[f"s-{act.operation.key}"] = place
@@ -484,6 +484,6 @@ def _sessions(acts: list[Act], events: list[tuple[Place, Event]]) -> list[str]:
     return found
 
 
-def _place_of(act: Act) -> Place | None:
+def _place_of(act: Act) -> EventPosition | None:
     outcome = act.operation.outcome
     return (outcome.index, outcome.position) if outcome is not None and outcome.ok else None

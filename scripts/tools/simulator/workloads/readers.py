@@ -12,7 +12,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from deskraft.api.events.hub import first_message
-from deskraft.statemachine.event_log import BEGINNING, EventLog, Place, Told
+from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition, LoggedEvent
 from deskraft.statemachine.events.accounts import AccountErased
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode, ViolationError
@@ -33,8 +33,8 @@ class _Reader:
         self.name = f"reader {number}"
         self.node: SimNode | None = None
         self.boots = -1
-        self.place: Place = BEGINNING
-        self.told: list[Told] = []
+        self.place: EventPosition = BEGINNING
+        self.told: list[LoggedEvent] = []
 
 
 class Readers:
@@ -114,7 +114,7 @@ class Readers:
             raise ViolationError(f"the feed: {self._complaints[0]}")
 
 
-def _forgetting(told: list[Told], feed: EventLog) -> list[Told]:
+def _forgetting(told: list[LoggedEvent], feed: EventLog) -> list[LoggedEvent]:
     """What was told, without those who have been erased since: the feed no longer names them."""
     erased = [
         event.user_id for _, _, event in feed.after(BEGINNING, len(feed)) if isinstance(event, AccountErased)
@@ -129,7 +129,7 @@ def _forgetting(told: list[Told], feed: EventLog) -> list[Told]:
     return kept.after(BEGINNING, len(told))
 
 
-def _departure(told: list[Told], wanted: list[Told]) -> str:
+def _departure(told: list[LoggedEvent], wanted: list[LoggedEvent]) -> str:
     for one, other in zip(told, wanted, strict=False):
         if one != other:
             return f"{one[0]}.{one[1]} where {other[0]}.{other[1]} stands"

@@ -23,7 +23,7 @@ from deskraft.statemachine.records.registration import (
 from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, mail_server
-from tests.node.couriers.test_mail import SECRET, Post
+from tests.node.transports.test_mail import SECRET, Post
 
 PAGE = "https://desks.example.org"
 HOUR_MS = 3_600_000

@@ -28,10 +28,10 @@ from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFail
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 from deskraft.node.delivery.transports.webhook import (
     MAX_BODY_BYTES,
-    Answer,
-    Message,
     PostFailedError,
+    WebhookMessage,
     WebhookPoster,
+    WebhookResponse,
     WebhookTransport,
     result_of,
 )
@@ -60,9 +60,9 @@ PAYLOAD = json.dumps(
 LOOPBACK = AllowedHosts.of(["127.0.0.1"])
 
 
-def message(event_id: str, at_seconds: float | None = None) -> Message:
+def message(event_id: str, at_seconds: float | None = None) -> WebhookMessage:
     """One of now."""
-    return Message(event_id, int(1000 * (time.time() if at_seconds is None else at_seconds)), PAYLOAD)
+    return WebhookMessage(event_id, int(1000 * (time.time() if at_seconds is None else at_seconds)), PAYLOAD)
 
 
 @asynccontextmanager
@@ -86,7 +86,7 @@ async def test_the_reference_library_verifies() -> None:
 
 def test_a_signature_is_what_openssl_makes() -> None:
     """One check that does not depend on the library, which signs here and verifies in the other tests: HMAC-SHA256 of `id.timestamp.body`."""
-    sent = Message("msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330_999, b'{"test": 2432232314}')
+    sent = WebhookMessage("msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330_999, b'{"test": 2432232314}')
     key = base64.b64decode("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")
     headers = sent.headers([key, key])
     assert headers["webhook-timestamp"] == "1614265330"
@@ -188,12 +188,12 @@ async def test_one_who_hangs_is_left() -> None:
 
 
 def test_what_answers_mean() -> None:
-    assert result_of(Answer(410)) == PermanentFailure("answered 410 Gone")
-    assert result_of(Answer(302)) == Retry("answered 302, a redirect, which is not followed")
-    assert result_of(Answer(500, 7_000)) == Retry("answered 500", 7_000)
-    assert result_of(Answer(404)) == Retry("answered 404")
+    assert result_of(WebhookResponse(410)) == PermanentFailure("answered 410 Gone")
+    assert result_of(WebhookResponse(302)) == Retry("answered 302, a redirect, which is not followed")
+    assert result_of(WebhookResponse(500, 7_000)) == Retry("answered 500", 7_000)
+    assert result_of(WebhookResponse(404)) == Retry("answered 404")
     for status in (429, 502, 503, 504):
-        assert result_of(Answer(status, 1)) == Retry(f"answered {status}", 1, away=True)
+        assert result_of(WebhookResponse(status, 1)) == Retry(f"answered {status}", 1, away=True)
 
 
 async def test_whether_anybody_was_reached_is_told() -> None:
@@ -295,7 +295,7 @@ async def test_nobody_there() -> None:
                 await poster.post(f"http://127.0.0.1:{taken.getsockname()[1]}/", message("1.0"), [RAW])
 
 
-# --- the courier --------------------------------------------------------------------------------------------
+# --- the transport --------------------------------------------------------------------------------------------
 
 
 def sink_of(url: str, **settings: Any) -> Sink:
@@ -326,11 +326,11 @@ def delivery_to(sink: Sink, now_ms: int) -> Delivery:
     ],
 )
 def test_who_wants_a_booking_in_hq(types: tuple[str, ...], space_ids: tuple[str, ...], wanted: bool) -> None:
-    courier = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
+    transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
     sink = sink_of("http://a.test/", types=types, space_ids=space_ids)
-    assert courier.wants(sink, (7, 0), EVERY_EVENT[0], State()) is wanted
+    assert transport.wants(sink, (7, 0), EVERY_EVENT[0], State()) is wanted
     registered = next(each for each in EVERY_EVENT if isinstance(each, UserRegistered))
-    assert not courier.wants(sink_of("http://a.test/", space_ids=("hq",)), (7, 0), registered, State())
+    assert not transport.wants(sink_of("http://a.test/", space_ids=("hq",)), (7, 0), registered, State())
 
 
 async def test_the_courier_signs_with_the_keys_of_the_moment() -> None:
@@ -338,21 +338,23 @@ async def test_the_courier_signs_with_the_keys_of_the_moment() -> None:
     other = KEYS.new_name()
     both = (WebhookKey(other), WebhookKey(NAME, until_ms=now_ms + 1))
     lost = (WebhookKey(f"{'0' * 12}.{'0' * 24}"),)
-    courier = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
+    transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
     async with receiving() as receiver:
         for now, signatures in ((now_ms, 2), (now_ms + 1, 1)):
             sink = sink_of(receiver.url, keys=both)
-            assert await courier.deliver(delivery_to(sink, now)) == Delivered()
+            assert await transport.deliver(delivery_to(sink, now)) == Delivered()
             assert len(receiver.received[-1].headers["webhook-signature"].split(" ")) == signatures
         assert receiver.received[0].verify(SHOWN or "")["id"] == receiver.received[0].id == "7.0"
-        result = await courier.deliver(delivery_to(sink_of(receiver.url, keys=lost), now_ms))
+        result = await transport.deliver(delivery_to(sink_of(receiver.url, keys=lost), now_ms))
         assert isinstance(result, Retry) and result.away and "rotate" in result.why
         receiver.behave = answering(410)
-        assert isinstance(await courier.deliver(delivery_to(sink_of(receiver.url), now_ms)), PermanentFailure)
+        assert isinstance(
+            await transport.deliver(delivery_to(sink_of(receiver.url), now_ms)), PermanentFailure
+        )
         assert len(receiver.received) == 3
-        refused = await courier.deliver(delivery_to(sink_of("http://10.0.0.1/"), now_ms))
+        refused = await transport.deliver(delivery_to(sink_of("http://10.0.0.1/"), now_ms))
         assert isinstance(refused, Retry) and refused.away and "private" in refused.why
-        await courier.close()
+        await transport.close()
 
 
 # --- chats ------------------------------------------------------------------------------------------------------
@@ -375,15 +377,15 @@ LINE = "Booked: A*1, HQ <b> · Friday, 15 January 2027, 10:00–11:00 (UTC, UTC+
 async def test_a_chat_gets_a_line_in_its_own_form(chat: Chat, query: str, payload: dict[str, str]) -> None:
     """Where and when, and never who; what a name has in it is text."""
     assert payload_of(chat, LINE, f"https://a.test/{query}") == payload
-    courier = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
+    transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
     async with receiving() as receiver:
         sink = sink_of(receiver.url + query.removeprefix("/"), chat=chat, language="ru")
-        assert await courier.deliver(delivery_to(sink, int(time.time() * 1000))) == Delivered()
+        assert await transport.deliver(delivery_to(sink, int(time.time() * 1000))) == Delivered()
         (sent,) = receiver.received
         assert sent.headers["content-type"] == "application/json"
         text = msgspec.json.decode(sent.body)["text"]
         assert text.startswith("Забронировано: A1, hq · ") and "ann" not in text
-        await courier.close()
+        await transport.close()
 
 
 def test_a_card_for_teams() -> None:
@@ -393,9 +395,9 @@ def test_a_card_for_teams() -> None:
 
 
 def test_a_chat_is_told_of_bookings_alone() -> None:
-    courier = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
+    transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
     sink = sink_of("http://a.test/", chat="slack")
-    told = [type(each).__name__ for each in EVERY_EVENT if courier.wants(sink, (7, 0), each, State())]
+    told = [type(each).__name__ for each in EVERY_EVENT if transport.wants(sink, (7, 0), each, State())]
     assert told == [
         "SeatBooked", "BookingMoved", "BookingCancelled", "BookingAffected", "BookingCheckedIn", "BookingReleased", "BookingRequested",
         "BookingApproved", "BookingDeclined",

@@ -1,4 +1,4 @@
-"""The courier of mails over the real state machine and a real mail server: who is told what, in which words, and once each."""
+"""The transport of mails over the real state machine and a real mail server: who is told what, in which words, and once each."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ ALL: tuple[MailKind, ...] = ("confirmed", "moved", "cancelled", "released", "aff
 
 @dataclass
 class Post:
-    """A world whose events go through the courier, one after the other."""
+    """A world whose events go through the transport, one after the other."""
 
     world: World
-    courier: MailTransport
+    transport: MailTransport
     server: MailServer
     results: list[Result] = field(default_factory=list)
 
@@ -53,9 +53,9 @@ class Post:
         self.results = []
         for position, event in self.world.applied.events:
             place = (state.index, position)
-            if self.courier.wants(SINK, place, event, state):
+            if self.transport.wants(SINK, place, event, state):
                 delivery = Delivery(SINK, place, event, {}, 1, self.world.now_ms, state)
-                self.results.append(await self.courier.deliver(delivery))
+                self.results.append(await self.transport.deliver(delivery))
         return self.server.received[before:]
 
     async def listens(self, user: str, language: Language = "en", kinds: tuple[MailKind, ...] = ALL) -> None:
@@ -144,7 +144,7 @@ async def test_nobody_is_told_before_they_have_confirmed(post: Post) -> None:
 async def test_whoever_did_not_ask_can_say_so(post: Post, page_url: str, one_click: bool) -> None:
     """The link is in both forms of the mail, and whole in its header, however long it is."""
     smtp = Smtp("127.0.0.1", post.server.port, "none", "desk@example.org", page_url=page_url)
-    post.courier = MailTransport("demo", smtp, SECRET)
+    post.transport = MailTransport("demo", smtp, SECRET)
     (code,) = await post.do(SetNotifications("ann@example.com", "ru", ALL, 0))
     url = f"{page_url}/not-me/{RefusalLinks(SECRET).of('ann', 'ann@example.com')}"
     assert code.message["List-Unsubscribe"] == f"<{url}>"
@@ -208,7 +208,7 @@ async def test_what_the_server_says_is_what_becomes_of_it(post: Post) -> None:
     post.server.refusals = {}
     await post.carry()
     assert post.results == [Delivered()]
-    await post.courier.close()
+    await post.transport.close()
 
 
 async def test_what_is_no_longer_wanted_is_done(post: Post) -> None:
@@ -220,5 +220,5 @@ async def test_what_is_no_longer_wanted_is_done(post: Post) -> None:
     place = (state.index, position)
     assert world.do(SetNotifications("", "en", (), 0), scope="ann", session="s-ann").ok
     delivery = Delivery(SINK, place, event, {}, 1, world.now_ms, state)
-    assert await post.courier.deliver(delivery) == Delivered()
+    assert await post.transport.deliver(delivery) == Delivered()
     assert [each.has_event for each in post.server.received] == [False]

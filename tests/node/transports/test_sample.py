@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
-from deskraft.node.delivery.transports.webhook import Message, WebhookPoster
+from deskraft.node.delivery.transports.webhook import WebhookMessage, WebhookPoster
 from scripts.tools.servers.receiver import Received, receiving
-from tests.node.couriers.test_webhook import KEYS, PAYLOAD, RAW, SHOWN
+from tests.node.transports.test_webhook import KEYS, PAYLOAD, RAW, SHOWN
 
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "integrating" / "webhooks.md"
 
@@ -38,7 +38,9 @@ async def test_a_sample_takes_what_is_sent_and_nothing_else(name: str) -> None:
     assert other is not None
     async with receiving() as receiver:
         for at, keys in ((0, [RAW]), (0, [other, RAW]), (0, [other]), (-600, [RAW]), (600, [RAW])):
-            await poster.post(receiver.url, Message("7.0", int(1000 * (time.time() + at)), PAYLOAD), keys)
+            await poster.post(
+                receiver.url, WebhookMessage("7.0", int(1000 * (time.time() + at)), PAYLOAD), keys
+            )
         await poster.close()
         good, rotated, *bad = receiver.received
     for sent in (good, rotated):

@@ -40,7 +40,7 @@ def delivery(index: int, attempt: int = 1) -> Delivery:
 
 
 @asynccontextmanager
-async def courier(config: Nats) -> AsyncIterator[NatsTransport]:
+async def transport(config: Nats) -> AsyncIterator[NatsTransport]:
     made = NatsTransport("demo", config)
     try:
         yield made
@@ -64,11 +64,11 @@ async def all_of(stream: JetStreamContext, name: str = "DESKRAFT") -> list[Any]:
     return [await stream.get_msg(name, seq) for seq in range(1, count + 1)]
 
 
-async def insist(courier: NatsTransport, one: Delivery, seconds: float = 20.0) -> None:
+async def insist(transport: NatsTransport, one: Delivery, seconds: float = 20.0) -> None:
     """Deliver as the runner does: again and again while the sink is away."""
     async with asyncio.timeout(seconds):
         while True:
-            result = await courier.deliver(one)
+            result = await transport.deliver(one)
             if result == Delivered():
                 return
             assert isinstance(result, Retry) and result.away, result
@@ -77,7 +77,7 @@ async def insist(courier: NatsTransport, one: Delivery, seconds: float = 20.0) -
 
 async def test_every_event_once_while_the_broker_goes_and_comes(tmp_path: Path) -> None:
     """Killed and stopped in the middle, asked twice for the same: the stream has each event once, and nothing is acknowledged in vain."""
-    async with nats_server(tmp_path) as server, courier(Nats((server.url,))) as publisher:
+    async with nats_server(tmp_path) as server, transport(Nats((server.url,))) as publisher:
         for index in range(30):
             if index == 10:
                 server.stop(signal.SIGKILL)
@@ -101,7 +101,7 @@ async def test_every_event_once_while_the_broker_goes_and_comes(tmp_path: Path) 
 
 
 async def test_many_at_once_share_one_connection(tmp_path: Path) -> None:
-    async with nats_server(tmp_path) as server, courier(Nats((server.url,))) as publisher:
+    async with nats_server(tmp_path) as server, transport(Nats((server.url,))) as publisher:
         results = await asyncio.gather(*(publisher.deliver(delivery(index)) for index in range(50)))
         assert set(results) == {Delivered()}
         async with looking(server) as stream:
@@ -128,7 +128,7 @@ async def test_a_stream_that_would_not_do_is_not_used(tmp_path: Path) -> None:
     ]
     async with (
         nats_server(tmp_path) as server,
-        courier(Nats((server.url,), stream="S")) as publisher,
+        transport(Nats((server.url,), stream="S")) as publisher,
         looking(server) as stream,
     ):
         for config, why in unfit:
@@ -146,7 +146,7 @@ async def test_a_full_stream_holds_events_up(tmp_path: Path) -> None:
     async with (
         nats_server(tmp_path) as server,
         looking(server) as stream,
-        courier(Nats((server.url,), stream="S")) as publisher,
+        transport(Nats((server.url,), stream="S")) as publisher,
     ):
         await stream.add_stream(
             StreamConfig(name="S", subjects=["deskraft.>"], duplicate_window=3600, max_msgs=1, discard="new")  # type: ignore[arg-type]
@@ -162,14 +162,14 @@ async def test_a_server_without_jetstream_is_away(tmp_path: Path) -> None:
         server._command.remove("-js")
         server.stop()
         await server.start()
-        async with courier(Nats((server.url,))) as publisher:
+        async with transport(Nats((server.url,))) as publisher:
             assert await why_of(publisher)
 
 
 async def test_nobody_there_and_somebody_else_there(tmp_path: Path) -> None:
     async with nats_server(tmp_path) as server:
         pass
-    async with courier(Nats((server.url,))) as publisher:
+    async with transport(Nats((server.url,))) as publisher:
         assert "cannot connect" in await why_of(publisher)
 
     async def silent(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -178,7 +178,7 @@ async def test_nobody_there_and_somebody_else_there(tmp_path: Path) -> None:
 
     other = await asyncio.start_server(silent, "127.0.0.1", 0)
     port = other.sockets[0].getsockname()[1]
-    async with other, courier(Nats((f"nats://127.0.0.1:{port}",))) as publisher:
+    async with other, transport(Nats((f"nats://127.0.0.1:{port}",))) as publisher:
         async with asyncio.timeout(8):
             assert "cannot connect" in await why_of(publisher)
 
@@ -187,9 +187,9 @@ async def test_a_password_is_asked_for(tmp_path: Path) -> None:
     async with nats_server(tmp_path, "--user", "desk", "--pass", "right") as server:
         for password in ("wrong", ""):
             config = Nats((server.url,), user="desk" if password else "", password=password)
-            async with courier(config) as publisher:
+            async with transport(config) as publisher:
                 assert "uthorization" in await why_of(publisher)
-        async with courier(Nats((server.url,), user="desk", password="right")) as publisher:
+        async with transport(Nats((server.url,), user="desk", password="right")) as publisher:
             assert await publisher.deliver(delivery(1)) == Delivered()
 
 
@@ -202,7 +202,7 @@ async def test_the_rights_that_operations_md_names_are_enough(tmp_path: Path) ->
     )
     async with (
         nats_server(tmp_path, "-c", str(rights)) as server,
-        courier(Nats((server.url,), user="desk", password="right")) as publisher,
+        transport(Nats((server.url,), user="desk", password="right")) as publisher,
     ):
         assert await publisher.deliver(delivery(1)) == Delivered()
         await publisher.close()
@@ -225,9 +225,9 @@ async def test_tls_is_verified_and_never_given_up(tmp_path: Path) -> None:
     log_in = ("--user", "desk", "--pass", "right")
     files = ("--tls", "--tlscert", str(tmp_path / "cert.pem"), "--tlskey", str(tmp_path / "key.pem"))
     async with nats_server(tmp_path, *log_in, *files) as server:
-        async with courier(config(server, "ca.pem")) as publisher:
+        async with transport(config(server, "ca.pem")) as publisher:
             assert await publisher.deliver(delivery(1)) == Delivered()
-        async with courier(config(server, "stranger.pem")) as publisher:
+        async with transport(config(server, "stranger.pem")) as publisher:
             assert "certificate" in (await why_of(publisher)).lower()
 
     heard = bytearray()
@@ -241,7 +241,7 @@ async def test_tls_is_verified_and_never_given_up(tmp_path: Path) -> None:
 
     listener = await asyncio.start_server(plain, "127.0.0.1", 0)
     server.port = listener.sockets[0].getsockname()[1]
-    async with listener, courier(config(server, "ca.pem")) as publisher:
+    async with listener, transport(config(server, "ca.pem")) as publisher:
         # Newer clients notice it themselves, in their own words; older ones are kept from it by ours.
         assert re.search("offers no TLS|secure connection not available", await why_of(publisher))
     assert bytes(heard) == b""
