@@ -22,12 +22,12 @@ class BacklogThrottle:
     def __init__(self) -> None:
         self._commit_index = 0
         self._committed_at = self._refilled_at = float("-inf")
-        self._credit_bytes = 0.0  # a message may leave while it is positive, and overdraws it
+        self._credit_bytes = 0.0  # an entry may leave while it is positive, and overdraws it
 
-    def admits(self, entries: list[Entry], log: RaftLog, commit_index: int, now: float) -> bool:
-        """Whether these entries may be sent now; if so, they are counted as sent."""
+    def admitted(self, entries: list[Entry], log: RaftLog, commit_index: int, now: float) -> int:
+        """How many of these entries may be sent now; they are counted as sent."""
         if entries[-1][1] >= commit_index:
-            return True
+            return len(entries)
         earned = (now - self._refilled_at) * BACKLOG_BYTES_PER_SECOND
         self._credit_bytes = max(self._credit_bytes, min(self._credit_bytes + earned, MESSAGE_BYTES))
         self._refilled_at = now
@@ -37,8 +37,9 @@ class BacklogThrottle:
                 self._credit_bytes += sum(len(log.entry_at(index)[0]) for index in committed)
             self._commit_index, self._committed_at = commit_index, now
         if now - self._committed_at >= STALLED_SECONDS:
-            return True
-        if self._credit_bytes <= 0:
-            return False
-        self._credit_bytes -= sum(len(entry[0]) for entry in entries)
-        return True
+            return len(entries)
+        count = 0
+        while count < len(entries) and self._credit_bytes > 0:
+            self._credit_bytes -= len(entries[count][0])
+            count += 1
+        return count

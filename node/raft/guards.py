@@ -184,14 +184,14 @@ class Guard:
         progress = self._progress_of(peer_id)
         progress.sequence += 1
         entries = message["entries"]
-        if entries and (
-            progress.unanswered_bytes >= self.window_bytes
-            or not progress.throttle.admits(entries, self.journal, self.commit_index, self._monotonic())
-        ):
-            # F13: a heartbeat instead. Its answer covers all that was sent before, or shows that some of it was lost.
-            self.engine.hold_back(peer_id, entries[0][1])
-            entries = []
-        elif entries:
+        count = 0
+        if entries and progress.unanswered_bytes < self.window_bytes:
+            count = progress.throttle.admitted(entries, self.journal, self.commit_index, self._monotonic())
+        if count < len(entries):
+            # F13: a part, or a heartbeat instead. Its answer covers all that was sent before, or shows that some of it was lost.
+            self.engine.hold_back(peer_id, entries[count][1])
+            entries = entries[:count]
+        if entries:
             progress.sent(entries)
         self._send(
             peer_id,

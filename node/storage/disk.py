@@ -17,7 +17,7 @@ from typing import Protocol
 
 from deskraft.node.errors import StorageError
 
-ZERO_BLOCK_BYTES = 1 << 20
+ZERO_BLOCK_BYTES = 512 << 10
 UNREPORTED_BYTES = 1 << 60  # free on a file system that does not tell its size
 
 
@@ -170,7 +170,8 @@ class RealDisk:
         file = RealFile(descriptor)
         try:
             for offset in range(0, zeroed_bytes, ZERO_BLOCK_BYTES):
-                file.write(bytes(min(ZERO_BLOCK_BYTES, zeroed_bytes - offset)), offset)
+                # Block by block: a sync of the journal would wait 10 ms and more behind a whole segment.
+                file.write_durably(bytes(min(ZERO_BLOCK_BYTES, zeroed_bytes - offset)), offset)
             if zeroed_bytes:
                 # A full fsync once, so that the later durable writes change no metadata of the file.
                 os.fsync(descriptor)

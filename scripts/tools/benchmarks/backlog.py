@@ -21,6 +21,7 @@ from scripts.tools.benchmarks.over_http import until_ready
 from scripts.tools.benchmarks.processes import Nodes
 from scripts.tools.chaos.faults.absence import write_backlog
 
+ENTRY_BYTES = 32 << 10  # about a hundred bookings: the entries of a saturated cluster
 SETTLE_SECONDS = 3.0  # for the snapshots that the backlog causes: they would flatter the ratio
 
 
@@ -72,7 +73,12 @@ async def _round(
     nodes.kill(away)
     others = {node_id: node.raft for node_id, node in nodes.config.nodes.items() if node_id != ids[away]}
     await write_backlog(
-        ids[away], million.directory_of(nodes.config, ids[away]), secret, others, lambda: leader_id
+        ids[away],
+        million.directory_of(nodes.config, ids[away]),
+        secret,
+        others,
+        lambda: leader_id,
+        [bytes(ENTRY_BYTES)],
     )
     serving = [address for number, address in enumerate(nodes.addresses) if number != away]
     load = PacedBookings(world, serving)

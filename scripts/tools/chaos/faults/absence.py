@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 import msgspec
@@ -55,7 +55,12 @@ async def away(at: Field, seconds: float) -> None:
 
 
 async def write_backlog(
-    node_id: str, data_dir: Path, secret: Keyring, others: Mapping[str, str], leader: Callable[[], str | None]
+    node_id: str,
+    data_dir: Path,
+    secret: Keyring,
+    others: Mapping[str, str],
+    leader: Callable[[], str | None],
+    batch: Sequence[bytes] = (COMMAND,) * 4,
 ) -> None:
     """Speak for the dead member: forward commands to whoever leads, which finds them malformed when they are in the log."""
     identity = msgspec.json.decode((data_dir / "identity.json").read_bytes(), type=DiskIdentity)
@@ -82,10 +87,10 @@ async def write_backlog(
         async with asyncio.timeout(WRITTEN_SECONDS):
             while written < BACKLOG_BYTES:
                 if (leader_id := leader()) in linked:
-                    mesh.send(leader_id, encode(Forward([1, 2, 3, 4], [COMMAND] * 4)))
+                    mesh.send(leader_id, encode(Forward(list(range(1, len(batch) + 1)), list(batch))))
                     mesh.flush()
-                    written += 4 * len(COMMAND)
-                await asyncio.sleep(4 * len(COMMAND) / BYTES_PER_SECOND)
+                    written += sum(map(len, batch))
+                await asyncio.sleep(sum(map(len, batch)) / BYTES_PER_SECOND)
     finally:
         await mesh.close()
 
