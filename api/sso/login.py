@@ -79,7 +79,8 @@ async def start(context: RequestContext, _: None) -> web.Response:
     if bool(port) != bool(challenge) or port > 65535 or (port and "link" in query):
         raise parameter_refusal("port", "must be a port, with challenge and without link")
     route = query["next"] if _ROUTE.fullmatch(query.get("next", "")) else "#/book"
-    if not port and "link" not in query and not _is_wanted(context):
+    for_page = not port and "link" not in query
+    if for_page and not _is_wanted(context):
         asked = {"confirm": "1", "provider": context.request.match_info["provider"][:32], "next": route}
         return _redirect(context, "/#/sso?" + urlencode(asked, errors="replace"))
     try:
@@ -92,9 +93,8 @@ async def start(context: RequestContext, _: None) -> web.Response:
         async with asyncio.timeout(min(services.sso.seconds, context.remaining_seconds())):
             endpoint = (await services.sso.metadata(provider)).authorization_endpoint
     except _FAILURES as error:
-        return _redirect(
-            context, _failure(context, error, port, challenge, linking="link" in query), _allow_retry(context)
-        )
+        retry = [_allow_retry(context)] if for_page else []  # any site can make the other starts fail
+        return _redirect(context, _failure(context, error, port, challenge, linking="link" in query), *retry)
     state, nonce, verifier = (secrets.token_urlsafe(32) for _each in range(3))
     anew = port or session_id or "fresh" in query  # none of these may happen unnoticed
     usual_age = provider.session_hours * 3600 if services.config.web.authentication.strict_sso else 0
@@ -168,7 +168,8 @@ async def callback(context: RequestContext, _: None) -> web.Response:
             location = "/#/factor?" + urlencode({**(error.members or {}), "next": flow.route})
         else:
             location = _failure(context, error, flow.port, flow.challenge, linking=bool(flow.session_id))
-            cookies.append(_allow_retry(context))
+            if not flow.port and not flow.session_id:
+                cookies.append(_allow_retry(context))
     return _redirect(context, location, *cookies)
 
 
