@@ -10,7 +10,7 @@ from aiohttp import web
 from msgspec import Meta
 from msgspec.structs import replace
 
-from deskraft.api.auth.browser_session import refuse_foreign_page, signed_in
+from deskraft.api.auth.browser_session import session_cookie, signed_in
 from deskraft.api.auth.sessions import tokens_answer
 from deskraft.api.auth.tokens import idle_ms
 from deskraft.api.core.endpoint import Endpoint
@@ -23,6 +23,7 @@ from deskraft.api.factors.pending import PENDING_MS, PendingLogIn
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.sso import tickets
 from deskraft.statemachine.accounts.factor_checks import is_valid, next_code_ms
+from deskraft.statemachine.commands import CloseSession
 from deskraft.statemachine.records import FactorProof, Session
 from deskraft.statemachine.records.factors import PasskeyLogIn, StepUp, UserFactors
 from deskraft.wire.accounts import PageTokenView, TokensView
@@ -78,8 +79,17 @@ async def log_in(context: RequestContext, body: FactorLogInBody) -> web.Response
 
 async def sign_in(context: RequestContext, body: FactorLogInBody) -> web.Response:
     """`POST /api/v1/auth/browser/factor`."""
-    refuse_foreign_page(context)
-    return signed_in(context, await _open_session(context, body))
+    services, cookie = context.services, session_cookie(context)  # refuses a foreign page
+    session = await _open_session(context, body)
+    if cookie and services.config.web.authentication.strict_step_up:
+        before = services.replica.state.session(
+            services.browser_cookies.read(cookie) or "", services.replica.now_ms()
+        )
+        if before is not None and before.id != session.id:
+            await context.execute(
+                CloseSession(), scope=before.user_id, key=None, body=EmptyBody(), session_id=before.id
+            )
+    return signed_in(context, session)
 
 
 async def step_up_options(context: RequestContext, _: EmptyBody) -> web.Response:

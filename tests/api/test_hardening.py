@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 from dataclasses import replace
 from pathlib import Path
@@ -9,10 +10,12 @@ from pathlib import Path
 import jwt
 import pyotp
 import pytest
+from click.testing import CliRunner
 from yarl import URL
 
 from deskraft.api.app import SERVICES
 from deskraft.api.sso.logout import LOGOUT_EVENT
+from deskraft.console import main
 from deskraft.node.config.authentication import is_breached, take_authentication
 from deskraft.node.config.yaml_source import Mistake
 from tests.api.conftest import PASSWORD, Node, expect_problem
@@ -26,6 +29,7 @@ from tests.api.test_factors import (
     enrol,
     log_in,
     next_code,
+    ticket_of,
     told,
 )
 
@@ -60,6 +64,29 @@ async def test_everybody_else_is_logged_out(node: Node, tokens: bool) -> None:
     assert "all-sessions-ended" in await (await node.get("/api/v1/admin/security-log", admin)).text()
 
 
+async def test_the_command_line_logs_everybody_out(
+    node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    environment = {
+        "DESKRAFT_SERVER": str(node.client.make_url("")),
+        "XDG_CONFIG_HOME": str(tmp_path),
+        "DESKRAFT_PASSWORD": PASSWORD,
+    }
+    # its members are made up
+    monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
+    other = await administrator(node)
+    program = await access_token(node, other, "admin:people")
+    for words, typed, status, alive in (
+        ("login alice", "", 0, [True, True]),
+        ("user logout-all --tokens", "n", 1, [True, True]),
+        ("user logout-all", "y", 0, [False, True]),
+        ("user logout-all --tokens --yes", "", 0, [False, False]),
+    ):
+        result = await asyncio.to_thread(CliRunner().invoke, main, words.split(), typed, environment)
+        assert result.exit_code == status, result.output
+        assert [(await node.get(ME, each)).ok for each in (other, program)] == alive, words
+
+
 async def test_under_the_policy_for_everybody_ending_sessions_needs_a_step_up(node: Node) -> None:
     alice = await enrol(node, await administrator(node))
     assert (await node.put(POLICY, {"required_of": "everybody"}, alice.token)).ok
@@ -84,6 +111,22 @@ async def test_a_strict_step_up_gives_an_old_token_nothing(node: Node) -> None:
     assert [(await node.post(f"{ME}/recovery-codes", {}, each)).status for each in (alice.token, new)] == [
         403,
         200,
+    ]
+
+
+@pytest.mark.parametrize("strict", [False, True])
+async def test_a_strict_step_up_ends_the_session_that_the_browser_had(node: Node, strict: bool) -> None:
+    alice, browser, tokens = await enrol(node, await node.user()), Visitor(node), []
+    configure(node, strict_step_up=strict)
+    for right in (True, True, False):
+        body = {"ticket": await ticket_of(node), "code": next_code(node, alice.secret) if right else "wrong"}
+        assert (await browser.ask("POST", f"{AUTH}/browser/factor", json=body)).ok == right
+        tokens.append((await browser.me())["token"])
+    assert [(await node.get(ME, each)).ok for each in (*tokens, alice.token)] == [
+        not strict,
+        True,
+        True,
+        True,
     ]
 
 
@@ -169,6 +212,15 @@ async def test_another_site_cannot_start_a_sign_on(node: Node) -> None:
                 headers
             )
             assert bool(answer.cookies) == starts
+
+
+async def test_a_failure_that_another_site_can_cause_allows_no_retry(node: Node) -> None:
+    async with identity_provider(node):
+        visitor = Visitor(node)
+        assert await visitor.finish(f"{START}?link=forged") == "sso-failed"
+        callback = await visitor.begin(f"{START}?port=4000&challenge={'a' * 43}")
+        assert "error=sso-failed" in await visitor.go(callback.update_query(error="access_denied"))
+        assert "confirm=1" in await visitor.go(f"{START}?retry=1")
 
 
 async def test_a_breached_password_is_refused_and_a_lost_list_lets_none_pass(

@@ -1,10 +1,11 @@
-"""Service accounts and signing keys on the page."""
+"""Service accounts, signing keys and logging everybody out on the page."""
 
 from __future__ import annotations
 
 from playwright.async_api import expect
 
 from tests.api.conftest import Node
+from tests.api.test_factors import ME, access_token, administrator
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen
 from tests.browser.pages import assert_accessible
@@ -38,3 +39,16 @@ async def test_a_program_gets_a_token_and_the_key_is_rotated(node: Node, open_pa
     await box.get_by_role("button", name="Remove").click()
     await expect(page.locator("[data-token]")).to_have_count(0)
     assert (await node.get("/api/v1/me", token)).status == 401
+
+
+async def test_everybody_is_logged_out_and_programs_only_if_asked(node: Node, open_page: OpenPage) -> None:
+    other = await administrator(node)
+    program = await access_token(node, other, "admin:people")
+    page = await own_screen(node, open_page, "admin/people")
+    box = page.get_by_role("dialog")
+    for tokens in (False, True):
+        await page.get_by_role("button", name="Log everybody out").click()
+        await box.get_by_label("Also revoke all access tokens").set_checked(tokens)
+        await box.get_by_role("button", name="Log everybody out").click()
+        await expect(box).to_have_count(0)
+        assert [(await node.get(ME, each)).ok for each in (other, program)] == [False, not tokens]
