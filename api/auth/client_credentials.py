@@ -7,9 +7,11 @@ as everywhere, with OAuth's `error` beside.
 from __future__ import annotations
 
 import base64
+from typing import Literal
 from urllib.parse import parse_qsl, unquote_plus
 
 from aiohttp import web
+from msgspec import Struct
 from msgspec.structs import replace
 
 from deskraft.api.auth.access_tokens import hash_of_token
@@ -23,6 +25,15 @@ from deskraft.statemachine.accounts.factor_checks import must_enrol
 from deskraft.wire.accounts import ClientTokenView
 
 MAX_FORM_BYTES = 4096
+
+
+class ClientCredentials(Struct):
+    """Client id and secret may come by HTTP Basic instead. `scope`: some of the token's, separated by spaces."""
+
+    grant_type: Literal["client_credentials"]
+    client_id: str = ""
+    client_secret: str = ""
+    scope: str = ""
 
 
 async def grant(context: RequestContext, _: None) -> web.Response:
@@ -84,6 +95,6 @@ def _refusal(error: str, detail: str) -> Refusal:
 CALLS = (
     Endpoint(
         "POST", "/api/v1/auth/token", "OAuth client credentials", grant, {200: ClientTokenView}, access="public", keyed=False,
-        max_body_bytes=MAX_FORM_BYTES, problems=("unauthenticated", "bad-request", "body-too-large", "request-timeout"),
+        form=ClientCredentials, max_body_bytes=MAX_FORM_BYTES, problems=("unauthenticated", "bad-request", "body-too-large", "request-timeout"),
     ),
 )  # fmt: skip

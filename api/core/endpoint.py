@@ -83,6 +83,7 @@ class Endpoint:
     access: Access = "user"
     body: type[Body] | None = None
     body_optional: bool = False
+    form: type | None = None  # for the OpenAPI document: a URL-encoded body that the handler reads itself
     query: tuple[Parameter, ...] = ()
     problems: tuple[str, ...] = ()
     media_type: str = "application/json"

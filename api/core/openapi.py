@@ -89,7 +89,7 @@ def document(calls: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
     """The whole document as plain values."""
     kinds: list[Any] = [ProblemView]
     for call in calls:
-        kinds += [kind for kind in (call.body, *call.answers.values()) if _is_structure(kind)]
+        kinds += [kind for kind in (call.body, call.form, *call.answers.values()) if _is_structure(kind)]
     kinds = list(dict.fromkeys(kinds))
     references, components = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
     reference_of = dict(zip(kinds, references, strict=True))
@@ -164,6 +164,9 @@ def _operation(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any
         operation["requestBody"] = {
             "required": not call.body_optional, "content": {"application/json": content},
         }  # fmt: skip
+    elif call.form is not None:
+        form = {"application/x-www-form-urlencoded": {"schema": reference_of[call.form]}}
+        operation["requestBody"] = {"required": True, "content": form}
     return operation
 
 

@@ -113,3 +113,8 @@ async def test_the_reader_asks_nobody_but_the_node(node: Node) -> None:
     policy = answer.headers["Content-Security-Policy"]
     assert "default-src 'none'" in policy
     assert "script-src 'self'; style-src 'self'" in policy
+
+
+def test_the_form_of_client_credentials_is_described() -> None:
+    (call,) = (each for each in API_CALLS if each.path == "/api/v1/auth/token")
+    assert list(operation(call)["requestBody"]["content"]) == ["application/x-www-form-urlencoded"]

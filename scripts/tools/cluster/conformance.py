@@ -202,6 +202,9 @@ class Testbed:
 
     def _post(self, path: str, body: Any, token: dict[str, str] | None = None) -> Any:
         answer = requests.post(self.url + path, json=body, headers=token, timeout=TIMEOUT_SECONDS)
+        if answer.status_code == 429:  # the random log-ins of this address have failed too often
+            time.sleep(int(answer.headers["Retry-After"]) + 1)
+            answer = requests.post(self.url + path, json=body, headers=token, timeout=TIMEOUT_SECONDS)
         assert answer.status_code in (200, 201), f"{path}: {answer.status_code} {answer.text}"
         return answer.json()
 
