@@ -39,6 +39,7 @@ class ClientCredentials(Struct):
 async def grant(context: RequestContext, _: None) -> web.Response:
     """`POST /api/v1/auth/token`, with a form."""
     pairs = parse_qsl((await context.read_bytes()).decode("ascii", "replace"))
+    pairs = [each for each in pairs if each[0] in ClientCredentials.__struct_fields__]  # RFC 6749, 3.2
     form, services = dict(pairs), context.services
     if "grant_type" not in form or len(form) < len(pairs):
         raise _refusal(

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from scripts.tools.cluster.cluster import running_cluster
-from scripts.tools.cluster.conformance import EXTRA, Plan, Testbed, explore
+from scripts.tools.cluster.conformance import EXTRA, Fixtures, Plan, explore
 from scripts.tools.seeds import seed_of_run
 
 BOOKING = r"^/(api/v1/bookings\b|book$|cancel$|history$)"
@@ -56,7 +56,7 @@ async def _explore(tmp_path: Path, plans: Sequence[Plan]) -> None:
     asked: set[str] = set()
     async with running_cluster(tmp_path, extra=EXTRA) as cluster:
         urls = cluster.urls
-        ground = await asyncio.to_thread(Testbed, urls[0])
+        ground = await asyncio.to_thread(Fixtures, urls[0])
         for number, plan in enumerate(plans):
             url = urls[number % len(urls)]
             report = await asyncio.to_thread(explore, url, ground, plan, seed)

@@ -95,7 +95,7 @@ class Report:
         return f"{len(told)} findings\n\n" + "\n\n".join(told[:MAX_SHOWN])
 
 
-class Testbed:
+class Fixtures:
     """Things that are really there, made over HTTP, and what may be put into a request of the guide's."""
 
     def __init__(self, url: str) -> None:
@@ -212,7 +212,7 @@ class Testbed:
 class Guide:
     """Changes requests before they leave. Every choice is made from the request itself, so that a seed repeats it."""
 
-    def __init__(self, ground: Testbed, role: Role) -> None:
+    def __init__(self, ground: Fixtures, role: Role) -> None:
         self._ground = ground
         self._role = role
         self._ids = ground.ids["user" if role in ("user", "nobody", "leaver") else "admin"]
@@ -314,7 +314,7 @@ class Guide:
             case.path_parameters["session_id"] = tokens["refresh_token"].partition(".")[0]
 
 
-def explore(url: str, ground: Testbed, plan: Plan, seed: int) -> Report:
+def explore(url: str, ground: Fixtures, plan: Plan, seed: int) -> Report:
     """Ask one node everything in one role."""
     whole = schemathesis.openapi.from_url(f"{url}/openapi.json", config=_config(plan, seed))
     if plan.role == "leaver":
@@ -419,7 +419,7 @@ async def campaign(seed: int, minutes: float, examples: int) -> int:
     reports: list[Report] = []
     with tempfile.TemporaryDirectory() as folder:
         async with running_cluster(Path(folder), extra=EXTRA) as cluster:
-            ground = await asyncio.to_thread(Testbed, cluster["n1"].url)
+            ground = await asyncio.to_thread(Fixtures, cluster["n1"].url)
             ends_at = time.monotonic() + minutes * 60
             for number in itertools.count():
                 for role in ROLES:
