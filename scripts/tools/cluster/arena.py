@@ -34,7 +34,8 @@ from scripts.tools.cluster.raw import PASSWORD, Raw, Said, slot
 from scripts.tools.seeds import seed_of_run
 
 PEOPLE = 6
-FIRST_DAY = date(2038, 2, 1)
+# A Monday some weeks ahead: bookings of more than three years ahead would keep a space from being changed.
+FIRST_DAY = date.today() + timedelta(weeks=6, days=-date.today().weekday())
 LATEST_START_SECONDS = 0.004  # between the first and the last request of a race to be sent
 READ_SECONDS = 20.0
 

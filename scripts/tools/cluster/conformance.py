@@ -160,7 +160,7 @@ class Fixtures:
     def value(self, name: str) -> Any:
         """Something that is likely to be taken under a name; None for a name that means nothing here."""
         number = next(self._count)
-        day, hour = date(2038, 3, 1) + timedelta(days=number // 9), 9 + number % 9
+        day, hour = date.today() + timedelta(days=66 + number // 9), 9 + number % 9
         match name:
             case "space_id" | "space":
                 return "hq"
