@@ -206,7 +206,7 @@ def _run_founder(
             sys.exit(status)
         if empty and not runner.run(exists(config, node_id)):
             _refuse(f"set {password_env}: it becomes the administrator's password when the cluster is born")
-        sys.exit(runner.run(serve(config, node_id, folder, Watchdog())))
+        _exit(runner.run(serve(config, node_id, folder, Watchdog())))
 
 
 def _run_joiner(
@@ -241,7 +241,15 @@ def _run_joiner(
         _refuse(str(error))
     joining = Join(servers, node_id, address, data_dir.absolute(), secret_file.absolute(), wants_vote, file)
     with asyncio.Runner(loop_factory=_loop_factory()) as runner:
-        sys.exit(runner.run(join_and_serve(joining, Watchdog())))
+        _exit(runner.run(join_and_serve(joining, Watchdog())))
+
+
+def _exit(status: int) -> NoReturn:
+    """End the process of a node that has stopped."""
+    from deskraft.api.server.watchdog import abandon_threads
+
+    abandon_threads(status)
+    sys.exit(status)
 
 
 def _loop_factory() -> type[asyncio.AbstractEventLoop] | None:

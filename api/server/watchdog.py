@@ -4,7 +4,7 @@ Two things may keep a node from exiting: a call on the loop that does not return
 thread that hangs in one, for which the interpreter waits before it exits. Both leave a process that holds its ports and serves nobody. What was
 acknowledged is durable, so nothing is lost by `os._exit`. (A thread that the kernel does not let go may outlive even that.)
 
-Time is counted in looks, not by a clock: a process that was stopped as a whole (SIGSTOP, a suspended machine) has not missed any.
+Time is counted in polls, not by a clock: a process that was stopped as a whole (SIGSTOP, a suspended machine) has not missed any.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from deskraft.node.runtime.timers import until_next
 POLL_SECONDS = 0.25
 LOOP_SECONDS = 10.0  # without a sign of the loop
 STOP_SECONDS = 9.5  # from the stop request or fatal error
+JOIN_SECONDS = 0.5  # for threads, once the node has stopped
 EXIT_FAILED = 1
 
 
@@ -30,6 +31,21 @@ def _end_process(why: str) -> NoReturn:
     print(f"deskraft node: {why}; this process ends now", file=sys.stderr, flush=True)
     faulthandler.dump_traceback()
     os._exit(EXIT_FAILED)
+
+
+def abandon_threads(status: int) -> None:
+    """The node has stopped: exit with that status after JOIN_SECONDS if the interpreter still waits for a thread.
+
+    Every thread pool is joined at exit, and any of them may hang on the disk: closing the archive's index syncs it, for example.
+    """
+
+    def exit_if_held() -> None:
+        if any(not each.daemon and each is not threading.main_thread() for each in threading.enumerate()):
+            os._exit(status)
+
+    timer = threading.Timer(JOIN_SECONDS, exit_if_held)
+    timer.daemon = True
+    timer.start()
 
 
 class Watchdog:

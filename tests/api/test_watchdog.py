@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 import threading
 import time
 
@@ -46,3 +48,18 @@ async def test_who_is_told_to_end_has_so_much_time(ends: list[str]) -> None:
         await asyncio.sleep(0.01)
     assert time.monotonic() - began >= 0.4
     assert "not come to its end" in ends[0]
+
+
+@pytest.mark.parametrize("pool", ["None", "ThreadPoolExecutor()"], ids=["of-the-loop", "another"])
+def test_a_hung_thread_does_not_keep_the_process_of_a_stopped_node(pool: str) -> None:
+    """It ends with the node's own status, and says nothing more."""
+    program = f"""
+import asyncio, threading
+from concurrent.futures import ThreadPoolExecutor
+from deskraft.console import _exit
+with asyncio.Runner() as runner:
+    runner.get_loop().run_in_executor({pool}, threading.Event().wait)
+    _exit(7)
+"""
+    ended = subprocess.run([sys.executable, "-c", program], capture_output=True, timeout=50, check=False)
+    assert (ended.returncode, ended.stderr) == (7, b"")

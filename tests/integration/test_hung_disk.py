@@ -5,14 +5,18 @@ from __future__ import annotations
 import asyncio
 import random
 import time
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
+from deskraft import AsyncClient
 from deskraft.node.storage.disk_watch import SYNC_SECONDS
 from scripts.tools.chaos.faults.stage import FOR_EVER, missing_tracing, traced
-from scripts.tools.cluster.cluster import NodeProcess, running_cluster
+from scripts.tools.cluster.clocks import Clock
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess, running_cluster
 from scripts.tools.cluster.raw import Raw
+from tests.integration.test_archive import metric_reaches
 
 CALLS = "pwritev2,fdatasync,fsync"
 REPLACED_SECONDS = 3.0
@@ -65,3 +69,25 @@ async def test_a_member_whose_disk_hangs_is_replaced_and_ends(tmp_path: Path) ->
         victim.start()
         await cluster.wait_until_ready()
         await cluster.wait_until_equal()
+
+
+@pytest.mark.nightly  # in every run: tests/api/test_watchdog.py
+async def test_a_member_with_an_archive_stops_without_the_watchdog(tmp_path: Path) -> None:
+    """Closing the index syncs it, on a thread that the interpreter would wait for."""
+    clock = Clock(tmp_path)
+    async with running_cluster(tmp_path, environment_of=lambda _: clock.environment) as cluster:
+        start = (clock.now() + timedelta(days=1)).replace(hour=12, minute=0, second=0, microsecond=0)
+        async with AsyncClient(cluster.urls) as client:
+            await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            await client.book("hq", "A1", start)
+            cluster.kill_all()
+            clock.jump(timedelta(days=10))
+            for node in cluster:
+                node.start()
+            await cluster.wait_until_ready()
+            await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        await metric_reaches(cluster, node, "indexed_rows", 1)
+        async with traced(node.pid, CALLS, FOR_EVER):
+            node.terminate_nowait()
+            await _told_to_exit(node)
+        assert await node.wait_for_exit() == 0, node.tail(40)
