@@ -37,11 +37,12 @@ def closing_of(
         days = _days_of_exceptions(before, after)
         until_cell = MAX_CELL
     else:
-        until_cell = _last_end(state, space, now_ms) + SLACK_CELLS
+        last_end, last_id = _last_booking(state, space, now_ms)
+        until_cell = last_end + SLACK_CELLS
         first = (now_ms // CELL_MS - MAX_BOOKING_CELLS) // CELLS_PER_DAY + _EPOCH_DAY - 1
         last = until_cell // CELLS_PER_DAY + _EPOCH_DAY + 1
         if last - first > MAX_JUDGED_DAYS:
-            detail = f"Some booking ends more than {MAX_JUDGED_DAYS} days from now. Cancel it first."
+            detail = f"Booking {last_id} ends about three years from now, or later. Cancel it first."
             raise Refusal("change-too-wide", detail)
         days = range(first, last + 1)
     usual = Hours(space.opens_minutes, space.closes_minutes)
@@ -84,13 +85,14 @@ def _days_of_exceptions(before: SpaceRules, after: SpaceRules) -> Iterable[int]:
     return sorted({day for each in either for day in range(each.first_day, each.last_day + 1)})
 
 
-def _last_end(state: State, space: Space, now_ms: int) -> int:
+def _last_booking(state: State, space: Space, now_ms: int) -> tuple[int, str]:
+    """The end cell and the id of the booking that ends last."""
     ends = [
-        booking.end_cell
+        (booking.end_cell, booking.id)
         for seat_id in state.occupancy.seat_ids(space.id)
         for booking in live_bookings_of_seat(state, space.id, seat_id, now_ms)
     ]
-    return max(ends, default=now_ms // CELL_MS)
+    return max(ends, default=(now_ms // CELL_MS, ""))
 
 
 def _range_of(zone: str, hours: Hours, day: int) -> list[tuple[int, int]]:

@@ -137,6 +137,12 @@ async def test_an_oauth_library_gets_a_token_that_is_no_log_in(node: Node, metho
     await expect_problem(await node.get(BOOKINGS, token), 401, "unauthenticated")
 
 
+async def test_unknown_fields_of_the_grant_are_ignored(node: Node) -> None:
+    """RFC 6749, section 3.2."""
+    form = form_of(await make(node, await node.user(), *BOTH)) | {f"unknown{n}": "x" for n in range(30)}
+    assert (await node.client.post(GRANT, data=form)).status == 200
+
+
 async def test_refusals_of_the_grant(node: Node) -> None:
     form = form_of(await make(node, await node.user(), *BOTH, expires_in_days=1))
     index = node.replica.applied_index
