@@ -168,7 +168,7 @@ def _load_booking(tables: Tables, booking: Booking) -> None:
         raise SnapshotError("snapshot: a booking of no seat")
     require(booking.id not in tables.bookings.by_id, "a booking twice")
     require(booking.user_id in tables.accounts.users or booking.user_id in NOBODY, "a booking of nobody")
-    require(0 <= start < end, "a booking of no time")
+    require(0 <= start < end < 1 << 63, "a booking of no time")
     if booking.status in LIVE:
         require(tables.occupancy.claim(days, start, end), "two bookings of one seat and time")
     tables.bookings.add(booking)

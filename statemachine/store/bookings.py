@@ -50,7 +50,8 @@ class BookingStore:
         self.by_user: dict[str, list[str]] = {}  # oldest first
         # Oldest first; of those that were ever changed.
         self.steps_by_booking: dict[str, tuple[BookingChange, ...]] = {}
-        self.live_by_day: dict[int, dict[str, LiveOfDay]] = {}  # by UTC day and user
+        # By UTC day and user. A single id, the usual case, has no tuple around it.
+        self.live_by_day: dict[int, dict[str, LiveOfDay | str]] = {}
         self.live_by_user: dict[str, LiveOfDay] = {}  # oldest first; those that are over may be left out
         # By `seat_name` and UTC day of the start; by start.
         self.live_by_seat: dict[str, dict[int, tuple[str, ...]]] = {}
@@ -82,7 +83,9 @@ class BookingStore:
                 of_day = self.live_by_day.setdefault(day, {})
                 others = of_day.get(user_id)
                 if others is None:
-                    of_day[user_id] = (booking_id,)
+                    of_day[user_id] = booking_id
+                elif isinstance(others, str):
+                    of_day[user_id] = _of_day((others, booking_id))
                 elif isinstance(others, dict):
                     others[booking_id] = None
                 else:
@@ -92,7 +95,8 @@ class BookingStore:
     def live_on(self, user_id: str, day: int) -> LiveOfDay:
         """The ids of a user's live bookings that touch a UTC day, oldest first."""
         of_day = self.live_by_day.get(day)
-        return () if of_day is None else of_day.get(user_id, ())
+        ids = () if of_day is None else of_day.get(user_id, ())
+        return (ids,) if isinstance(ids, str) else ids
 
     def _note_change(self, booking: Booking) -> None:
         """What shows the booking changes."""
@@ -173,7 +177,7 @@ class BookingStore:
             others = {*self.live_on(booking.user_id, day), booking.id}
             # The order of the log, as a restored state would have it.
             ordered = tuple(each for each in self.by_user[booking.user_id] if each in others)
-            self.live_by_day.setdefault(day, {})[booking.user_id] = _of_day(ordered)
+            self.live_by_day.setdefault(day, {})[booking.user_id] = _bare(ordered)
 
     def take(self, user_id: str, count: int) -> list[str]:
         """The ids of the newest bookings of a user, newest first. They are no longer the user's: to be erased."""
@@ -277,9 +281,9 @@ class BookingStore:
             if isinstance(others, dict):
                 del others[booking.id]
                 if len(others) <= MAX_DAY_TUPLE:
-                    of_day[booking.user_id] = tuple(others)
-            elif len(others) > 1:
-                of_day[booking.user_id] = tuple(other for other in others if other != booking.id)
+                    of_day[booking.user_id] = _bare(tuple(others))
+            elif isinstance(others, tuple):
+                of_day[booking.user_id] = _bare(tuple(other for other in others if other != booking.id))
             elif len(of_day) > 1:
                 del of_day[booking.user_id]
             else:
@@ -336,6 +340,10 @@ def with_details(
 
 def _of_day(ids: tuple[str, ...]) -> LiveOfDay:
     return ids if len(ids) <= MAX_DAY_TUPLE else dict.fromkeys(ids)
+
+
+def _bare(ids: tuple[str, ...]) -> LiveOfDay | str:
+    return ids[0] if len(ids) == 1 else _of_day(ids)
 
 
 def _days(booking: Booking) -> range:

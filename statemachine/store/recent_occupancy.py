@@ -13,25 +13,28 @@ oldest index that can still be asked for. Members may differ in it, so no rule m
 
 from __future__ import annotations
 
-from collections import deque
+from bisect import bisect_right
+from collections.abc import Iterator
+from struct import Struct
 
 from deskraft.statemachine.records import CELLS_PER_DAY
 
 RECENT_CHANGES = 65_536  # of bitmaps; older ones are forgotten, and `floor` rises
+# Identity of the seat's bitmaps, index, first cell, end, taken. A seat's bitmaps are one dictionary for as long as the state lives.
+_CHANGE = Struct("<Qqqq?")
+_SIZE = _CHANGE.size
 
 
 class OccupancyHistory:
     """The last changes. `index` is that of the entry being applied, set by the applier."""
 
-    __slots__ = ("_changes", "_limit", "floor", "index")
+    __slots__ = ("_changes", "_max_bytes", "floor", "index")
 
     def __init__(self, limit: int = RECENT_CHANGES) -> None:
         self.index = 0
         self.floor = 0
-        self._limit = limit
-        # (index, identity of the seat's bitmaps, first cell, end, taken): plain numbers cost the collector nothing, and a
-        # seat's bitmaps are one dictionary for as long as the state lives, so that its identity names the seat.
-        self._changes: deque[tuple[int, int, int, int, bool]] = deque()
+        self._max_bytes = limit * _SIZE
+        self._changes = bytearray()  # packed: tuples take six times as much
 
     def begin(self, index: int) -> None:
         """The state was restored as of `index`; what was before is not known."""
@@ -41,15 +44,16 @@ class OccupancyHistory:
     def note(self, days: dict[int, int], start_cell: int, end_cell: int, taken: bool) -> None:
         """The cells `[start_cell, end_cell)`, all of which were the other way before, were taken or freed."""
         changes = self._changes
-        changes.append((self.index, id(days), start_cell, end_cell, taken))
-        if len(changes) > self._limit:
-            self.floor = changes.popleft()[0]
+        changes += _CHANGE.pack(id(days), self.index, start_cell, end_cell, taken)
+        if len(changes) > self._max_bytes:
+            self.floor = _CHANGE.unpack_from(changes)[1]
+            del changes[:_SIZE]  # moves the start, not the bytes
 
     def cells_as_of(
         self, index: int, days: dict[int, int], start_cell: int, end_cell: int, also: int = 0
     ) -> int:
         """The cells of `[start_cell, end_cell)` that were taken when entry `index` had been applied, the next had not; bit 0
-        is `start_cell`. `index` is not below `floor`. Takes a few milliseconds at worst. The cells of `also` count as taken now.
+        is `start_cell`. `index` is not below `floor`. The cells of `also` count as taken now.
         """
         assert index >= self.floor, "that long ago is forgotten"
         first_day = start_cell // CELLS_PER_DAY
@@ -59,12 +63,19 @@ class OccupancyHistory:
         bits = (bits >> (start_cell - first_day * CELLS_PER_DAY) | also) & (
             (1 << (end_cell - start_cell)) - 1
         )
-        seat = id(days)
-        for at, of, first, end, taken in reversed(self._changes):
-            if at <= index:
-                break
+        for first, end, taken in self._after(index, days):
             low, high = max(first, start_cell), min(end, end_cell)
-            if of == seat and low < high:
+            if low < high:
                 mask = ((1 << (high - low)) - 1) << (low - start_cell)
                 bits = bits & ~mask if taken else bits | mask
         return bits
+
+    def _after(self, index: int, days: dict[int, int]) -> Iterator[tuple[int, int, bool]]:
+        """The changes of one seat after an entry, newest first."""
+        changes, seat = self._changes, id(days).to_bytes(8, "little")
+        end = len(changes)
+        older = bisect_right(range(0, end, _SIZE), index, key=lambda at: _CHANGE.unpack_from(changes, at)[1])
+        while (at := changes.rfind(seat, older * _SIZE, end)) >= 0:
+            if at % _SIZE == 0:  # else other fields happen to hold these bytes
+                yield _CHANGE.unpack_from(changes, at)[2:]
+            end = at + len(seat) - 1
