@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from deskraft.node.runtime.tracing import Tracing
 
 
-@dataclass
+@dataclass(slots=True)
 class Services:
     """The node's replica and the helpers around it. `budget_seconds` is for the cluster's part of a request.
 

@@ -48,6 +48,8 @@ class Wanted(NamedTuple):
         return has and meets(details.values, self.conditions)
 
 
+ALL_SEATS = Wanted()
+
 _RowKey = tuple[int, int, int, int, int]
 
 
@@ -95,19 +97,23 @@ class DayPage:
         self._last_day = (max(edges[-1] - 1, window.start_cell)) // CELLS_PER_DAY
         self._rows: dict[_RowKey, bytes] = {}
         self._name = (space.id, day, wanted, space.revision)
-        self._days = [day_name(space.id, each) for each in range(self._first_day, self._last_day + 1)]
+        self._days = [(each, day_name(space.id, each)) for each in range(self._first_day, self._last_day + 1)]
         self._places = {seat_id: place for place, (seat_id, *_) in enumerate(self._seats)}
         self._first: _First | None = None
 
     def content(self, kept: KeptAnswers, state: State, space: Space, reader_id: str, now_ms: int) -> Content:
         """The page as JSON; "" is anybody."""
-        begun = self._begun(now_ms)
-        days = range(self._first_day, self._last_day + 1)
-        has_some = reader_id and any(state.user_bookings_on_day(reader_id, day) for day in days)
+        has_some, changed_index = False, 0
+        for day, name_of_day in self._days:
+            if reader_id and state.bookings.live_on(reader_id, day):
+                has_some = True
+            if (index := state.changes.of(name_of_day)) > changed_index:
+                changed_index = index
         closed = closed_zones(state, reader_id, space.id)
-        released = tuple((name, self._released(zone, now_ms)) for name, zone in closed.items())
-        name = (self._name, reader_id if has_some else "", begun, released)
-        changed_index = max(map(state.changes.of, self._days))
+        released = (
+            tuple((name, self._released(zone, now_ms)) for name, zone in closed.items()) if closed else ()
+        )
+        name = (self._name, reader_id if has_some else "", self._begun(now_ms), released)
         content = kept.get(name, changed_index, now_ms)
         if content is None:
             mine = self._bits_of_user(state, space.id, reader_id) if has_some else {}
@@ -231,7 +237,7 @@ class DayPages:
     def __init__(self) -> None:
         self._pages: dict[tuple[str, date, Wanted], DayPage] = {}
 
-    def page(self, state: State, space: Space, day: date, wanted: Wanted = Wanted()) -> DayPage:  # noqa: B008 - it cannot change
+    def page(self, state: State, space: Space, day: date, wanted: Wanted = ALL_SEATS) -> DayPage:
         """The page of a space and day with the seats that are asked for, made anew when the rules of the space have changed."""
         key = (space.id, day, wanted)
         page = self._pages.get(key)

@@ -37,6 +37,8 @@ MAX_REMEMBERED_TIMES = 16_384
 MAX_REMEMBERED_GRIDS = 64  # of one space
 
 _DAY = timedelta(days=1)
+_FIRST_SECOND = datetime(FIRST_YEAR, 1, 1, tzinfo=UTC).timestamp()
+_END_SECOND = datetime(LAST_YEAR + 1, 1, 1, tzinfo=UTC).timestamp()
 # By space: the records that its grids were made from, and the grids by first and last day. Records are frozen, so a change replaces them.
 _grids: dict[str, tuple[Space, SpaceRules | None, dict[tuple[date, date], DayGrid]]] = {}
 
@@ -163,12 +165,8 @@ def _local_date(zone_name: str, cell: int) -> date:
 
 def cell_of_instant(instant: datetime) -> int:
     """The cell that begins at an instant with an offset. Raises `Refusal` when none does, or in another century."""
-    try:
-        seconds = instant.timestamp()
-        year = instant.astimezone(UTC).year
-    except OverflowError:
-        year, seconds = 0, 0.0
-    if not FIRST_YEAR <= year <= LAST_YEAR:
+    seconds = instant.timestamp()
+    if not _FIRST_SECOND <= seconds < _END_SECOND:
         reason = f"must be within the years {FIRST_YEAR} to {LAST_YEAR}"
         raise Refusal("invalid-body", errors=[("/starts_at", reason)])
     cell, rest = divmod(seconds, CELL_SECONDS)

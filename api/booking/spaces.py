@@ -8,7 +8,7 @@ from typing import Any, get_args
 
 from aiohttp import web
 
-from deskraft.api.booking.availability import Wanted
+from deskraft.api.booking.availability import ALL_SEATS, Wanted
 from deskraft.api.booking.day_grid import UnknownZoneError, local_date, window_of
 from deskraft.api.booking.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.api.core.content import FOR_EVER, Content
@@ -78,6 +78,8 @@ FITTING = Parameter(
 
 def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
     """Which seats of a space a query asks for. Raises `Refusal` when they have no such fields."""
+    if "fields" not in query and "zone" not in query and "attributes" not in query:
+        return ALL_SEATS
     try:
         conditions = conditions_of(state.spaces.rules.get(space.id), query.get("fields", ()))
     except NoSuchConditionError as error:

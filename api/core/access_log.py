@@ -20,7 +20,7 @@ from aiohttp import web
 from aiohttp.abc import AbstractAccessLogger
 
 from deskraft.api.core.client_address import client_of
-from deskraft.api.core.responses import INDEX_HEADER
+from deskraft.api.core.responses import INDEX_HEADER, REQUEST_HEADER
 from deskraft.node.config.web import WebConfig
 from deskraft.node.runtime.logs import request_id_of
 
@@ -77,6 +77,8 @@ class AccessLog:
 
     def note(self, request: web.BaseRequest, response: web.StreamResponse, seconds: float) -> None:
         """Buffer the line of a finished request, if the dispatcher marked it for logging."""
+        if REQUEST_HEADER not in response.headers and self.config.access_log != "all":
+            return  # most requests; a missing key of the request would cost an exception
         info = request.get(REQUEST_INFO, _BROKEN)
         if info is _BROKEN and self.config.access_log != "all":
             return

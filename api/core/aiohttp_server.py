@@ -20,10 +20,11 @@ import asyncio
 import logging
 import socket
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
 from aiohttp import web
+from aiohttp.typedefs import Handler
 
 from deskraft.api.core.client_address import is_loopback
 from deskraft.api.core.problems import MEDIA_TYPE, Refusal
@@ -41,6 +42,8 @@ TCP_NOTSENT_LOWAT = 25  # of linux/tcp.h; `socket` lacks it where Python was bui
 SWEEP_SECONDS = 1.0
 TLS_SECONDS = 10.0  # for the first byte of a connection, and for its handshake
 MAX_BEGINNING = 1_000  # connections that have not come so far
+MAX_CACHED_PATHS = 1_024
+MAX_CACHED_PATH_CHARACTERS = 200
 
 log = logging.getLogger("deskraft.api")
 
@@ -62,7 +65,7 @@ class _Protocol(web.RequestHandler):
         """Begin to serve, unless there are too many connections already."""
         server = self._server
         address = _peer_of(transport)
-        if len(server.connections) < server.max_connections and server.admits(address):
+        if len(server._connections) < server.max_connections and server.admits(address):
             self._address = address
             server.by_address[address] += 1
             connection = transport.get_extra_info("socket")
@@ -160,6 +163,32 @@ class _Server(web.Server):
         return _Protocol(self, self.replica, loop=self._loop, **self._kwargs)
 
 
+class _RouteCache:
+    """Asks the application's router once per path. Requests for a path share its `match_info`, so handlers must not change it."""
+
+    def __init__(self, app: web.Application) -> None:
+        assert not app.middlewares, "a cached route would skip them"
+        assert all(route.method == "*" for route in app.router.routes()), "routes are cached by path alone"
+        self._app = app
+        self._routes: dict[str, tuple[web.UrlMappingMatchInfo, Handler]] = {}
+
+    def handle(self, request: web.Request) -> Awaitable[web.StreamResponse]:
+        """The response of the path's handler."""
+        route = self._routes.get(request.rel_url.raw_path)
+        if route is None or "Expect" in request.headers:
+            return self._resolve(request)
+        request._match_info, handler = route
+        return handler(request)
+
+    async def _resolve(self, request: web.Request) -> web.StreamResponse:
+        response = await self._app._handle(request)
+        if len(path := request.rel_url.raw_path) <= MAX_CACHED_PATH_CHARACTERS:
+            if len(self._routes) >= MAX_CACHED_PATHS:
+                self._routes.clear()
+            self._routes[path] = request.match_info, request.match_info.handler
+        return response
+
+
 class ApiRunner(web.AppRunner):
     """Runs an application as `web.AppRunner` does, with our answers to broken HTTP."""
 
@@ -184,6 +213,7 @@ class ApiRunner(web.AppRunner):
         server = await super()._make_server()
         server.__class__ = _Server
         assert isinstance(server, _Server)
+        server.request_handler = _RouteCache(self.app).handle  # type: ignore[assignment]  # an application makes `web.Request`s
         server.replica = self._replica
         server.max_connections = self._max_connections
         server.max_per_address = self._max_per_address

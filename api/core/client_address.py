@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from functools import lru_cache
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from itertools import islice
 from typing import NamedTuple
@@ -21,6 +22,7 @@ IPV4_NETWORK, IPV6_NETWORK = 24, 56
 IPV4_CLIENT, IPV6_CLIENT = 32, 64
 MAX_HOPS = 32  # that are looked at; who writes more is no proxy
 MAX_ELEMENT_CHARACTERS = 512  # of `Forwarded`, for one hop
+MAX_CACHED_ADDRESSES = 1_024
 
 _FORWARDED = "Forwarded"
 _X_FOR, _X_PROTO, _X_HOST = "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host"
@@ -114,6 +116,7 @@ def _host(text: str) -> str:
     return text.lower() if _HOST.fullmatch(text) else ""
 
 
+@lru_cache(MAX_CACHED_ADDRESSES)
 def _parsed(address: str | None) -> Address | None:
     try:
         parsed: Address = ip_address((address or "").partition("%")[0])
@@ -157,6 +160,7 @@ def address_of(address: str | None) -> str:
     return _prefix_of(address, IPV4_CLIENT, IPV6_CLIENT)
 
 
+@lru_cache(MAX_CACHED_ADDRESSES)
 def _prefix_of(address: str | None, ipv4_bits: int, ipv6_bits: int) -> str:
     parsed = _parsed(address)
     if parsed is None:

@@ -15,6 +15,8 @@ MIN_BYTES = 1_400  # fits into one packet as it is
 
 def takes_gzip(request: web.Request) -> bool:
     """Whether `Accept-Encoding` names gzip and does not refuse it (RFC 9110, 12.5.3)."""
+    if "Accept-Encoding" not in request.headers:
+        return False
     for coding in ",".join(request.headers.getall("Accept-Encoding", ())).split(","):
         name, _, weight = coding.partition(";")
         if name.strip().lower() in ("gzip", "x-gzip"):

@@ -7,6 +7,7 @@ a second, and promptly for an unknown origin, which may be a new member's.
 from __future__ import annotations
 
 import time
+from functools import lru_cache
 from ipaddress import ip_address
 
 from deskraft.api.core.problems import Refusal
@@ -74,6 +75,7 @@ class Origins:
             }
 
 
+@lru_cache(maxsize=16)
 def _is_address(text: str) -> bool:
     try:
         ip_address(text)

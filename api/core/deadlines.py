@@ -7,6 +7,7 @@ duration and expire in order, so only the oldest needs a timer.
 from __future__ import annotations
 
 import asyncio
+from functools import cached_property
 from types import TracebackType
 
 
@@ -18,12 +19,16 @@ class Deadlines:
         self._running: dict[Deadline, None] = {}  # oldest first
         self._timer: asyncio.TimerHandle | None = None
 
+    @cached_property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        """The loop of all blocks. In Python 3.11 each look-up of the running loop is a system call."""
+        return asyncio.get_running_loop()
+
     def begin(self, deadline: Deadline) -> None:
         """A block has begun."""
         self._running[deadline] = None
         if self._timer is None:
-            loop = asyncio.get_running_loop()
-            self._timer = loop.call_at(deadline.ends_at, self._tick, loop)
+            self._timer = self.loop.call_at(deadline.ends_at, self._tick, self.loop)
 
     def end(self, deadline: Deadline) -> None:
         """A block has ended. The timer stays: mostly there is another one soon."""
@@ -52,7 +57,7 @@ class Deadline:
         self.ends_at = began + deadlines.seconds
 
     def __enter__(self) -> None:
-        task = asyncio.current_task()
+        task = asyncio.current_task(self._deadlines.loop)
         assert task is not None
         self._task = task
         self._cancelling = task.cancelling()

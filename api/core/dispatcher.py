@@ -19,6 +19,7 @@ from aiohttp import web
 from aiohttp.http_exceptions import BadHttpMessage
 
 from deskraft.api.auth.space_bounds import refuse_other_spaces
+from deskraft.api.auth.tokens import UnknownHere
 from deskraft.api.booking.day_grid import UnknownZoneError
 from deskraft.api.core.access_log import REQUEST_INFO, RequestInfo, id_of
 from deskraft.api.core.compression import is_shortened, shorten
@@ -81,29 +82,28 @@ class Dispatcher:
         began = perf_counter()  # uvloop's own clock counts whole milliseconds
         services.metrics.in_flight += 1
         try:
-            response = await self._answer(request, asyncio.get_running_loop().time())
+            response = await self._answer(request, services.deadlines.loop.time())
         finally:
             services.metrics.in_flight -= 1
-        if (index := response.headers.get(INDEX_HEADER)) and (digest := services.replica.receipt(int(index))):
-            response.headers[DIGEST_HEADER] = digest.hex()
+        headers, status = response.headers, response.status
+        if (index := headers.get(INDEX_HEADER)) and (digest := services.replica.receipt(int(index))):
+            headers[DIGEST_HEADER] = digest.hex()
         call = self._calls.get(request.method)
         if call is not None and call.deprecated is not None:
-            response.headers.extend(call.deprecated.headers)
+            headers.extend(call.deprecated.headers)
         if "Origin" in request.headers:
             self._allow_origin(request, response)
-        if services.access_log.should_log(self._route, response.status):
+        if services.access_log.should_log(self._route, status):
             info = request[REQUEST_INFO] = RequestInfo(id_of(request), self._route)
-            response.headers[REQUEST_HEADER] = info.id
+            headers[REQUEST_HEADER] = info.id
         if services.replica.stopping:
             response.force_close()  # the next request of this connection belongs to another node
-        method = request.method if request.method in self._calls else "other"
-        services.metrics.observe(self._route, method, response.status, perf_counter() - began)
+        method = "other" if call is None else request.method
+        services.metrics.observe(self._route, method, status, perf_counter() - began)
         if services.tracing is not None:
-            name = response.headers[REQUEST_HEADER] = id_of(request)
+            name = headers[REQUEST_HEADER] = id_of(request)
             parent = request.headers.get("traceparent", "")
-            services.tracing.request(
-                name, perf_counter() - began, method, self._route, response.status, parent
-            )
+            services.tracing.request(name, perf_counter() - began, method, self._route, status, parent)
         return response
 
     async def meet_expectation(self, request: web.Request) -> web.StreamResponse | None:
@@ -131,12 +131,16 @@ class Dispatcher:
                 context.read_query()
                 if call.takes_key:
                     context.idempotency_key()  # a bad one is refused by every call alike
-                if call.access in ("user", "optional"):
-                    await context.catch_up_with_token()
-                if call.access == "user":
-                    context.identity()  # before the body: strangers cost little
-                body = await context.read_body()
-                await context.wait_for_min_index()
+                if call.access == "user" or (
+                    call.access == "optional" and "Authorization" in request.headers
+                ):
+                    try:
+                        context.identity()  # before the body: strangers cost little
+                    except UnknownHere:
+                        await context.catch_up_with_token()
+                body = None if call.body is None else await context.read_body(call.body)
+                if (min_index := request.headers.get("Deskraft-Min-Index")) is not None:
+                    await context.wait_for_min_index(min_index)
                 if context.token_spaces:
                     await refuse_other_spaces(context, body)
                 answer = await call.handler(context, body)

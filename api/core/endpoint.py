@@ -32,7 +32,7 @@ pages of the cluster, who are known by a cookie (`browser_session.py`)."""
 
 @dataclass(frozen=True)
 class Parameter:
-    """A query parameter. `parse` returns the value or raises `Refusal`."""
+    """A query parameter. `parse` returns an immutable value or raises `Refusal`. Values are cached, so they depend on the text alone."""
 
     name: str
     description: str
@@ -63,7 +63,7 @@ class Deprecation:
         )
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Endpoint:
     """One method on one path. `answers` maps a status to the type of its body (None: no body).
 

@@ -95,7 +95,7 @@ _UNIQUE = json.JSONDecoder(object_pairs_hook=_unique_pairs, parse_constant=_refu
 def _parse_strictly(data: bytes) -> Any:
     try:
         text = data.decode("utf-8")
-        may_hide = "\\" in text or INVISIBLE.search(text)  # else no value needs its own check
+        may_hide = "\\" in text or not text.isprintable()  # else no value needs its own check
         return (_STRICT if may_hide else _UNIQUE).decode(text)
     except _MemberError as error:
         pointer = _pointer_step(error.key)

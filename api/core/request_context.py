@@ -13,10 +13,12 @@ import asyncio
 import hashlib
 import math
 import re
+from functools import lru_cache
 from typing import Any
 
 import msgspec
 from aiohttp import web
+from yarl import URL
 
 from deskraft.api.auth.access_tokens import PREFIX, hash_of_token
 from deskraft.api.auth.rights import acting_user
@@ -45,11 +47,32 @@ from deskraft.statemachine.versions import SINCE
 MAX_KEY_CHARACTERS = 255
 MAX_INDEX_DIGITS = 18
 MAX_AUTHORIZATION_CHARACTERS = 4096
+MAX_CACHED_QUERIES = 1_024
+MAX_CACHED_QUERY_CHARACTERS = 200
 IF_MATCH_PATTERN = r'(?:\*|"[0-9a-f.-]{1,64}")'
 
 _ETAG = re.compile(r'"([0-9a-f.]{1,40})(?:-[0-9a-f]{1,23})?"')
 
 _encode = msgspec.json.Encoder(order="sorted").encode
+
+
+def _parse_query(call: Endpoint, raw_query: str) -> dict[str, Any]:
+    query: dict[str, Any] = {}
+    for name, text in URL.build(query_string=raw_query, encoded=True).query.items():
+        if name not in call.parameters:
+            if call.external:
+                continue
+            raise parameter_refusal(name[:50], "is not a parameter of this call")
+        if name in query:
+            raise parameter_refusal(name, "stands there more than once")
+        query[name] = call.parameters[name].parse(text)
+    for parameter in call.query:
+        if parameter.required and parameter.name not in query:
+            raise parameter_refusal(parameter.name, "is missing")
+    return query
+
+
+_cached_query = lru_cache(MAX_CACHED_QUERIES)(_parse_query)
 
 
 class RequestContext:
@@ -79,14 +102,15 @@ class RequestContext:
         self.stage = "waiting"  # or "receiving", "writing", "written": what a failure now would mean
         self.token_spaces: tuple[str, ...] = ()  # to which the caller's token is limited; set by `identity`
         self.side_write: asyncio.Future[None] | None = None  # a failure or a token's use being recorded
-        self._loop = asyncio.get_running_loop()
+        self._loop = services.deadlines.loop
         self._deadline = deadline
         self._identity: Identity | None = None
         self._client: Client | None = None
 
     def remaining_seconds(self) -> float:
         """What is left of the budget; never negative."""
-        return max(0.0, self._deadline - self._loop.time())
+        seconds = self._deadline - self._loop.time()
+        return seconds if seconds > 0.0 else 0.0
 
     # Reading the request.
 
@@ -111,25 +135,14 @@ class RequestContext:
 
     def read_query(self) -> None:
         """Parse the query as the call declares it. Raises `Refusal` for anything else."""
-        if self.request.rel_url.raw_query_string:
-            known = self.call.parameters
-            for name, text in self.request.query.items():
-                if name not in known:
-                    if self.call.external:
-                        continue
-                    raise parameter_refusal(name[:50], "is not a parameter of this call")
-                if name in self.query:
-                    raise parameter_refusal(name, "stands there more than once")
-                self.query[name] = known[name].parse(text)
-        for parameter in self.call.query:
-            if parameter.required and parameter.name not in self.query:
-                raise parameter_refusal(parameter.name, "is missing")
+        call, text = self.call, self.request.rel_url.raw_query_string
+        if call.external or len(text) > MAX_CACHED_QUERY_CHARACTERS:  # external ones hold one-time codes
+            self.query = _parse_query(call, text)
+        else:
+            self.query = _cached_query(call, text).copy()
 
-    async def read_body(self) -> Body | None:
-        """The decoded body, or None for a call that takes none. Raises `Refusal` (400, 408, 413, 415, 422)."""
-        kind = self.call.body
-        if kind is None:
-            return None
+    async def read_body(self, kind: type[Body]) -> Body:
+        """The decoded body. Raises `Refusal` (400, 408, 413, 415, 422)."""
         data = await self.read_bytes()
         if not data and self.call.body_optional:
             return kind()
@@ -138,13 +151,15 @@ class RequestContext:
         return decode_body(data, kind)
 
     async def read_bytes(self) -> bytes:
-        """The body as it was sent. Raises `Refusal` (413)."""
-        length = self.request.content_length
-        if length is not None:
+        """The body as it was sent; it can be read once. Raises `Refusal` (413)."""
+        if (length := self.request.content_length) is not None:
             self._refuse_length(length)
-        self.stage = "receiving"
-        data = await self.request.read()
-        self.stage = "waiting"
+        if (content := self.request.content).is_eof():  # it came with the headers
+            data = content.read_nowait()
+        else:
+            self.stage = "receiving"
+            data = await self.request.read()
+            self.stage = "waiting"
         self._refuse_length(len(data))
         return data
 
@@ -231,12 +246,9 @@ class RequestContext:
         self.token_spaces = token.space_ids
 
     async def catch_up_with_token(self) -> None:
-        """Identify the caller, if any. A token or its key may have been made a moment ago on another node. Raises `Refusal`."""
-        try:
-            self.identity_if_given()
-        except UnknownHere:
-            await self.services.replica.read_index(self.remaining_seconds())
-            self.identity()
+        """Identify the caller after `UnknownHere`: a token or its key may have been made a moment ago on another node. Raises `Refusal`."""
+        await self.services.replica.read_index(self.remaining_seconds())
+        self.identity()
 
     def bearer_token(self) -> str:
         """What `Authorization` holds, whatever it is. Raises `Refusal` without one."""
@@ -250,15 +262,12 @@ class RequestContext:
 
     def identity_if_given(self) -> Identity | None:
         """Like `identity`, or None without an `Authorization` header. A bad token is refused even so."""
-        return self.identity() if "Authorization" in self.request.headers else None
+        return self._identity or (self.identity() if "Authorization" in self.request.headers else None)
 
     # Asking the cluster.
 
-    async def wait_for_min_index(self) -> None:
+    async def wait_for_min_index(self, text: str) -> None:
         """Honour `Deskraft-Min-Index`. Raises `Refusal` or UnavailableError."""
-        text = self.request.headers.get("Deskraft-Min-Index")
-        if text is None:
-            return
         if not (text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS):
             raise parameter_refusal("Deskraft-Min-Index", "must be a log index")
         index = int(text)
@@ -345,7 +354,9 @@ class RequestContext:
         """The log knows of sessions and not of tokens: whether a refresh has ended this one is judged here. Raises `Refusal`."""
         replica = self.services.replica
         session = replica.state.accounts.sessions.get(identity.session_id)
-        if session is not None and identity.is_replaced(session, replica.now_ms()):
+        if session is None or session.generation == identity.generation:
+            return
+        if identity.is_replaced(session, replica.now_ms()):
             raise Refusal("unauthenticated")
 
     async def _execute(

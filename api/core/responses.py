@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from http import HTTPStatus
 from typing import Any
 
-from aiohttp import web
+from aiohttp import HttpVersion11, web
+from aiohttp.abc import AbstractStreamWriter
+from aiohttp.helpers import rfc822_formatted_time
+from aiohttp.http_writer import _serialize_headers
 from multidict import CIMultiDict
 
 from deskraft.api.core import problems
@@ -38,14 +42,51 @@ def _prepared_data(media_type: str) -> CIMultiDict[str]:
 
 _JSON_HEADERS = _prepared_data("application/json")
 _PROBLEM_HEADERS = _prepared_data(problems.MEDIA_TYPE)
+_STATUS_LINES = {  # of the statuses that have a body
+    status.value: f"HTTP/1.1 {status.value} {status.phrase}"
+    for status in HTTPStatus
+    if status >= 200 and status not in (204, 304)
+}
 
 
-class ContentResponse(web.Response):
+class _Response(web.Response):
+    """Sends the usual response in one step, where aiohttp passes through ten coroutines: bytes, on an HTTP/1.1 connection that stays open.
+
+    Any other is left to aiohttp. Both ways send the same bytes (`tests/api/test_shortcuts.py`).
+    """
+
+    async def prepare(self, request: web.BaseRequest) -> AbstractStreamWriter | None:
+        """Send the whole response if it is the usual kind."""
+        body, protocol = self._body, request.protocol
+        transport = protocol.transport
+        if (
+            type(body) is not bytes
+            or self._status not in _STATUS_LINES
+            or self._keep_alive is not None  # to be closed, or sent already
+            or self._cookies
+            or request.method in ("HEAD", "CONNECT")
+            or request.version != HttpVersion11
+            or not request.keep_alive
+            or transport is None
+            or transport.is_closing()
+        ):
+            return await super().prepare(request)
+        headers = self._headers
+        headers["Content-Length"] = str(len(body))
+        headers["Date"] = rfc822_formatted_time()
+        data = _serialize_headers(_STATUS_LINES[self._status], headers) + body  # refuses line breaks
+        transport.write(data)
+        self._keep_alive = self._eof_sent = True
+        self._body_length = len(data)
+        if protocol.writing_paused:
+            await request.writer.drain()
+        return None
+
+
+class ContentResponse(_Response):
     """A response whose body may come from the cache."""
 
-    def __init__(self, content: Content, status: int, headers: CIMultiDict[str]) -> None:
-        super().__init__(body=content.body, status=status, headers=headers)
-        self.content = content
+    content: Content
 
 
 def json_answer(
@@ -59,10 +100,14 @@ def raw_json_answer(
     body: bytes | Content, index: int, *, status: int = 200, extra: Iterable[tuple[str, str]] = ()
 ) -> web.Response:
     """JSON that is bytes already."""
-    headers = CIMultiDict(_JSON_HEADERS)
+    content = body if isinstance(body, Content) else Content(body)
+    response = ContentResponse(body=content.body, status=status, headers=_JSON_HEADERS)  # copies them
+    response.content = content
+    headers = response.headers
     headers[INDEX_HEADER] = str(index)
-    headers.extend(extra)
-    return ContentResponse(body if isinstance(body, Content) else Content(body), status, headers)
+    if extra:
+        headers.extend(extra)
+    return response
 
 
 def problem_answer(refusal: problems.Refusal, index: int) -> web.Response:
@@ -70,7 +115,7 @@ def problem_answer(refusal: problems.Refusal, index: int) -> web.Response:
     headers = CIMultiDict(_PROBLEM_HEADERS)
     headers[INDEX_HEADER] = str(index)
     headers.extend(refusal.headers)
-    return web.Response(body=refusal.encode(), status=refusal.status, headers=headers)
+    return _Response(body=refusal.encode(), status=refusal.status, headers=headers)
 
 
 def empty_answer(index: int, *, status: int = 204, extra: Iterable[tuple[str, str]] = ()) -> web.Response:
@@ -88,4 +133,6 @@ def content_answer(
     headers[INDEX_HEADER] = str(index)
     headers["Cache-Control"] = "no-cache"
     headers.extend(extra)
-    return ContentResponse(Content(body), 200, headers)
+    response = ContentResponse(body=body, headers=headers)
+    response.content = Content(body)
+    return response

@@ -7,15 +7,19 @@ from __future__ import annotations
 
 import os
 
-_VERSION_7 = 0x7 << 76
-_VARIANT = 0x2 << 62
-_RANDOM_A_MASK = 0xFFF << 64
-_RANDOM_B_MASK = (1 << 62) - 1
+_DRAWN_AT_ONCE = 128  # `os.urandom` is a system call, and releases the interpreter lock
+_VARIANT = dict(zip("0123456789abcdef", "89ab" * 4, strict=True))
+
+_unused: list[str] = []  # 20 random hexadecimal digits each
+os.register_at_fork(after_in_child=_unused.clear)
 
 
 def uuid7(now_ms: int) -> str:
     """A new identifier from the cluster's clock and 74 random bits, in the usual text form."""
-    random = int.from_bytes(os.urandom(10), "big")
-    value = (now_ms & 0xFFFF_FFFF_FFFF) << 80 | _VERSION_7 | (random & _RANDOM_A_MASK)
-    text = f"{value | _VARIANT | (random & _RANDOM_B_MASK):032x}"
-    return f"{text[:8]}-{text[8:12]}-{text[12:16]}-{text[16:20]}-{text[20:]}"
+    try:
+        random = _unused.pop()
+    except IndexError:
+        random, *others = os.urandom(10 * _DRAWN_AT_ONCE).hex(" ", 10).split()
+        _unused.extend(others)
+    time = (now_ms & 0xFFFF_FFFF_FFFF).to_bytes(6).hex("-", -4)
+    return f"{time}-7{random[:3]}-{_VARIANT[random[3]]}{random[4:7]}-{random[8:]}"
