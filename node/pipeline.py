@@ -2,7 +2,7 @@
 
 Why apart from `node.asyncio_driver`: the order in which things are done here decides whether a promise survives a crash, so it must be this very
 code that the simulator crashes. It does no I/O of its own. A `Port` does it: an event loop, a thread and sockets in production
-(`node.asyncio_driver`), virtual time and lossy disks in the simulation (`scripts/tools/simulator/member.py`).
+(`node.asyncio_driver`), virtual time and lossy disks in tests and simulation (`scripts/tools/members/virtual.py`).
 
 A *turn* is: let the core take a step, submit its journal frames, and queue its effects behind the number of the last of them. That
 queue is the *gate*: effects leave, in order, when `synced` says that everything they rest on is durable (F7 in

@@ -41,7 +41,7 @@ def disk_of(table: Table, node_id: str) -> RaftLog:
 def test_two_wiped_members_do_not_replace_what_a_restarted_one_has(seed: int) -> None:
     """The third has applied nothing yet when it is asked what it knows; its log says it all the same."""
     table = Table(3, seed)
-    table.tending = True
+    table.maintains_links = True
     table.born("n1")
     assert table.execute("n1", 2, register("ann")).ok
     lose(table, "n2", "n3")
@@ -59,7 +59,7 @@ def test_two_wiped_members_do_not_replace_what_a_restarted_one_has(seed: int) ->
 def test_one_wiped_member_begins_nothing_with_one_that_had_nothing_yet(seed: int) -> None:
     """One lost disk, within what is promised: the data is on a majority of the rest, and is there again."""
     table = Table(3, seed)
-    table.tending = True
+    table.maintains_links = True
     table.hold = lambda _a, b, message: b == "n3" and isinstance(message, m.AppendEntries)
     assert table.run(10.0, lambda: (core := table.leader()) is not None and core.applied_membership.index > 0)
     leader = table.leader()
@@ -78,7 +78,7 @@ def test_one_wiped_member_begins_nothing_with_one_that_had_nothing_yet(seed: int
 def test_an_uncommitted_founding_entry_holds_up_no_birth(seed: int) -> None:
     """It is on one disk alone when everybody dies. The others have voted and have no entry: they know what they promised."""
     table = Table(3, seed)
-    table.tending = True
+    table.maintains_links = True
     table.hold = lambda _a, _b, message: isinstance(message, m.AppendEntries)
     assert table.run(10.0, lambda: (core := table.leader()) is not None and core.journal.last_index > 1)
     leader = table.leader()
@@ -86,7 +86,7 @@ def test_an_uncommitted_founding_entry_holds_up_no_birth(seed: int) -> None:
     met = {leader.node_id: leader.introduction(), **leader.introductions}
     leader.guard.engine.propose(encode_entry(pinned(leader.journal.membership.configuration, met, "f" * 32)))
     leader.guard.engine.tick()
-    table.nodes[leader.node_id].flush()
+    table.nodes[leader.node_id].drain()
     lose(table)
     assert disk_of(table, leader.node_id).membership.configuration.founded
     assert [disk_of(table, id_).last_index for id_ in table.followers(leader)] == [1, 1]
@@ -115,7 +115,7 @@ def test_an_empty_disk_acknowledges_nothing_that_was_not_founded_without_it() ->
 def test_members_that_joined_later_tell_those_of_cluster_yml() -> None:
     """All disks that cluster.yml names are lost: who joined them has the data and is not in the file."""
     table = Table(3)
-    table.tending = True
+    table.maintains_links = True
     table.born("n1")
     assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
     table.join("n4", "n1", wants_vote=False)
@@ -135,7 +135,7 @@ def test_members_that_joined_later_tell_those_of_cluster_yml() -> None:
 
 def lived(table: Table) -> RaftLog:
     """What a follower's disk says after a few requests."""
-    table.tending = True
+    table.maintains_links = True
     table.born("n1")
     for number in range(2, 8):
         assert table.execute("n1", number, register(f"user{number}")).ok

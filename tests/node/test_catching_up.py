@@ -191,7 +191,7 @@ def test_leadership_can_be_transferred_to_a_throttled_follower(throttled: tuple[
 
 def test_a_throttled_learner_is_promoted_under_load(throttled: tuple[Table, Core, Core]) -> None:
     table, leader, _ = throttled
-    table.tending = True
+    table.maintains_links = True
     assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
     write_until_caught_up(table, leader, table.join("n4", "n1"), ENTRY)
     assert leader.counts("n4")

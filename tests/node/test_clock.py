@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.raft.cluster_clock import MAX_LEAP_DAYS, leap_days
-from scripts.tools.members.harness import EPOCH_MS, Table, real_clock_afterwards, register
+from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from scripts.tools.members.virtual import EPOCH_MS
 
 __all__ = ["real_clock_afterwards"]
 

@@ -17,7 +17,8 @@ from deskraft.statemachine.commands import (
 )
 from deskraft.statemachine.events import WaitingEnded
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import EPOCH_MS, Table, real_clock_afterwards
+from scripts.tools.members.harness import Table, real_clock_afterwards
+from scripts.tools.members.virtual import EPOCH_MS
 
 __all__ = ["real_clock_afterwards"]
 

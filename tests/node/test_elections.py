@@ -15,7 +15,8 @@ import pytest
 from deskraft.node.errors import FailStopError
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
-from scripts.tools.members.harness import STEP_SECONDS, Table, real_clock_afterwards, register
+from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from scripts.tools.members.stepped_cluster import STEP_SECONDS
 
 __all__ = ["real_clock_afterwards"]
 
@@ -24,7 +25,7 @@ def campaign(table: Table, node_id: str) -> int:
     """Let one member win its pre-vote, with everybody else standing still; its campaign's term. The requests stay on the wire."""
     for _ in range(300):
         table.now += STEP_SECONDS
-        table.nodes[node_id].step()
+        table.nodes[node_id].turn()
         for item in [*table.take(m.PreVote, node_id), *table.take(m.PreVoteAnswer, b=node_id)]:
             table.deliver(item)
         for item in table.take(m.PreVoteAnswer, b=node_id):
@@ -77,7 +78,7 @@ def test_a_pre_vote_needs_a_complete_log_and_a_later_term() -> None:
         (journal.last_index, journal.last_term, term + 1, True),
     ):
         table.core(other).receive(one, m.PreVote(asked_term, 5, index, log_term))
-        table.nodes[other].flush()
+        table.nodes[other].drain()
         ((_, _, answer),) = table.take(m.PreVoteAnswer, other)
         assert answer == m.PreVoteAnswer(term, 5, granted)
 
@@ -88,7 +89,7 @@ def test_answers_to_an_older_pre_vote_do_not_count() -> None:
     node = table.nodes["n1"]
     for _ in range(300):
         table.now += STEP_SECONDS
-        node.step()
+        node.turn()
         if asked := table.take(m.PreVote, "n1"):
             break
     message = asked[0][2]
@@ -123,7 +124,7 @@ def test_a_vote_survives_a_restart(keep_votes: bool) -> None:
     node = table.nodes["n2"]
     table.crash("n2")
     if not keep_votes:
-        node.frames = without_votes(node.frames)
+        node.log.start_over(b"".join(without_votes(node.frames)), 0)
     core = table.restart("n2")
     assert core.guard.term == (term if keep_votes else 0)
     table.deliver(("n3", "n2", m.RequestVote(term, 100, term - 1)))
@@ -331,7 +332,7 @@ def test_handing_over() -> None:
 
     def handed_over() -> bool:
         leader.transfer_leadership()
-        table.nodes[leader.node_id].step()
+        table.nodes[leader.node_id].turn()
         return not leader.guard.leading
 
     assert table.run(2.0, handed_over)
@@ -357,7 +358,7 @@ def test_leadership_is_offered_to_one_at_a_time() -> None:
     for answer in [item for item in table.held if isinstance(item[2], m.AppendAnswer)]:
         table.deliver(answer)
         assert leader.transfer_leadership()
-        table.nodes[leader.node_id].step()
+        table.nodes[leader.node_id].turn()
     asked = [item for item in table.held if isinstance(item[2], m.TimeoutNow)]
     assert len(asked) >= 4, "again and again"
     assert len({peer_id for _, peer_id, _ in asked}) == 1
@@ -374,13 +375,13 @@ def test_who_does_not_take_leadership_over_is_passed_over() -> None:
     table.run(0.5)
     table.hold = lambda _a, _b, message: isinstance(message, m.TimeoutNow)
     assert leader.transfer_leadership()
-    table.nodes[leader.node_id].step()
+    table.nodes[leader.node_id].turn()
     ((_, deaf, _),) = table.held
     table.hold = lambda _a, b, message: b == deaf and isinstance(message, m.TimeoutNow)
 
     def handed_over() -> bool:
         leader.transfer_leadership()
-        table.nodes[leader.node_id].step()
+        table.nodes[leader.node_id].turn()
         return not leader.guard.leading
 
     assert table.run(0.5, handed_over)
@@ -396,7 +397,7 @@ def test_leadership_is_not_handed_to_who_lacks_entries() -> None:
     leader = table.born()
     table.isolate(leader.node_id)
     leader.guard.engine.propose(b"junk")
-    table.nodes[leader.node_id].step()
+    table.nodes[leader.node_id].turn()
     assert not leader.transfer_leadership()
     assert not table.core(table.followers(leader)[0]).transfer_leadership(), (
         "a follower has nothing to hand over"
@@ -441,7 +442,7 @@ def test_a_leader_with_a_wrong_clock_hands_over_under_load(members: int) -> None
     table = Table(members)
     first = table.born()
     table.latency_seconds = 0.02
-    table.skew_ms[first.node_id] = 120_000
+    table.nodes[first.node_id].skew_ms = 120_000
     asked = 0
     for _ in range(400):
         for node_id, node in table.nodes.items():
@@ -462,7 +463,7 @@ def test_a_leader_that_nobody_relieves_serves_on(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(Core, "transfer_leadership", lambda *_: False)
     table = Table()
     leader = table.born()
-    table.skew_ms[leader.node_id] = 120_000
+    table.nodes[leader.node_id].skew_ms = 120_000
     refuses = 0
     for _ in range(600):
         table.run(0.05)

@@ -21,7 +21,8 @@ from deskraft.statemachine.commands import Command, OpenSession, RegisterUser, e
 from deskraft.statemachine.commands.accounts import EraseAccount
 from deskraft.statemachine.commands.delivery import SetNotifications
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import EPOCH_MS, Table, real_clock_afterwards
+from scripts.tools.members.harness import Table, real_clock_afterwards
+from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.disk import SimDisk
 from tests.node.test_due import execute
 from tests.node.test_member import Trio, until

@@ -21,7 +21,7 @@ def test_a_read_needs_no_tick(members: int) -> None:
     for seat in table.nodes.values():
         assert seat.alive.is_idle()
         seat.alive.read(1)
-        seat.step()
+        seat.turn()
         table.flow()
         assert 1 in seat.reads
 

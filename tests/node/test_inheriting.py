@@ -28,7 +28,7 @@ def test_a_used_key_answers_its_own_request_alone() -> None:
         data = envelope(request_id, command, key="k", fingerprint=fingerprint)
         assert node.alive.execute(request_id, data, 5.0)
     snapshot_into(table, away, table.core(leader_id))
-    node.step()
+    node.turn()
     assert node.answers[98] == table.nodes[leader_id].answers[5]
     assert node.answers[99].code == "key-reused"
 

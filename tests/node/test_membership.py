@@ -31,7 +31,7 @@ __all__ = ["real_clock_afterwards"]
 
 def founded(members: int = 3) -> tuple[Table, Core]:
     table = Table(members)
-    table.tending = True
+    table.maintains_links = True
     return table, table.born("n1")
 
 
@@ -75,7 +75,7 @@ def test_the_first_leader_writes_down_whose_disks_they_are() -> None:
 def test_a_voter_that_went_before_it_was_met_is_written_down_when_it_comes() -> None:
     """Its seat is open until then: it does not count, and the cluster lives on the other two."""
     table = Table(3)
-    table.tending = True
+    table.maintains_links = True
     for core in table.cores():
         core.changes._poll_at = table.now + 2.0  # nobody founds before n3 is gone
     leader = table.elect("n1")
@@ -97,7 +97,7 @@ def test_a_voter_that_went_before_it_was_met_is_written_down_when_it_comes() -> 
 def test_a_cluster_is_born_only_when_all_have_met() -> None:
     """An empty disk may have been wiped: two of them elect nobody while they have not seen the third."""
     table = Table(3)
-    table.tending = True
+    table.maintains_links = True
     table.crash("n3")
     assert not table.run(5.0, lambda: table.leader() is not None)
     assert table.core("n1").birth.awaits() == ["n3"]
@@ -239,7 +239,7 @@ def test_a_vote_and_a_copy_of_another_disk_do_not_count() -> None:
         leader.receive(
             "n3", m.AppendAnswer(leader.guard.term, sequence, index + 1, reset=False, success=True)
         )
-        table.nodes["n1"].step()
+        table.nodes["n1"].turn()
     assert leader.guard.commit_index == commit
     assert other is table.core("n2")
 
@@ -427,9 +427,9 @@ def test_a_second_change_waits_for_the_first() -> None:
     node = table.nodes["n1"]
     leader.change(1, Change("remove", "n5"))
     leader.change(2, Change("remove", "n4"))
-    node.flush()
+    node.drain()
     leader.change(3, Change("remove", "n5"))  # to say that it is gone would be to tell what may yet be undone
-    node.flush()
+    node.drain()
     assert [node.changes[number].code for number in (2, 3)] == ["change-pending"] * 2
     assert voters(leader) == ("n1", "n2", "n3", "n4")
 
@@ -442,7 +442,7 @@ def test_a_change_that_finds_its_leader_gone_is_not_called_done() -> None:
     table.now += 1.2  # nothing was heard for that long, and nobody has looked yet
     assert leader.guard.leading
     leader.change(1, Change("remove", "n3"))
-    table.nodes["n1"].flush()
+    table.nodes["n1"].drain()
     assert leader.journal.membership == before
     assert table.nodes["n1"].changes[1].code == "not-leader"
 
@@ -457,7 +457,7 @@ def test_a_fresh_leader_changes_nothing_before_an_entry_of_its_own() -> None:
     assert new is not None
     assert not new.own_term_applied()
     new.change(1, Change("remove", "n1"))
-    table.nodes[new.node_id].flush()
+    table.nodes[new.node_id].drain()
     assert table.nodes[new.node_id].changes[1].code == "not-leader"
 
 
@@ -466,7 +466,7 @@ def test_a_configuration_that_is_undone_does_not_count_any_more() -> None:
     table, old = founded()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
-    table.nodes["n1"].flush()
+    table.nodes["n1"].drain()
     assert voters(old) == ("n1", "n2")
     assert table.run(3.0, lambda: (new := table.leader()) is not None and new is not old)
     assert table.execute("n2", 9, register("meanwhile")).ok
@@ -482,7 +482,7 @@ def test_an_undone_removal_does_not_shut_out_the_leader_it_names() -> None:
     table, old = founded()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
-    table.nodes["n1"].flush()
+    table.nodes["n1"].drain()
     table.crash("n2")
     table.restart("n2")
     table.cut(("n1", "n2"), ("n2", "n1"))
@@ -491,7 +491,7 @@ def test_an_undone_removal_does_not_shut_out_the_leader_it_names() -> None:
         assert ask(table, "transfer", "n3", through="n2") == ""
         assert table.run(3.0, lambda: table.leads("n3"))
     for a, b in (("n1", "n3"), ("n3", "n1")):
-        table._break(a, b)
+        table.disconnect(a, b)
     table.heal()
     assert table.run(5.0, table.agreed)
     assert voters(old) == ("n1", "n2", "n3")
@@ -503,7 +503,7 @@ def test_a_restart_with_an_uncommitted_configuration(survives: bool) -> None:
     table, old = founded()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
-    table.nodes["n1"].flush()
+    table.nodes["n1"].drain()
     table.crash("n1")
     if survives:
         table.crash("n2")
@@ -584,7 +584,7 @@ def test_a_member_whose_clock_is_wrong_is_not_asked_to_lead() -> None:
     leader = table.leader()
     assert leader is not None
     other = next(node_id for node_id in table.ids if node_id != leader.node_id)
-    table.skew_ms[other] = 60_000
+    table.nodes[other].skew_ms = 60_000
     table.run(4.0)
     assert ask(table, "transfer", other) == "wrong-clock"
     assert not leader.draining

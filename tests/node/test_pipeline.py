@@ -8,7 +8,6 @@ import random
 import weakref
 from collections.abc import Callable
 from itertools import pairwise
-from typing import Any
 
 import pytest
 
@@ -17,8 +16,7 @@ from deskraft.node.errors import FailStopError
 from deskraft.node.pipeline import OnJournal, OnThread, Pipeline, Sequence, Work
 from deskraft.node.raft import consistency_check, engine
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.core import Core
-from deskraft.node.raft.log import NO_OP, Entry, RaftLog
+from deskraft.node.raft.log import NO_OP, Entry
 from deskraft.node.raft.membership import ConfigurationAt, Introduction, birth
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk_space import LAST_SEGMENTS, MEASURE_SECONDS, WARN_AGAIN_SECONDS
@@ -29,6 +27,7 @@ from deskraft.statemachine.records import User
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import BIRTH as BIRTH_COMMAND
 from scripts.tools.members.harness import envelope, real_clock_afterwards
+from scripts.tools.members.virtual import SteppedMember
 from scripts.tools.simulator.disk import SimDisk
 
 __all__ = ["real_clock_afterwards"]
@@ -38,8 +37,11 @@ BIRTH = ConfigurationAt(0, birth({node_id: (f"{node_id}:1", f"{node_id}:2") for 
 LEADER = "n2"
 
 
-class Bench:
+class Bench(SteppedMember):
     """A port that does nothing by itself: frames wait for `sync`, sequences for `carry_out`."""
+
+    pipeline: Pipeline
+    snapshot_every = 10_000
 
     def __init__(
         self,
@@ -49,105 +51,64 @@ class Bench:
     ) -> None:
         self.now = 1_000.0
         engine.set_clock(lambda: self.now)
-        self.disk = SimDisk(random.Random(1))
-        identity = data_directory.read_identity(self.disk, "desks", "n1", birth)
-        opened = data_directory.open_storage(self.disk, identity, segment_bytes)
-        self.frames: list[tuple[bytes, int, bytes]] = []
-        self.submitted = 0
+        super().__init__("n1", lambda: self.now, birth)
+        self.segment_bytes, self.limits, self.incarnation = segment_bytes, limits, "a disk"
         self.sent: list[tuple[str, m.Message]] = []
         self.sequences: list[Sequence] = []
         self.dropped: list[str] = []
         self.alarms: list[str] = []
-        self.failures: list[str] = []
+        self.stops: list[str] = []
         self.turns = 0
-        self.turn_due = False
-        self.pipeline = Pipeline(self, self.disk, opened, 10_000, lambda: self.now, limits)
+        self.boot()
         if LEADER in birth.configuration.by_id:
             self.pipeline.core.introduced(LEADER, Introduction(LEADER, "its disk", "a founding", 2, "n2:1"))
         self._sequence_number = 0
 
     # The port.
 
-    def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
-        return Core(
-            node_id="n1",
-            incarnation="a disk",
-            journal=journal,
-            state=state,
-            applied_index=head.last_index if head else 1,
-            restored=(head.previous, head.last) if head else None,
-            monotonic=lambda: self.now,
-            wall_ms=lambda: int(self.now * 1000),
-            rng=random.Random(1),
-        )
+    def wall_ms(self) -> int:
+        return int(self.now * 1000)
 
-    def submit(self, payload: bytes, max_index: int, preamble: bytes) -> int:
-        self.frames.append((payload, max_index, preamble))
-        self.submitted += 1
-        return self.submitted
+    def make_rng(self) -> random.Random:
+        return random.Random(1)
 
     def send(self, peer_id: str, payload: bytes) -> None:
         self.sent.append((peer_id, m.decode(payload)))
 
-    def flush(self) -> None:
-        pass
-
-    def perform(self, effect: object) -> None:
-        pass
-
     def run(self, sequence: Sequence) -> None:
         self.sequences.append(sequence)
-
-    def wake(self) -> None:
-        self.turn_due = True
 
     def turned(self, applied: bool) -> None:
         self.turn_due = False
         self.turns += 1
 
-    def installed(self) -> None:
-        pass
-
     def drop_link(self, peer_id: str, why: str) -> None:
         self.dropped.append(why)
-
-    def note(self, message: str) -> None:
-        pass
 
     def alarm(self, message: str) -> None:
         self.alarms.append(message)
 
     def stopped(self, message: str, cause: BaseException) -> None:
-        self.failures.append(message)
+        self.stops.append(message)
 
     # What a test does.
 
     def sync(self) -> None:
         """The journal's thread catches up."""
-        for payload, max_index, preamble in self.frames:
-            self.pipeline.log.append([payload], max_index, preamble)
-        self.frames = []
-        self.pipeline.synced(self.submitted)
+        super().sync()
         if self.turn_due:
             self.pipeline.turn()
 
     def carry_out(self, before: Callable[[Work], None] = lambda _work: None) -> None:
         """All sequences to their ends, one after the other."""
+
+        def prepare(work: Work) -> None:
+            before(work)
+            if isinstance(work, OnJournal):
+                self.sync()
+
         while self.sequences:
-            sequence = self.sequences.pop(0)
-            work = self.pipeline.advance(sequence)
-            while work is not None:
-                before(work)
-                result: Any = None
-                if isinstance(work, OnJournal):
-                    self.sync()
-                error = None
-                if isinstance(work, (OnJournal, OnThread)):
-                    try:
-                        result = work.task()
-                    except OSError as failure:
-                        error = failure
-                work = self.pipeline.advance(sequence, result, error)
+            self.complete(self.sequences.pop(0), prepare)
 
     def pass_time(self, seconds: float) -> None:
         """Turns are taken all the time."""
@@ -366,7 +327,7 @@ def test_a_sequence_ends_with_the_member(step: int) -> None:
 
     bench.carry_out(stop)
     assert len(seen) == min(step + 1, 3)
-    assert bench.failures == (["enough"] if step < 3 else [])
+    assert bench.stops == (["enough"] if step < 3 else [])
     assert bench.pipeline.halted == (step < 3)
 
 
@@ -385,8 +346,8 @@ def test_whatever_fails_in_a_turn_ends_the_member(where: str, monkeypatch: pytes
     bench.now += MEASURE_SECONDS
     bench.append(6, 9, commit_index=9)
     bench.carry_out()
-    assert len(bench.failures) == 1
-    assert "Input/output error" in bench.failures[0]
+    assert len(bench.stops) == 1
+    assert "Input/output error" in bench.stops[0]
     turns = bench.turns
     bench.pipeline.turn()
     assert bench.turns == turns
@@ -397,7 +358,7 @@ def test_what_is_no_message_costs_the_link_alone() -> None:
     bench = Bench()
     bench.pipeline.receive(LEADER, b"\xc1nonsense")
     assert len(bench.dropped) == 1
-    assert not bench.failures
+    assert not bench.stops
 
 
 def test_a_snapshot_does_not_take_the_room_of_the_journal(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -429,7 +390,7 @@ def test_a_snapshot_does_not_take_the_room_of_the_journal(monkeypatch: pytest.Mo
     room += 1 << 20
     assert not pass_time_and_append()
     assert bench.pipeline.snapshots_written == 1
-    assert not bench.failures
+    assert not bench.stops
 
 
 def test_bytes_of_journal_make_snapshots_due_at_an_even_pace(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -441,7 +402,7 @@ def test_bytes_of_journal_make_snapshots_due_at_an_even_pace(monkeypatch: pytest
     for number in range(1_500):
         first = bench.pipeline.core.journal.last_index + 1
         bench.append(first, first + 5, commit_index=first - 1)
-        written += sum(frame_size_bytes(len(payload)) for payload, _, _ in bench.frames)
+        written += sum(frame_size_bytes(len(payload)) for payload, _, _ in bench.unsynced)
         bench.sync()
         bench.carry_out()
         if bench.pipeline.snapshots_written == len(at):
@@ -505,7 +466,7 @@ def test_the_gate_is_bounded(limits: Limits) -> None:
         bench.append(first, first, commit_index=1)
         first = bench.pipeline.core.journal.last_index + 1
     assert bench.pipeline.congested
-    assert len(bench.frames) <= limits.gate_turns
+    assert len(bench.unsynced) <= limits.gate_turns
     assert len(bench.pipeline._gate) <= limits.gate_turns + 1
     bench.pipeline.receive(LEADER, m.encode(m.Forward([7], [b"x"])))
     assert bench.sent[-1] == (LEADER, m.Refused([7], overloaded=True))
@@ -521,17 +482,17 @@ def test_a_write_that_never_returns_ends_the_member() -> None:
     bench = Bench(limits=Limits(sync_seconds=3.0))
     bench.sync()
     bench.pass_time(60.0)
-    assert not bench.failures, "nothing waits"
+    assert not bench.stops, "nothing waits"
     bench.append(2, 2, commit_index=1)
     bench.pass_time(2.5)
     bench.append(3, 3, commit_index=1)
-    frames, bench.frames = bench.frames, bench.frames[:1]
+    frames, bench.unsynced = bench.unsynced, bench.unsynced[:1]
     bench.pipeline.log.append([frames[0][0]], *frames[0][1:])
     bench.pipeline.synced(bench.submitted - 1)
     bench.pass_time(2.5)
-    assert not bench.failures, "slow, and it answers"
+    assert not bench.stops, "slow, and it answers"
     bench.pass_time(1.0)
-    assert bench.failures == [
+    assert bench.stops == [
         "the disk failed: a call has not returned for 3 s (journal); nothing was confirmed after that"
     ]
 
@@ -546,9 +507,9 @@ def test_another_call_that_never_returns_ends_the_member() -> None:
     while isinstance(bench.pipeline.advance(writing), pipeline.Pause):
         pass
     bench.pass_time(4.5)
-    assert not bench.failures
+    assert not bench.stops
     bench.pass_time(1.0)
-    assert len(bench.failures) == 1
+    assert len(bench.stops) == 1
 
 
 def test_a_loop_that_stood_still_does_not_blame_the_disk() -> None:
@@ -559,7 +520,7 @@ def test_a_loop_that_stood_still_does_not_blame_the_disk() -> None:
     bench.pipeline.turn()
     bench.sync()
     bench.pass_time(5.0)
-    assert not bench.failures
+    assert not bench.stops
 
 
 def test_a_single_voter_shows_what_is_on_its_disk_alone() -> None:

@@ -45,7 +45,7 @@ def test_an_answer_to_an_earlier_life_serves_no_read() -> None:
     assert table.run(1.0, lambda: bool(table.held))
     late = table.held[0]
     table.break_links(one)
-    node.core = None
+    node.pipeline = None
     assert table.execute(leader.node_id, 50, register("ann")).ok
     node.boot()
     table.heal()
@@ -80,8 +80,8 @@ def test_a_deposed_leader_answers_no_read(guarded: bool) -> None:
     assert old.guard.leading, "the moment that matters: two believe that they lead"
     old.read(1)
     node = table.nodes[old.node_id]
-    node.step()
-    node.step()
+    node.turn()
+    node.turn()
     assert (1 not in node.reads) == guarded
     assert table.execute(others[0], 50, register("ann")).ok
     table.run(3.0)
@@ -97,16 +97,16 @@ def test_a_leader_that_was_paused_answers_no_read_from_the_past() -> None:
     table = Table()
     old = table.born()
     node = table.nodes[old.node_id]
-    node.core = None  # paused: nothing reaches it and it does nothing
+    paused, node.pipeline = node.pipeline, None  # paused: nothing reaches it and it does nothing
     others = table.followers(old)
     for node_id in others:
         table.core(node_id).peer_silent(old.node_id)
     assert table.run(3.0, lambda: any(table.core(node_id).own_term_applied() for node_id in others))
     assert table.execute(others[0], 50, register("ann")).ok
-    node.core = old
+    node.pipeline = paused
     assert old.guard.leading
     old.read(1)
-    node.step()
+    node.turn()
     assert 1 not in node.reads
     assert table.run(3.0, lambda: 1 in node.reads)
     assert "ann" in old.state.accounts.users
@@ -157,12 +157,12 @@ def test_a_read_that_comes_during_a_round_waits_for_the_next() -> None:
     table.run(0.03)
     assert table.execute(leader.node_id, 50, register("ann")).ok
     leader.read(2)
-    node.step()
+    node.turn()
     first_round = list(table.held)
     table.held.clear()
     for item in first_round:
         table.deliver(item)
-    node.step()
+    node.turn()
     assert 1 in node.reads
     assert 2 not in node.reads
     table.hold = lambda _a, _b, _message: False
@@ -211,10 +211,10 @@ def test_proofs_of_another_round_or_term_prove_nothing() -> None:
         (one, m.ReadProof(term, number)),
     ):
         leader.receive(peer_id, proof)
-    node.step()
+    node.turn()
     assert 1 not in node.reads
     leader.receive(two, m.ReadProof(term, number))
-    node.step()
+    node.turn()
     assert 1 in node.reads
 
 

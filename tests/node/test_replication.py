@@ -20,16 +20,10 @@ from deskraft.node.raft import proposals as requests_module
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import Entry, RaftLog
+from deskraft.node.storage import snapshot_files, wal
 from deskraft.statemachine.commands import encode_batch
-from deskraft.statemachine.state import State, restore
-from scripts.tools.members.harness import (
-    EPOCH_MS,
-    HarnessNode,
-    Table,
-    envelope,
-    real_clock_afterwards,
-    register,
-)
+from scripts.tools.members.harness import HarnessNode, Table, envelope, real_clock_afterwards, register
+from scripts.tools.members.virtual import EPOCH_MS
 
 __all__ = ["real_clock_afterwards"]
 
@@ -43,7 +37,7 @@ def propose(table: Table, leader: Core, *payloads: bytes) -> None:
     for payload in payloads:
         leader.guard.engine.propose(payload)
     leader.guard.engine.tick()
-    table.nodes[leader.node_id].flush()
+    table.nodes[leader.node_id].drain()
 
 
 # F1: an acknowledgement counts only in the term that it was given in.
@@ -75,7 +69,7 @@ def test_an_old_acknowledgement_does_not_commit(guarded: bool) -> None:
     node = table.nodes["n1"]
     for number in range(3):
         assert node.execute(100 + number, register(f"ann{number}"))
-        node.step()
+        node.turn()
         table.flow()
     before = leader.guard.commit_index
     for a, b, message in old_answers:
@@ -401,21 +395,14 @@ def test_a_divergent_follower_catches_up_under_load(guarded: bool) -> None:
 
 
 def snapshot_into(table: Table, node_id: str, leader: Core) -> None:
-    """What the driver does with a fetched snapshot: state, journal and core anew."""
-    node = table.nodes[node_id]
-    old = node.alive
-    index = leader.applied_index
-    previous, last = leader.journal.entry_at(index - 1), leader.journal.entry_at(index)
-    state: State = restore(leader.state.freeze().chunks())
-    node.flush()
-    node.frames = [old.journal.reset_frame(previous, last)]
-    node.core = table.make_core(
-        node_id,
-        RaftLog.rebased(old.journal, previous, last, leader.journal.membership_at(index)),
-        state,
-        (previous, last),
-    )
-    node.core.inherit(old)
+    """Hand the leader's snapshot to a member, past the network."""
+    node, source = table.nodes[node_id], table.nodes[leader.node_id]
+    source.snapshot()
+    name = snapshot_files.snapshot_name(leader.applied_index)
+    data = source.disk.read(name)
+    node.receive(leader.node_id, m.SnapshotOffer(leader.guard.term, name, leader.applied_index, len(data)))
+    node.receive(leader.node_id, m.SnapshotChunk(name, 0, data))
+    assert node.installs == 1
 
 
 def test_a_follower_behind_the_log_needs_a_snapshot_and_costs_little_meanwhile() -> None:
@@ -466,7 +453,7 @@ def test_a_leader_forgets_who_needs_a_snapshot_when_it_stops_leading() -> None:
 
 def test_entries_at_the_batch_limit_travel_whole() -> None:
     """H12: as many of the largest commands as are queued; no entry ever takes the library's chunked path or a message over the limit."""
-    table = Table()
+    table = Table(segment_bytes=wal.SEGMENT_BYTES)
     leader = table.born()
     away = table.followers(leader)[0]
     table.isolate(away)

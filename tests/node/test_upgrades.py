@@ -89,7 +89,7 @@ async def test_the_version_rises_when_the_last_member_can_follow(
 
 
 def test_a_held_version_does_not_rise() -> None:
-    table = Table()
+    table = Table(version=1)
     for core in table.cores():
         core.program, core.state.versions = NEW, NEW.versions
     table.break_links("n1")
@@ -113,7 +113,7 @@ def test_a_held_version_does_not_rise() -> None:
 
 def test_who_comes_back_too_late_is_told_by_the_others() -> None:
     """The refusal can be believed, for only an applied entry raises the version: the member stops before it has said anything."""
-    table = Table()
+    table = Table(version=1)
     leader = table.elect()
     late = next(core for core in table.cores() if core is not leader)
     for core in table.cores():

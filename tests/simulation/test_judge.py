@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.storage.erasure import Forgetting
-from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.members.virtual import ViolationError
+from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import World
 

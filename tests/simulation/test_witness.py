@@ -11,8 +11,8 @@ from deskraft.statemachine.records import Booking
 from deskraft.statemachine.store.bookings import BookingStore
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.judge import Judge
-from scripts.tools.simulator.member import ViolationError
 from scripts.tools.simulator.workloads.readers import Readers
 from scripts.tools.simulator.world import Settings, World
 

@@ -25,7 +25,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import ConfigurationAt, birth
-from deskraft.node.storage import data_directory, snapshot_files
+from deskraft.node.storage import data_directory, snapshot_files, wal
 from deskraft.node.storage.disk import Disk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotReceiver, SnapshotWriter
 from deskraft.node.storage.wal import SegmentedLog
@@ -33,7 +33,8 @@ from deskraft.statemachine.accounts import registration, users
 from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS, OpenSession, encode_batch
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store import idempotency
-from scripts.tools.members.harness import EPOCH_MS, Table, register
+from scripts.tools.members.harness import Table, register
+from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.model.builders import MONTH_MS, World
 from scripts.tools.planted_defects import worlds
 from scripts.tools.planted_defects.registry import DamageError
@@ -214,7 +215,7 @@ def a_journal_without_its_snapshot_stops(guarded: bool, _patch: pytest.MonkeyPat
 
 def no_entry_is_cut_in_pieces(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
     """An entry over the library's default batch size, which its chunked path would break."""
-    table = Table()
+    table = Table(segment_bytes=wal.SEGMENT_BYTES)
     leader = table.born()
     if not guarded:
         for core in table.cores():

@@ -54,7 +54,7 @@ def one_change_at_a_time(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     table.isolate("n1", "n2")
     for number, member_id in enumerate(("n5", "n4")):
         leader.change(number, Change("remove", member_id))
-        table.nodes["n1"].step()
+        table.nodes["n1"].turn()
     table.run(0.3)
     table.run(3.0, lambda: any(table.core(node_id).own_term_applied() for node_id in rest))
     _one_history(table)
@@ -68,7 +68,7 @@ def a_fresh_leader_changes_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> 
         patch.setattr(Core, "own_term_applied", lambda self: self.guard.leading)
     table.isolate("n1")
     first.change(1, Change("remove", "n2"))  # in its log alone: n1, n3 and n4 would be the voters
-    table.nodes["n1"].step()
+    table.nodes["n1"].turn()
     table.hold = lambda a, b, message: (a, b) == ("n2", "n4") and isinstance(message, m.AppendEntries)
     _only_may_lead(table, "n2")
     table.run(3.0, lambda: table.core("n2").guard.leading)
@@ -87,7 +87,7 @@ def a_fresh_leader_changes_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> 
 def a_learner_does_not_count(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """A leader that has lost the other voters writes with two learners at its side."""
     table = Table(3)
-    table.tending = True
+    table.maintains_links = True
     leader = table.born("n1")
     for node_id in ("n4", "n5"):
         table.change("n1", Change("add", node_id, f"{node_id}:7000", f"{node_id}:8000"))
@@ -112,7 +112,7 @@ def a_wiped_member_does_not_vote(guarded: bool, patch: pytest.MonkeyPatch) -> No
         patch.setattr(Configuration, "counts", _by_name)
         patch.setattr(Birth, "awaits", _nobody)
     table = Table(3)
-    table.tending = True
+    table.maintains_links = True
     table.born("n1")
     table.isolate("n3")
     outcome = table.execute("n1", 50, register("ann"))
@@ -135,7 +135,7 @@ def two_empty_disks_begin_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> N
     if not guarded:
         patch.setattr(Birth, "awaits", _nobody)
     table = Table(3)
-    table.tending = True
+    table.maintains_links = True
     table.born("n1")
     table.crash("n3")
     table.wipe("n3")
@@ -173,7 +173,7 @@ def a_removed_leader_does_not_lead(guarded: bool, patch: pytest.MonkeyPatch) -> 
     if not guarded:
         patch.setattr(changes_module, "_unchanged_voters", lambda old, _new: set(old.by_id))
     table = Table(3)
-    table.tending = True
+    table.maintains_links = True
     leader = table.born("n1")
     table.change("n2", Change("remove", "n1"))
     table.run(0.5)

@@ -36,6 +36,7 @@ class Conversation(Struct, frozen=True):
     links: list[Link]
     index: int
     digest: bytes
+    version: int = 1  # of the cluster
 
 
 def record() -> Conversation:
@@ -54,7 +55,7 @@ def record() -> Conversation:
     follower = table.core(FOLLOWER)
     ways = [(a, b) for a in table.ids for b in table.ids if a != b and FOLLOWER in (a, b)]
     links = [_link(table, introductions, a, b) for a, b in ways]
-    return Conversation(links, follower.applied_index, follower.state.digest)
+    return Conversation(links, follower.applied_index, follower.state.digest, table.version)
 
 
 def _link(table: Table, introductions: dict[str, Introduction], a: str, b: str) -> Link:
@@ -91,10 +92,10 @@ def heard(link: Link) -> list[m.Message]:
 
 def say_again(conversation: Conversation) -> tuple[int, bytes, list[m.Message]]:
     """A follower of this program is told all of it: where it stands in the end, and what it has said."""
-    table = Table()
-    for node_id, seat in table.nodes.items():
+    table = Table(version=conversation.version)
+    for node_id, node in table.nodes.items():
         if node_id != FOLLOWER:
-            seat.core = None  # the others speak from the record
+            node.pipeline = None  # the others speak from the record
     told = [
         (moment, link.speaker, message)
         for link in conversation.links

@@ -49,7 +49,7 @@ def running_cluster(play: Play, count: int, leader: str) -> None:
         _submit(play, leader, scope, f"{words.KEY}setup {number}", "", command)
         for number, (scope, command) in enumerate(commands)
     ]
-    world.members[leader].turn()
+    world.nodes[leader].turn()
     if not world.run(RUN_SECONDS, lambda: all(token in world.answers for token in tokens)):
         raise ScenarioError("the cluster was not born")
     run_until(play, "all agree")
@@ -83,7 +83,7 @@ def _receive(play: Play, member: str, request: str, person: str, command: Comman
         raise ScenarioError(f"there is a {request} already")
     play.envelopes[request] = (person, command, key)
     play.requests[request] = _submit(play, member, person, key, f"s-{person}", command)
-    play.world.members[member].turn()
+    play.world.nodes[member].turn()
 
 
 @_sentence("{member} receives book {seat} {clock} as {request}[ by {person}]")
@@ -122,7 +122,7 @@ def read(play: Play, member: str, read: str) -> None:
     """A linearizable read; what it saw is kept when it is answered."""
     play.reads[read] = len(play.reads) + 1
     play.world.core(member).read(play.reads[read])
-    play.world.members[member].turn()
+    play.world.nodes[member].turn()
 
 
 @_sentence("a leader may have {number} entries in flight")
@@ -159,20 +159,20 @@ def cannot_hand_over(play: Play, member: str) -> None:
 
 def _hand_over(play: Play, core: Core) -> bool:
     accepted = core.transfer_leadership()
-    play.world.members[core.node_id].turn()
+    play.world.nodes[core.node_id].turn()
     return accepted
 
 
 @_sentence("the clock of {member} is {time} {way}")
 def skew(play: Play, member: str, time: float, way: str) -> None:
     """Its wall clock; time itself passes alike everywhere."""
-    play.world.members[member].skew_ms = round(time * 1000) * (1 if way == "ahead" else -1)
+    play.world.nodes[member].skew_ms = round(time * 1000) * (1 if way == "ahead" else -1)
 
 
 @_sentence("the clock of {member} is set right")
 def set_right(play: Play, member: str) -> None:
     """As everybody else's."""
-    play.world.members[member].skew_ms = 0
+    play.world.nodes[member].skew_ms = 0
 
 
 @_sentence("digests are compared at every {number} entries")

@@ -33,13 +33,13 @@ def does_not_lead(play: Play, member: str) -> Verdict:
 
 @_sentence("nobody leads")
 def nobody_leads(play: Play) -> Verdict:
-    cores = play.world.living()
+    cores = play.world.cores()
     return Verdict(not any(core.guard.leading for core in cores), "; ".join(map(_standing, cores)))
 
 
 @_sentence("somebody leads")
 def somebody_leads(play: Play) -> Verdict:
-    cores = play.world.living()
+    cores = play.world.cores()
     return Verdict(any(core.guard.leading for core in cores), "; ".join(map(_standing, cores)))
 
 
@@ -59,7 +59,7 @@ def in_term(play: Play, term: int, members: Sequence[str]) -> Verdict:
 @_sentence("all agree")
 def all_agree(play: Play) -> Verdict:
     """All that live: one term, one log, all of it applied, one digest."""
-    cores = play.world.living()
+    cores = play.world.cores()
     points = {
         (core.guard.term, core.applied_index, core.journal.last_index, core.state.digest) for core in cores
     }
@@ -100,7 +100,7 @@ def lack(play: Play, members: Sequence[str], request: str) -> Verdict:
 
 @_sentence("{member} has {request} on disk")
 def on_disk(play: Play, member: str, request: str) -> Verdict:
-    durable = play.world.members[member].durable_index
+    durable = play.world.nodes[member].durable_index
     places = _where(play, member, request)
     holds = any(index <= durable for index in places)
     return Verdict(
@@ -146,7 +146,8 @@ def log_is(play: Play, member: str, text: str) -> Verdict:
 
 
 def _outcome(play: Play, request: str) -> str:
-    answer = play.world.answers.get(play.requests[request])
+    token = play.requests[request]
+    answer = play.world.answers.get(token, play.world.failures.get(token))
     if answer is None:
         return "waits"
     if isinstance(answer, str):
@@ -270,13 +271,13 @@ def asks_from(play: Play, member: str, offset: int) -> Verdict:
 
 @_sentence("{member} is up")
 def is_up(play: Play, member: str) -> Verdict:
-    one = play.world.members[member]
-    return Verdict(one.core is not None, one.stopped_because or ("up" if one.core else "down"))
+    one = play.world.nodes[member]
+    return Verdict(one.core is not None, one.failed or ("up" if one.core else "down"))
 
 
 @_sentence("{member} stopped: {text}")
 def stopped(play: Play, member: str, text: str) -> Verdict:
-    why = play.world.members[member].stopped_because
+    why = play.world.nodes[member].failed
     return Verdict(text in why, f"{member} stopped: {why}" if why else f"{member} did not stop")
 
 

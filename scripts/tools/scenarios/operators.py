@@ -21,7 +21,7 @@ def ask_change(play: Play, member: str, kind: str, who: str, operation: str) -> 
     play.operations[operation] = play.submitted
     addresses = (f"{who}:7000", f"{who}:8000") if kind == "add" else ("", "")
     play.world.core(member).change(play.submitted, Change(kind, who, *addresses))  # type: ignore[arg-type]  # a blank's words
-    play.world.members[member].turn()
+    play.world.nodes[member].turn()
 
 
 @_step("{member} joins through {other:member}[ as a {learner:learner}]")
@@ -39,7 +39,7 @@ def may_lack(play: Play, number: int) -> None:
 @_step("{member} loses its disk")
 def loses_disk(play: Play, member: str) -> None:
     """A stopped member; its next start makes a new one, with another incarnation."""
-    one = play.world.members[member]
+    one = play.world.nodes[member]
     if one.core is not None:
         raise ScenarioError(f"{member} is up; crash it first")
     one.wipe()

@@ -22,8 +22,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from deskraft.node.raft.core import Core
+from scripts.tools.members.stepped_cluster import Packet
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.scenarios import words
-from scripts.tools.scenarios.member import BrokenPromiseError, Parcel
 from scripts.tools.scenarios.world import World
 
 FOLDER = Path(__file__).parent
@@ -145,7 +146,7 @@ class Play:
         self.envelopes: dict[str, tuple[str, Any, str]] = {}  # (person, command, key) of each request
         self.reads: dict[str, int] = {}
         self.operations: dict[str, int] = {}
-        self.copies: list[Parcel] = []
+        self.copies: list[Packet] = []
         self.submitted = 0
 
     def expect(self, text: str) -> Verdict:
@@ -156,11 +157,11 @@ class Play:
         """All that a reader needs to see what went wrong."""
         lines = ["", "The members now:"]
         lines += words.layout(words.rows(self.world, ALL_COLUMNS, self.world.ids))
-        for title, parcels in (("On the way", self.world.wire), ("Held back", self.world.held)):
-            if parcels:
+        for title, packets in (("On the way", self.world.wire), ("Held back", self.world.held)):
+            if packets:
                 lines.append(f"{title}:")
                 lines += [
-                    f"  {a} -> {b}  {words.message(message)}" for a, b, message in parcels[:SHOWN_EVENTS]
+                    f"  {a} -> {b}  {words.message(message)}" for a, b, message in packets[:SHOWN_EVENTS]
                 ]
         lines.append("What happened last:")
         return "\n".join(lines + [f"  {event}" for event in self.world.trace[-SHOWN_EVENTS:]])
@@ -228,7 +229,7 @@ class Scenario:
             ) from error
         except KeyError as error:
             raise ScenarioError(f"{place}\nthere is no {error}\n{play.report()}") from error
-        except (BrokenPromiseError, ValueError) as error:
+        except (ViolationError, ValueError) as error:
             raise ScenarioError(f"{place}\n{error}\n{play.report()}") from error
         return [line]
 

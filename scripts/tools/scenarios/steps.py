@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from deskraft.node import snapshot_transfer
+from scripts.tools.members.stepped_cluster import STEP_SECONDS, Packet
 from scripts.tools.scenarios import words
-from scripts.tools.scenarios.member import Parcel
 from scripts.tools.scenarios.scenario import STEPS, Play, ScenarioError
-from scripts.tools.scenarios.world import STEP_SECONDS
 
 RUN_SECONDS = 15.0  # how long `run until` tries
 CAMPAIGN_ROUNDS = 3  # whoever learns of a later term by its first pre-vote needs another one
@@ -59,7 +58,7 @@ def times_out(play: Play, member: str) -> None:
     world = play.world
     for _ in range(round(TIMEOUT_SECONDS / STEP_SECONDS)):
         world.now += STEP_SECONDS
-        world.members[member].turn()
+        world.nodes[member].turn()
         if any(map(words.matches("pre-vote requests", member, None), world.wire + world.held)):
             return
     raise ScenarioError(f"{member} never asked for pre-votes")
@@ -72,8 +71,8 @@ def campaigns(play: Play, member: str) -> None:
     for _ in range(CAMPAIGN_ROUNDS):
         times_out(play, member)
         for kind, a, b in (("pre-vote requests", member, None), ("pre-vote answers", None, member)):
-            for parcel in world.take(words.matches(kind, a, b)):
-                world.deliver(parcel)
+            for packet in world.take(words.matches(kind, a, b)):
+                world.deliver(packet)
         if any(map(words.matches("vote requests", member, None), world.wire + world.held)):
             return
     raise ScenarioError(f"{member} did not win its pre-vote")
@@ -92,9 +91,9 @@ def deliver_all(play: Play) -> None:
 def deliver(play: Play, kind: str, a: str | None, b: str | None, times: int | None) -> None:
     """Those that lie on the wire now, in order."""
     taken = _taken(play, kind, a, b)
-    for parcel in taken:
+    for packet in taken:
         for _ in range(times or 1):
-            play.world.deliver(parcel)
+            play.world.deliver(packet)
 
 
 @_sentence("deliver the newest {kind}[ from {a:member}][ to {b:member}]")
@@ -119,7 +118,7 @@ def drop(play: Play, kind: str, a: str | None, b: str | None) -> None:
     _taken(play, kind, a, b)
 
 
-def _taken(play: Play, kind: str, a: str | None, b: str | None) -> list[Parcel]:
+def _taken(play: Play, kind: str, a: str | None, b: str | None) -> list[Packet]:
     taken = play.world.take(words.matches(kind, a, b))
     if not taken:
         raise ScenarioError(f"there are no such {kind} on the way")
@@ -130,7 +129,7 @@ def _taken(play: Play, kind: str, a: str | None, b: str | None) -> list[Parcel]:
 def keep_copy(play: Play, kind: str, a: str | None, b: str | None) -> None:
     """For `deliver the copies`: what an old connection or a slow network brings once more."""
     play.copies = [
-        parcel for parcel in play.world.wire + play.world.held if words.matches(kind, a, b)(parcel)
+        packet for packet in play.world.wire + play.world.held if words.matches(kind, a, b)(packet)
     ]
     if not play.copies:
         raise ScenarioError(f"there are no such {kind} on the way")
@@ -139,8 +138,8 @@ def keep_copy(play: Play, kind: str, a: str | None, b: str | None) -> None:
 @_sentence("deliver the copies")
 def deliver_copies(play: Play) -> None:
     """Once more, or late."""
-    for parcel in play.copies:
-        play.world.deliver(parcel)
+    for packet in play.copies:
+        play.world.deliver(packet)
 
 
 @_sentence("hold {kind}[ from {a:member}][ to {b:member}]")
@@ -156,8 +155,8 @@ def release(play: Play, kind: str, a: str | None, b: str | None) -> None:
     """What was held back is on the way again; nothing is held from now on."""
     world = play.world
     rule = words.matches(kind, a, b)
-    freed = [parcel for parcel in world.held if rule(parcel)]
-    world.held = [parcel for parcel in world.held if not rule(parcel)]
+    freed = [packet for packet in world.held if rule(packet)]
+    world.held = [packet for packet in world.held if not rule(packet)]
     world.wire += freed
     world.holds.clear()
 
@@ -219,16 +218,16 @@ def restart(play: Play, those: Sequence[str]) -> None:
 @_sentence("freeze {member}")
 def freeze(play: Play, member: str) -> None:
     """The process stands still; its connections stay, and what arrives waits."""
-    play.world.members[member].frozen = True
+    play.world.nodes[member].frozen = True
 
 
 @_sentence("thaw {member}")
 def thaw(play: Play, member: str) -> None:
     """It goes on where it was, and what waited arrives."""
     world = play.world
-    world.members[member].frozen = False
-    world.wire += [parcel for parcel in world.held if parcel.receiver == member]
-    world.held = [parcel for parcel in world.held if parcel.receiver != member]
+    world.nodes[member].frozen = False
+    world.wire += [packet for packet in world.held if packet.receiver == member]
+    world.held = [packet for packet in world.held if packet.receiver != member]
 
 
 # Disks.
@@ -237,33 +236,33 @@ def thaw(play: Play, member: str) -> None:
 @_sentence("the disk of {member} waits")
 def disk_waits(play: Play, member: str) -> None:
     """From now on nothing gets onto it before `sync`, so nothing that rests on it leaves."""
-    play.world.members[member].disk_waits = True
+    play.world.nodes[member].disk_waits = True
 
 
 @_sentence("sync {member}")
 def sync(play: Play, member: str) -> None:
     """What was decided so far is durable now, and what rested on it leaves."""
-    play.world.members[member].sync()
+    play.world.nodes[member].sync()
 
 
 @_sentence("sync {member} and crash it before anything leaves")
 def sync_and_crash(play: Play, member: str) -> None:
     """The smallest gap there is: durable, and nobody was told."""
-    play.world.members[member].write()
+    play.world.nodes[member].write()
     play.world.crash(member)
 
 
 @_sentence("the disk of {member} works again")
 def disk_works(play: Play, member: str) -> None:
     """What waited becomes durable, and leaves."""
-    play.world.members[member].disk_waits = False
-    play.world.members[member].turn()
+    play.world.nodes[member].disk_waits = False
+    play.world.nodes[member].turn()
 
 
 @_sentence("{member} takes a snapshot")
 def snapshot(play: Play, member: str) -> None:
     """Of everything applied; the log before it is forgotten."""
-    play.world.members[member].snapshot()
+    play.world.nodes[member].snapshot()
 
 
 @_sentence("snapshots travel in pieces of {size:number} bytes")

@@ -9,7 +9,8 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.log import NO_OP, Entry
 from deskraft.node.raft.membership import Configuration, decode_entry
 from deskraft.statemachine.commands import decode_batch, decode_envelope
-from scripts.tools.scenarios.member import Member, Parcel
+from scripts.tools.members.stepped_cluster import Packet
+from scripts.tools.scenarios.member import Member
 from scripts.tools.scenarios.world import World
 
 
@@ -43,11 +44,11 @@ KINDS: dict[str, Callable[[m.Message], bool]] = {
 KEY = "key of "  # before the name of the request that first used it
 
 
-def matches(kind: str, sender: str | None, receiver: str | None) -> Callable[[Parcel], bool]:
+def matches(kind: str, sender: str | None, receiver: str | None) -> Callable[[Packet], bool]:
     """Which messages a step means."""
     belongs = KINDS[kind]
-    return lambda parcel: (
-        sender in (None, parcel.sender) and receiver in (None, parcel.receiver) and belongs(parcel.message)
+    return lambda packet: (
+        sender in (None, packet.sender) and receiver in (None, packet.receiver) and belongs(packet.message)
     )
 
 
@@ -122,7 +123,7 @@ def _living(cell: Callable[[Member, Core], object]) -> Callable[[Member], str]:
 
 def _role(member: Member) -> str:
     if member.core is None:
-        return "stopped" if member.stopped_because else "down"
+        return "stopped" if member.failed else "down"
     return "frozen" if member.frozen else member.core.role
 
 
@@ -144,7 +145,7 @@ def rows(world: World, columns: Sequence[str], node_ids: Sequence[str]) -> list[
     """A table as it is now, its header first."""
     return [
         list(columns),
-        *([COLUMNS[column](world.members[node_id]) for column in columns] for node_id in node_ids),
+        *([COLUMNS[column](world.nodes[node_id]) for column in columns] for node_id in node_ids),
     ]
 
 

@@ -30,8 +30,9 @@ from deskraft.statemachine.commands.accounts import EraseAccount
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELLS_PER_DAY, Booking
 from deskraft.statemachine.state import State
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import archive_points
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, FIRST_DAY, Operation
 

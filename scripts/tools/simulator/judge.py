@@ -14,8 +14,9 @@ from deskraft.node.storage.wal import scan_journal
 from deskraft.statemachine.commands import decode_batch
 from deskraft.statemachine.records import Booking
 from deskraft.statemachine.state import State
+from scripts.tools.members.virtual import EPOCH_MS, ViolationError
 from scripts.tools.model.derived import differences
-from scripts.tools.simulator.member import EPOCH_MS, SimNode, ViolationError
+from scripts.tools.simulator.member import SimNode
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.clients import Operation

@@ -23,14 +23,14 @@ from deskraft.node.raft.admission import NoPlaceError
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
-from deskraft.node.raft.membership import Change, ConfigurationAt, birth
+from deskraft.node.raft.membership import Change, ConfigurationAt
 from deskraft.node.snapshot_transfer import SnapshotFetcher
-from deskraft.node.storage import data_directory
 from deskraft.node.storage.group_commit import GROUP_BYTES, GroupCommit, Piece
 from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.wal import SEGMENT_BYTES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.state import State
+from scripts.tools.members.virtual import ViolationError, VirtualMember, initial_configuration
 from scripts.tools.simulator.disk import SimDisk, SimulatedCrashError
 
 if TYPE_CHECKING:
@@ -38,43 +38,33 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-EPOCH_MS = 1_800_000_000_000
 TICK_SECONDS = 0.06
 SPOILED_MS = 1  # when a user was made, by a member whose memory is bad
 RESTART_SECONDS = 0.2  # after a death at a failpoint
 
 
-class ViolationError(AssertionError):
-    """A promise was broken."""
-
-
-class SimNode:
-    """One member: a `node.pipeline.Port`."""
+class SimNode(VirtualMember):
+    """A member whose I/O takes random time and may fail."""
 
     def __init__(self, world: World, node_id: str) -> None:
+        super().__init__(node_id, SimDisk(world.rng, world.failpoints), world.clock)
         self.world = world
-        self.node_id = node_id
-        self.disk = SimDisk(world.rng, world.failpoints)
-        self.pipeline: Pipeline | None = None
         self.boots = 0
         self.paused_until = 0.0
         self.next_turn_takes = 0.0  # seconds, when something holds the event loop up
         self.held_until = 0.0  # threads go on meanwhile, unlike in a pause
         self._late = 0.0  # what leaves in a turn that takes long leaves at its end
         self._turned_at = -TICK_SECONDS
-        self.skew_ms = 0
         self.clock_set_at = 0.0  # when a wrong clock was last set right
         self.slow_until = 0.0
         self.low_at = float("-inf")  # its last turn with a disk that lacked room
         self.hangs = False  # the disk answers no more, until the member is started again
         self.loses_calls = False  # only calls beside the journal's do not return
         self.stuck = False  # a call to it has not returned that would have by now
-        self.ungated = False  # planted defect: effects leave before what they rest on is durable
         self.stopped_because: str | None = None
         self.no_place = False  # it stopped because the cluster has no place for it any more
         self.never_started = True
         self.had_identity = False  # a machine may die before its first start has given it one
-        self.wants_vote = True
         self.joined_by: ConfigurationAt | None = None  # what a member that joins a living cluster was told
         self.changes: dict[int, Callable[[Changed], None]] = {}
         self._links_checked_at = -1
@@ -97,10 +87,6 @@ class SimNode:
         return self.pipeline is not None
 
     @property
-    def core(self) -> Core | None:
-        return None if self.pipeline is None else self.pipeline.core
-
-    @property
     def fetcher(self) -> SnapshotFetcher:
         assert self.pipeline is not None
         return self.pipeline.fetcher
@@ -120,28 +106,17 @@ class SimNode:
             self.stopped(str(error), error)
 
     def _start(self) -> None:
-        addresses = {id_: (f"{id_}:7000", f"{id_}:8000") for id_ in self.world.born_ids}
-        self.identity = data_directory.read_identity(
-            self.disk,
-            "desks",
-            self.node_id,
-            self.joined_by or ConfigurationAt(0, birth(addresses)),
-            lambda: f"{self.node_id}.{self.boots}",
-        )
+        configuration = self.joined_by or initial_configuration(self.world.born_ids)
+        self.read_identity(configuration, f"{self.node_id}.{self.boots}")
         self.had_identity = True
         self.program = self.world.upgrades.program_of(self)
-        opened = data_directory.open_storage(
-            self.disk, self.identity, self.world.settings.segment_bytes, versions=self.program.versions
-        )
-        self.log = opened.log
-        self.durable_index = opened.journal.last_index
-        self._submitted = 0
+        opened = self.open_storage(self.world.settings.segment_bytes)
         self._unsynced: deque[tuple[int, int]] = deque()  # frames: number, highest index
         group_bytes = GROUP_BYTES * self.world.settings.segment_bytes // SEGMENT_BYTES
         self._commits = GroupCommit(opened.log, self._synced, self._failed, self.world.clock, group_bytes)
         self._journal_busy = False
         self._piece: Piece | None = None  # what the journal's thread is about
-        self._told: deque[Callable[[], None]] = deque()  # by threads, while the loop stood still
+        self._completions: deque[Callable[[], None]] = deque()  # by threads, while the loop stood still
         self._under_way: list[Callable[[], object]] = []  # calls to the disk that have begun, on any thread
         self.results: dict[int, Callable[[Outcome | None, str], None]] = {}
         self.reads: dict[int, Callable[[State, int], None]] = {}
@@ -209,23 +184,19 @@ class SimNode:
 
     def _on_loop(self, action: Callable[[], None]) -> None:
         """What a thread has to tell, as soon as the loop has time for it, in order: a pause may be lifted while something still waits for its end."""
-        if self._told or self.world.now < self.paused_until:
-            self._told.append(action)
-            self._later(0.0, self._hear)
+        if self._completions or self.world.now < self.paused_until:
+            self._completions.append(action)
+            self._later(0.0, self._run_completions)
         else:
             action()
 
-    def _hear(self) -> None:
-        while self._told and self.pipeline is not None:
-            self._told.popleft()()
+    def _run_completions(self) -> None:
+        while self._completions and self.pipeline is not None:
+            self._completions.popleft()()
 
     def receive(self, peer_id: str, payload: bytes) -> None:
         if self.pipeline is not None:
             self.pipeline.receive(peer_id, payload)
-
-    def snapshot(self) -> None:
-        if self.pipeline is not None:
-            self.pipeline.snapshot()
 
     def crash(self, *, silent: bool = False) -> None:
         """The process dies, or (always when `silent`: then nobody is told) the machine stops.
@@ -333,22 +304,11 @@ class SimNode:
 
     # What the pipeline asks for: see `node.pipeline.Port`.
 
+    def make_rng(self) -> random.Random:
+        return random.Random(self.world.rng.getrandbits(64))
+
     def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
-        """The one place where a core is made."""
-        core = Core(
-            node_id=self.node_id,
-            incarnation=self.identity.incarnation,
-            known_index=self.identity.known_index,
-            wants_vote=self.wants_vote,
-            program=self.program,
-            journal=journal,
-            state=state,
-            applied_index=head.last_index if head else 1,
-            restored=(head.previous, head.last) if head else None,
-            monotonic=self.world.clock,
-            wall_ms=lambda: EPOCH_MS + int(self.world.clock() * 1000) + self.skew_ms,
-            rng=random.Random(self.world.rng.getrandbits(64)),
-        )
+        core = super().make_core(journal, state, head)
         sizes = self.world.settings
         if not sizes.small_limits:  # those are smaller still
             core.guard.window_bytes, journal.message_bytes = sizes.window_bytes, sizes.message_bytes
@@ -356,12 +316,12 @@ class SimNode:
         return core
 
     def submit(self, payload: bytes, max_index: int, preamble: bytes) -> int:
-        self._submitted = self._commits.submit(payload, max_index, preamble)
-        self._unsynced.append((self._submitted, max_index))
+        self.submitted = self._commits.submit(payload, max_index, preamble)
+        self._unsynced.append((self.submitted, max_index))
         if not self._journal_busy:
             # the thread takes what the turn leaves, as a rule
             self._later(0.0, self._work_journal, thread=True)
-        return self._submitted
+        return self.submitted
 
     def send(self, peer_id: str, payload: bytes) -> None:
         if self.world.life.is_spoiled(self.node_id) and isinstance(m.decode(payload), m.SnapshotOffer):
@@ -374,9 +334,6 @@ class SimNode:
             self._later(self._late, partial(self.world.send, self.node_id, peer_id, payload))
         else:
             self.world.send(self.node_id, peer_id, payload)
-
-    def flush(self) -> None:
-        pass
 
     def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         if self._late:
@@ -416,8 +373,7 @@ class SimNode:
         assert self.pipeline is not None
         if (waiting := len(self.pipeline._gate)) > self.world.settings.limits.gate_turns + 1:
             raise ViolationError(f"{self.node_id} lets {waiting} turns pile up behind its disk")
-        if self.ungated:
-            self.pipeline.synced(self._submitted)
+        super().turned(applied)
 
     @staticmethod
     def _spoil_row(state: State) -> None:
@@ -429,12 +385,8 @@ class SimNode:
     def installed(self) -> None:
         self.world.upgrades.opened(self)
         self._mutate()
-        assert self.pipeline is not None
-        self.durable_index = self.pipeline.core.journal.last_index
+        super().installed()
         self.world.installs += 1
-
-    def drop_link(self, peer_id: str, why: str) -> None:
-        raise ViolationError(f"{self.node_id} drops {peer_id}, a correct member: {why}")
 
     def note(self, message: str) -> None:
         self.world.note(f"{self.node_id} {message}")

@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft.membership import Introduction
 from deskraft.node.transport.handshake import NONCE_BYTES, Dialler, LinkError, Listener, Party
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.member import ViolationError
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World

@@ -23,8 +23,9 @@ from deskraft.statemachine.limits import MAX_HELD_EVENTS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import ERASED
 from deskraft.statemachine.state import State
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.simulator.member import SimNode
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World

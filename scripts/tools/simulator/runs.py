@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.members.virtual import ViolationError
+from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import Observer, World
 

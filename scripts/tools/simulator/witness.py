@@ -18,7 +18,7 @@ from deskraft.statemachine.state import State
 from scripts.tools.checkers.history import Answer, Ask, Book, Level, Listed, Operation, ReadSeat, ReadUser
 from scripts.tools.checkers.linearizability import check_history
 from scripts.tools.checkers.sessions import check_sessions
-from scripts.tools.simulator.member import ViolationError
+from scripts.tools.members.virtual import ViolationError
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World

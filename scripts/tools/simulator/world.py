@@ -31,10 +31,11 @@ from contextlib import contextmanager
 from typing import Protocol
 
 from deskraft.node.raft import engine
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.archive import ARCHIVES_SOON, Archives
 from scripts.tools.simulator.events import Timeline, Trace, stream
 from scripts.tools.simulator.judge import Judge
-from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import Failpoints
 from scripts.tools.simulator.nemesis.faults import Injector
 from scripts.tools.simulator.nemesis.life import Life

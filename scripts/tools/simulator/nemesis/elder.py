@@ -11,9 +11,10 @@ import random
 from typing import TYPE_CHECKING
 
 from deskraft.node.raft.membership import ENTRY_PREFIX
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.release.older import last_release
 from scripts.tools.simulator.disk import SimDisk
-from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.simulator.member import SimNode
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING
 
 from deskraft.node.errors import StorageError
 from deskraft.node.storage import data_directory
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.disk import SimDisk
-from scripts.tools.simulator.member import RESTART_SECONDS, ViolationError
+from scripts.tools.simulator.member import RESTART_SECONDS
 from scripts.tools.simulator.nemesis.faults_network import isolate
 from scripts.tools.simulator.nemesis.plan import Fault
 from scripts.tools.simulator.nemesis.upgrades import NEW

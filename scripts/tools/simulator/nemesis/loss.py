@@ -22,9 +22,9 @@ from typing import TYPE_CHECKING
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.membership import Configuration
 from deskraft.node.storage import data_directory
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.disk import SimDisk
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.member import ViolationError
 from scripts.tools.simulator.nemesis.faults_network import cut_paths
 from scripts.tools.simulator.nemesis.upgrades import NEW
 

@@ -10,8 +10,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from deskraft.statemachine.disk_pressure import grows
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.disk import ROOMY_BYTES
-from scripts.tools.simulator.member import ViolationError
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.clients import Operation

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, cast
 from deskraft.statemachine.commands import Envelope, encode_batch, encode_envelope
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import VERSION
+from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.events import Timeline, stream
-from scripts.tools.simulator.member import EPOCH_MS
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation, preparations
 from scripts.tools.simulator.workloads.product import Product

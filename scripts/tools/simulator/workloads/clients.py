@@ -30,8 +30,9 @@ from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import needed
 from scripts.tools.checkers.history import Ask, Book, Cancel, ReadSeat, ReadUser
+from scripts.tools.members.virtual import EPOCH_MS, ViolationError
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.member import EPOCH_MS, SimNode, ViolationError
+from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.settings import Settings
 
 if TYPE_CHECKING:

@@ -64,7 +64,7 @@ from deskraft.statemachine.records.spaces import (
 )
 from deskraft.statemachine.spaces import affected_by_revision, affected_by_seat, rules_of, token_of
 from deskraft.statemachine.state import State
-from scripts.tools.simulator.member import EPOCH_MS
+from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.workloads.clients import FIRST_DAY
 
 ANNEX, CORNER = "annex", "corner"  # what everybody wants; and what begins so soon that one can check in

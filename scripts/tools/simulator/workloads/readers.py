@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING
 from deskraft.api.events.hub import first_message
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition, LoggedEvent
 from deskraft.statemachine.events.accounts import AccountErased
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.member import SimNode, ViolationError
+from scripts.tools.simulator.member import SimNode
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
