@@ -1,6 +1,6 @@
-"""What operators and their machines ask a node about itself. Answered from the node alone.
+"""Health and status endpoints. Answered from the node alone.
 
-Who the members are, who leads and whether the node can serve is for anybody. How busy it is and what happened to it tells an attacker where to push:
+Who the members are, who leads and whether the node can serve is for anybody. How busy it is and what happened to it shows an attacker where to push:
 that is for programs on the same machine, for administrators, and, with `metrics` in cluster.yml, for whoever reaches that address.
 """
 

@@ -80,7 +80,7 @@ class Client(
         )
 
     async def auth_options(self) -> AuthOptions:
-        """Who may make an account here, and how."""
+        """The registration policy."""
         return await self._read("/api/v1/auth/options", AuthOptions)
 
     async def ask_for_invitation(self, address: str, language: str = "en", *, key: str | None = None) -> None:
@@ -126,7 +126,7 @@ class Client(
         self._forget()
 
     async def me(self) -> Me:
-        """Who is logged in."""
+        """The logged-in user."""
         return await self._read("/api/v1/me", Me, signed=True)
 
     @property
@@ -141,7 +141,7 @@ class Client(
 
     @property
     def webhooks(self) -> Webhooks:
-        """Where events are delivered to, for administrators."""
+        """Event sinks, for administrators."""
         return Webhooks(self)
 
     @property

@@ -235,7 +235,7 @@ class NodeSelection:
         server = self._servers.get(url)
         return server is not None and server.met
 
-    def strangers(self) -> list[str]:
+    def foreign_urls(self) -> list[str]:
         """Discovered servers that have not confirmed their member id. They get no token."""
         return [url for url, server in self._servers.items() if not server.met]
 

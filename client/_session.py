@@ -50,7 +50,7 @@ def new_key() -> str:
 
 
 class BaseClient:
-    """What all groups of calls share. See `AsyncClient` for the whole."""
+    """The base of all groups of calls. See `AsyncClient` for the whole."""
 
     def __init__(
         self,
@@ -124,7 +124,7 @@ class BaseClient:
         return self._last_receipt
 
     def member_urls(self, cluster: Cluster) -> dict[str, str]:
-        """Where each member is asked, by its id: never by less than HTTPS when the given servers are reached by it."""
+        """The URL of each member, by id: never by less than HTTPS when the given servers are reached by it."""
         return {member.id: self._servers.member_url(member.url or member.api) for member in cluster.members}
 
     async def cluster_as_seen_by(
@@ -213,7 +213,7 @@ class BaseClient:
         """One signed GET whose answer is no JSON document: its bytes."""
         return (await self._decided(Call("GET", path, query), signed=True)).body
 
-    async def tell(
+    async def send_no_content(
         self,
         method: str,
         path: str,
@@ -276,7 +276,7 @@ class BaseClient:
 
     async def step_up(self, code: str) -> None:
         """Show a code of an authenticator app or a recovery code, after the refusal "step-up-needed". Raises Refused: "wrong-factor"."""
-        await self.tell("POST", "/api/v1/auth/step-up", {"code": code}, key=new_key())
+        await self.send_no_content("POST", "/api/v1/auth/step-up", {"code": code}, key=new_key())
         self._step_ups += 1
 
     async def _with_step_up(self, attempt: Callable[[], Awaitable[Answer]]) -> Answer:

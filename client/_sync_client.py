@@ -118,7 +118,7 @@ class Client(Blocking):
 
     @property
     def webhooks(self) -> BlockingWebhooks:
-        """Where events are delivered to, for administrators."""
+        """Event sinks, for administrators."""
         return BlockingWebhooks(self._client.webhooks, self._run)
 
     @property

@@ -50,7 +50,7 @@ _problem_decoder = msgspec.json.Decoder(Problem)
 
 
 class Call(Struct, frozen=True):
-    """What to ask. `key` makes a write happen once; a call without one must be harmless to repeat."""
+    """An HTTP request. `key` makes a write happen once; a call without one must be harmless to repeat."""
 
     method: str
     path: str

@@ -61,20 +61,20 @@ class People:
     async def change_password(self, old: str, new: str, *, key: str | None = None) -> None:
         """Another password; the other sessions end. Raises Refused: "wrong-password", "weak-password"."""
         body = {"old_password": old, "new_password": new}
-        await self._client.tell("POST", f"{_ME}/password", body, key=key)
+        await self._client.send_no_content("POST", f"{_ME}/password", body, key=key)
 
     async def log_out_everywhere(self) -> None:
         """End all sessions, this one too."""
-        await self._client.tell("POST", "/api/v1/auth/logout-everywhere", None)
+        await self._client.send_no_content("POST", "/api/v1/auth/logout-everywhere", None)
         self._client.forget_session()
 
     async def sessions(self) -> list[LogIn]:
-        """Where one is logged in, oldest first."""
+        """The user's sessions, oldest first."""
         return (await self._client.send("GET", f"{_ME}/sessions", None, accounts.SessionsView)).items
 
     async def end_session(self, session_id: str) -> None:
         """End one of one's own sessions. Raises Refused: "session-not-found"."""
-        await self._client.tell("DELETE", f"{_ME}/sessions/{quote(session_id, safe='')}", None)
+        await self._client.send_no_content("DELETE", f"{_ME}/sessions/{quote(session_id, safe='')}", None)
 
     async def notifications(self) -> Notifications:
         """The caller's email notification settings."""
@@ -134,7 +134,9 @@ class People:
 
     async def revoke_token(self, token_id: str, *, key: str | None = None) -> None:
         """End an access token, on every node at once. Raises Refused: "token-not-found"."""
-        await self._client.tell("DELETE", f"{_ME}/tokens/{quote(token_id, safe='')}", None, key=key)
+        await self._client.send_no_content(
+            "DELETE", f"{_ME}/tokens/{quote(token_id, safe='')}", None, key=key
+        )
 
     async def favourites(self) -> list[Favourite]:
         """The seats that one likes, the dearest first."""
@@ -143,15 +145,15 @@ class People:
     async def set_favourites(self, seats: Sequence[tuple[str, str]], *, key: str | None = None) -> None:
         """Say which seats one likes, each as (space, seat), and no others. Raises Refused: "unknown-space", "unknown-seat"."""
         body = {"seats": [{"space_id": space_id, "seat_id": seat_id} for space_id, seat_id in seats]}
-        await self._client.tell("PUT", f"{_ME}/favourites", body, key=key)
+        await self._client.send_no_content("PUT", f"{_ME}/favourites", body, key=key)
 
     async def deputies(self) -> Deputies:
-        """Who may book for one, and for whom one may."""
+        """The user's delegations, in both directions."""
         return await self._client.send("GET", f"{_ME}/deputies", None, Deputies)
 
     async def set_deputies(self, logins: Sequence[str], *, key: str | None = None) -> None:
         """Say who may book for one, and nobody else. Raises Refused: "user-not-found"."""
-        await self._client.tell("PUT", f"{_ME}/deputies", {"logins": list(logins)}, key=key)
+        await self._client.send_no_content("PUT", f"{_ME}/deputies", {"logins": list(logins)}, key=key)
 
     async def colleagues(self) -> Colleagues:
         """The colleagues whom the caller follows, and the caller's followers."""
@@ -162,18 +164,18 @@ class People:
 
         Raises Refused: "user-not-found", "too-many-notifications", and "not-yet" while the cluster is being upgraded.
         """
-        await self._client.tell("PUT", f"{_ME}/colleagues", {"logins": list(logins)}, key=key)
+        await self._client.send_no_content("PUT", f"{_ME}/colleagues", {"logins": list(logins)}, key=key)
 
     async def visibility(self) -> str:
-        """Who sees where one sits, besides staff: "nobody", "groups" or "everybody"."""
+        """The visibility of the user's seat to others than staff: "nobody", "groups" or "everybody"."""
         return (await self._client.send("GET", f"{_ME}/visibility", None, bookings.VisibilityView)).shown_to
 
     async def set_visibility(self, shown_to: str, *, key: str | None = None) -> None:
         """Say who sees it. Raises Refused: "not-yet" while the cluster is being upgraded."""
-        await self._client.tell("PUT", f"{_ME}/visibility", {"shown_to": shown_to}, key=key)
+        await self._client.send_no_content("PUT", f"{_ME}/visibility", {"shown_to": shown_to}, key=key)
 
     async def export(self) -> Export:
-        """All that the cluster keeps of oneself, all its parts together."""
+        """The complete export of the user's data."""
         whole = await self._client.send("GET", f"{_ME}/export", None, Export)
         bookings, series, cursor = list(whole.bookings), list(whole.series), whole.next
         while cursor is not None:
@@ -186,7 +188,7 @@ class People:
 
     async def erase(self, password: str, *, key: str | None = None) -> None:
         """Erase one's own account. It cannot be undone. Raises Refused: "wrong-password", "last-administrator"."""
-        await self._client.tell("DELETE", _ME, {"password": password}, key=key)
+        await self._client.send_no_content("DELETE", _ME, {"password": password}, key=key)
         self._client.forget_session()
 
     async def users(self, *, search: str = "", role: str = "", blocked: str = "") -> AsyncIterator[Profile]:
@@ -238,11 +240,11 @@ class People:
 
     async def end_all_sessions(self, *, tokens: bool = False, key: str | None = None) -> None:
         """End every session but this one; with `tokens`, all access tokens and links for a new password too."""
-        await self._client.tell("POST", "/api/v1/admin/end-sessions", {"tokens": tokens}, key=key)
+        await self._client.send_no_content("POST", "/api/v1/admin/end-sessions", {"tokens": tokens}, key=key)
 
     async def delete(self, user_id: str, *, key: str | None = None) -> None:
         """Erase another user's account. It cannot be undone."""
-        await self._client.tell("DELETE", f"{_USERS}/{quote(user_id, safe='')}", None, key=key)
+        await self._client.send_no_content("DELETE", f"{_USERS}/{quote(user_id, safe='')}", None, key=key)
 
     async def promote(self, user_id: str) -> None:
         """Make a user an administrator."""
@@ -255,7 +257,7 @@ class People:
     async def set_staff(self, user_id: str, space_ids: Sequence[str], *, key: str | None = None) -> None:
         """Say whose front desk a user tends from now on: these spaces' and no others'. Raises Refused: "unknown-space", "person-blocked"."""
         path = f"{_USERS}/{quote(user_id, safe='')}/staff"
-        await self._client.tell("POST", path, {"staff_of": list(space_ids)}, key=key)
+        await self._client.send_no_content("POST", path, {"staff_of": list(space_ids)}, key=key)
 
     async def set_limits(self, user_id: str, limits: OwnLimits, *, key: str | None = None) -> None:
         """Give a user these limits of their own, and no others; `OwnLimits()`: those that others have. Raises Refused: "unknown-space"."""
@@ -263,7 +265,9 @@ class People:
         policies = [
             {"space_id": each.space_id, "policy": policy_body(each.policy)} for each in limits.policies
         ]
-        await self._client.tell("POST", path, {"policies": policies, "barred": limits.barred}, key=key)
+        await self._client.send_no_content(
+            "POST", path, {"policies": policies, "barred": limits.barred}, key=key
+        )
 
     async def reset_password(self, user_id: str, *, key: str | None = None) -> str:
         """The one-time password that the user has now."""
@@ -299,16 +303,18 @@ class People:
 
     async def withdraw_invitation(self, invitation_id: str, *, key: str | None = None) -> None:
         """Withdraw an invitation. Raises Refused: "invitation-not-found"."""
-        await self._client.tell("DELETE", f"{_INVITATIONS}/{quote(invitation_id, safe='')}", None, key=key)
+        await self._client.send_no_content(
+            "DELETE", f"{_INVITATIONS}/{quote(invitation_id, safe='')}", None, key=key
+        )
 
     async def audit_page(self, *, limit: int = 50, subject: str = "", cursor: str = "") -> AuditPage:
-        """What administrators did, newest first."""
+        """The audit log, newest first."""
         given = {"limit": str(limit), "subject": subject, "cursor": cursor}
         query = {name: value for name, value in given.items() if value}
         return await self._client.send("GET", _AUDIT, None, AuditPage, query=query)
 
     async def export_audit(self, *, after: int = 0) -> AsyncIterator[AuditRecord]:
-        """All that is kept of what administrators did, oldest first; `after` is the number of the last record that one has."""
+        """The whole retained audit log, oldest first; `after` is the number of the last record that one has."""
         while lines := await self._client.fetch(f"{_AUDIT}/export", {"after": str(after)}):
             try:
                 records = _records.decode_lines(lines)
@@ -319,7 +325,7 @@ class People:
             after = records[-1].number
 
     async def _act(self, user_id: str, name: str) -> None:
-        await self._client.tell("POST", f"{_USERS}/{quote(user_id, safe='')}/{name}", None)
+        await self._client.send_no_content("POST", f"{_USERS}/{quote(user_id, safe='')}/{name}", None)
 
 
 class BlockingPeople(Blocking):

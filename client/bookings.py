@@ -33,7 +33,7 @@ from deskraft.client.models import (
 
 
 class Bookings(BaseClient):
-    """What a logged-in person does with seats."""
+    """Booking calls of a logged-in user."""
 
     async def book(
         self,
@@ -211,11 +211,11 @@ class Bookings(BaseClient):
         return await self._write("/api/v1/waitlist", body, Waiting, key=key, signed=True)
 
     async def waitings(self) -> list[Waiting]:
-        """What one waits for, and what one got by waiting until it begins."""
+        """The user's waitlist entries, including promoted ones until they begin."""
         return (await self._read("/api/v1/waitlist", Waitings, signed=True)).items
 
     async def waiting(self, waiting_id: str) -> Waiting:
-        """One of them, also after it has ended. Raises Refused with status 404."""
+        """One waitlist entry, also after it has ended. Raises Refused with status 404."""
         return await self._read(f"/api/v1/waitlist/{quote(waiting_id, safe='')}", Waiting, signed=True)
 
     async def leave_waitlist(self, waiting_id: str, *, key: str | None = None) -> None:
@@ -233,7 +233,7 @@ class Bookings(BaseClient):
         return await self._write(path, {"grace_minutes": minutes}, CheckInRule, key=key, signed=True)
 
     async def steps(self, booking_id: str) -> list[Step]:
-        """What has become of a booking, oldest first."""
+        """The history of a booking, oldest first."""
         return (await self._read(f"{_booking_path(booking_id)}/history", Steps, signed=True)).items
 
     async def booking(self, booking_id: str) -> Booking:

@@ -31,7 +31,7 @@ BACKUP_IDLE_SECONDS = 30.0  # without a byte; the whole may take as long as it t
 
 
 class Membership(BaseClient):
-    """What operators ask of the cluster."""
+    """Cluster administration."""
 
     async def cluster(self) -> Cluster:
         """The cluster as the first node that answers sees it; administrators get more detail (see `Member` and `Cluster`)."""
@@ -121,7 +121,7 @@ class Membership(BaseClient):
         return decoded(await self._asked_of(server, "/api/v1/cluster/reload", key), Reloaded)
 
     async def _asked_of(self, server: str, path: str, key: str | None) -> Answer:
-        """What one node has done for itself."""
+        """The result of an operation on one node."""
         key = key or self.make_key()
 
         async def attempt() -> Answer:
@@ -163,7 +163,7 @@ class Membership(BaseClient):
         return decoded(await self._get_from(server, f"/api/v1/cluster/receipts/{index}"), Receipt)
 
     async def sightings(self, server: str | None = None) -> Sightings:
-        """What one given server (or the first that answers) has seen happen to the cluster; others may have seen other things.
+        """The cluster events observed by the given server (or the first that answers); others may have seen other things.
 
         For administrators, and for programs on the same machine. Raises Refused, or NoNodeAnswers.
         """
@@ -179,7 +179,7 @@ class Membership(BaseClient):
         return decoded(answer, Sightings)
 
     async def diagnosis(self, server: str) -> Diagnosis:
-        """What one given server finds out about its machine. For administrators, and for programs on the same machine.
+        """The given server's diagnosis of its machine. For administrators, and for programs on the same machine.
 
         Raises Refused, or NoNodeAnswers. Needs no leader: then the session is shown as it is.
         """

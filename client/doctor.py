@@ -32,7 +32,7 @@ Level = Literal["fault", "warning"]
 
 
 class Node(Struct, frozen=True):
-    """What one member said, or why it said nothing. `url` is where it was asked."""
+    """One member's response, or its error. `url` is where it was asked."""
 
     url: str
     cluster: Cluster | None = None
@@ -85,7 +85,7 @@ async def _ask(client: Client, url: str) -> Node:
 
 
 def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
-    """What is to be mended, faults first."""
+    """The findings, faults first."""
     now = now or datetime.now(UTC)
     nodes = examined.nodes
     found = [*_silent(nodes), *_unheard(nodes), *_differences(nodes), *_upgrade(nodes), *_backups(nodes, now)]
@@ -119,7 +119,7 @@ def _silent(nodes: Mapping[str, Node]) -> Iterator[Finding]:
 
 
 def _unheard(nodes: Mapping[str, Node]) -> Iterator[Finding]:
-    """Who answers us, and not another member."""
+    """Members that this client reaches but another member does not."""
     for member_id, node in nodes.items():
         for member in node.cluster.members if node.cluster else ():
             other = nodes.get(member.id)
@@ -148,7 +148,7 @@ def _lagging(nodes: Mapping[str, Node]) -> Iterator[Finding]:
 
 
 def _differences(nodes: Mapping[str, Node]) -> Iterator[Finding]:
-    """What has to be the same on all members."""
+    """Compare the values that must be equal on all members."""
     reported = {member_id: node.diagnosis for member_id, node in nodes.items() if node.diagnosis is not None}
     secrets = {member_id: ",".join(each.secrets) for member_id, each in reported.items()}
     if len(set(secrets.values())) > 1:
@@ -196,7 +196,7 @@ def _backups(nodes: Mapping[str, Node], now: datetime) -> Iterator[Finding]:
 
 
 def _machine(member_id: str, reported: Diagnosis, now: datetime) -> Iterator[Finding]:
-    """What one node has measured."""
+    """Check one node's measurements."""
 
     def finding(level: Level, about: str, found: str, fix: str) -> Finding:
         return Finding(level, member_id, about, found, fix)

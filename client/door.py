@@ -10,7 +10,7 @@ from deskraft.client.models import Kiosk, KioskNow, Kiosks, QrCode, SpaceNow
 
 
 class Door(BaseClient):
-    """What is to be seen at the door, and what its staff sets up there."""
+    """Door screens and their setup by staff."""
 
     async def now(self, space_id: str) -> SpaceNow:
         """Which seats of a space are free at this moment, and until when. Raises Refused with status 404."""
@@ -46,7 +46,7 @@ class Door(BaseClient):
         await self._decided(Call("DELETE", path, key=self.make_key()), signed=True)
 
     async def kiosk(self, key: str) -> KioskNow:
-        """What a screen shows, for whoever has its key. Raises Refused with status 404."""
+        """The content of a screen, authorised by its key. Raises Refused with status 404."""
         return await self._read(f"/api/v1/kiosks/{quote(key, safe='')}", KioskNow)
 
 

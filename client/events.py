@@ -1,10 +1,10 @@
 """Cluster events as a live stream (`Client.events()`) or in pages.
 
-    async for told in client.events():
-        if isinstance(told, Reset):
+    async for event in client.events():
+        if isinstance(event, Reset):
             ...  # events are missing: read anew what is shown
         else:
-            print(told.type, told.data)
+            print(event.type, event.data)
 
 The stream survives whatever a node does: when it ends, stays silent or is cut, it goes on at another node after the last event
 that was given out. So each event is given once, in the order of the log, with none left out; only `Reset` says otherwise.
@@ -33,7 +33,8 @@ IDLE_SECONDS = 40.0  # a node says something every 15
 PATIENCE_SECONDS = 60.0
 PAGE_EVENTS = 200
 
-Told = events.CloudEventView  # docs/integrating/events.md lists the types
+FeedEvent = events.CloudEventView  # docs/integrating/events.md lists the types
+Told = FeedEvent  # its name in 0.2.0
 EventPage = events.EventsView
 
 
@@ -44,12 +45,12 @@ class Reset(Struct, frozen=True):
     reason: str
 
 
-_event_decoder = msgspec.json.Decoder(Told)
+_event_decoder = msgspec.json.Decoder(FeedEvent)
 _reset = msgspec.json.Decoder(Reset)
 
 
 class _Course:
-    """How a stream has fared since a node last said something."""
+    """The state of a stream since its last message."""
 
     def __init__(self, patience_seconds: float) -> None:
         self.patience_seconds = patience_seconds
@@ -73,7 +74,7 @@ class _Course:
 
 
 class Events(BaseClient):
-    """What has happened; a log-in adds what is one's own."""
+    """Past events; a log-in adds what is one's own."""
 
     async def events(
         self,
@@ -82,8 +83,8 @@ class Events(BaseClient):
         spaces: tuple[str, ...] = (),
         types: tuple[str, ...] = (),
         patience_seconds: float = PATIENCE_SECONDS,
-    ) -> AsyncIterator[Told | Reset]:
-        """What happens from now on, or after an event, until the caller has enough.
+    ) -> AsyncIterator[FeedEvent | Reset]:
+        """Stream events from now on, or after a given one, until the caller stops.
 
         Raises NoNodeAnswers when no node has been heard for `patience_seconds`, Unauthenticated when the session has ended.
         """
@@ -120,7 +121,7 @@ class Events(BaseClient):
         while True:
             now = time.monotonic()
             for url in self._servers.healthy(now) or self._servers.put_aside(now):
-                if url not in self._servers.strangers():
+                if url not in self._servers.foreign_urls():
                     return url
                 try:
                     await self._caller.visit(url, min(self._deadline_seconds, 2.0))
@@ -170,7 +171,7 @@ def _query(spaces: tuple[str, ...], types: tuple[str, ...]) -> dict[str, str]:
     return {name: ",".join(words) for name, words in (("space", spaces), ("type", types)) if words}
 
 
-def _read(url: str, message: ServerSentEvent) -> Told | Reset:
+def _read(url: str, message: ServerSentEvent) -> FeedEvent | Reset:
     try:
         return (_reset if message.kind == "reset" else _event_decoder).decode(message.data)
     except msgspec.DecodeError as error:

@@ -37,20 +37,22 @@ class SecondFactors(BaseClient):
 
     async def remove_factor(self, factor_id: str) -> None:
         """Remove an app or a passkey. Raises Refused: "factor-not-found", "last-factor"."""
-        await self.tell("DELETE", f"{_ME}/factors/{quote(factor_id, safe='')}", None)
+        await self.send_no_content("DELETE", f"{_ME}/factors/{quote(factor_id, safe='')}", None)
 
     async def renew_recovery_codes(self) -> list[str]:
         """New recovery codes; those before no longer work."""
         return (await self.send("POST", f"{_ME}/recovery-codes", {}, RecoveryCodesView)).recovery_codes
 
     async def factor_policy(self) -> str:
-        """Who needs a second factor: "nobody", "admins", "staff" (and administrators) or "everybody". For administrators."""
+        """The second-factor policy: "nobody", "admins", "staff" (and administrators) or "everybody". For administrators."""
         return (await self._read(_POLICY, FactorPolicyView, signed=True)).required_of
 
     async def require_factors(self, required_of: str) -> None:
         """Set that. Raises Refused: "factor-setup-needed" until one has a factor oneself."""
-        await self.tell("PUT", _POLICY, {"required_of": required_of})
+        await self.send_no_content("PUT", _POLICY, {"required_of": required_of})
 
     async def reset_factors(self, user_id: str) -> None:
         """Remove all factors of somebody else, and log them out. For administrators."""
-        await self.tell("POST", f"/api/v1/admin/users/{quote(user_id, safe='')}/reset-factors", None)
+        await self.send_no_content(
+            "POST", f"/api/v1/admin/users/{quote(user_id, safe='')}/reset-factors", None
+        )

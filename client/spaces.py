@@ -30,7 +30,7 @@ _BOOKINGS = "/api/v1/admin/reports/bookings"
 
 
 class Browsing(BaseClient):
-    """What can be looked at; no log-in is needed but for the front desk and reports."""
+    """Read calls; no log-in is needed but for the front desk and reports."""
 
     @property
     def _signs(self) -> bool:
@@ -108,7 +108,7 @@ class Browsing(BaseClient):
         return await self._read(f"/api/v1/spaces/{quote(space_id, safe='')}/checkin", CheckInRule)
 
     async def day(self, space_id: str, date: str) -> DeskDay:
-        """Who has which seat on one of the space's local days; for its staff and administrators. Raises Refused: "forbidden"."""
+        """The bookings of one local day of a space, with their users; for its staff and administrators. Raises Refused: "forbidden"."""
         return await self._read(_day_path(space_id), DeskDay, {"date": date}, signed=True)
 
     async def day_csv(self, space_id: str, date: str) -> bytes:
@@ -117,21 +117,21 @@ class Browsing(BaseClient):
         return (await self._decided(call, signed=True)).body
 
     async def requests(self, space_id: str) -> list[Request]:
-        """What waits for approval in a space, by its start; for its staff and administrators. Raises Refused: "forbidden"."""
+        """The bookings of a space that await approval, by start; for its staff and administrators. Raises Refused: "forbidden"."""
         path = f"/api/v1/spaces/{quote(space_id, safe='')}/requests"
         return (await self._read(path, Requests, signed=True)).items
 
     async def who_is_in(self, space_id: str, date: str) -> list[Who]:
-        """Who sits where on one of the space's local days, of those who let one see it."""
+        """The seats of visible colleagues on one local day of a space."""
         path = f"/api/v1/spaces/{quote(space_id, safe='')}/people"
         return (await self._read(path, WhoIsIn, {"date": date}, signed=True)).items
 
     async def person(self, login: str) -> Person:
-        """Whom a login belongs to; for staff and administrators. Raises Refused: "user-not-found", "forbidden"."""
+        """Find a user by login; for staff and administrators. Raises Refused: "user-not-found", "forbidden"."""
         return await self._read(f"/api/v1/people/{quote(login, safe='')}", Person, signed=True)
 
     async def occupancy(self, space_id: str | None, first: str, last: str, by: str = "day") -> Occupancy:
-        """How much of the open time of seats was taken from one local day through another; for administrators.
+        """Seat utilisation over an inclusive range of local days; for administrators.
 
         `by` is "day", "hour", "seat", "zone", "group", "weekday-hour", or "space", which needs no `space_id`.
         Raises Refused: "report-too-large", "forbidden".
@@ -146,7 +146,7 @@ class Browsing(BaseClient):
     async def booking_report(
         self, space_id: str | None, first: str, last: str, by: str = "day"
     ) -> BookingReport:
-        """How many booked and came from one local day through another, and how far ahead; for administrators.
+        """Bookings, attendance and lead times over an inclusive range of local days; for administrators.
 
         `by` is "day", "seat", "zone", "group", "space", or "lead": how long before. Only seats and zones need a `space_id`.
         """

@@ -106,7 +106,7 @@ class SingleSignOn(BaseClient):
             if user_id
             else f"{_MINE}/{_part(provider)}"
         )
-        await self.tell("DELETE", path, None)
+        await self.send_no_content("DELETE", path, None)
 
     async def sso_settings(self) -> SsoView:
         """The providers, who keeps a password, and who waits for approval."""
@@ -121,15 +121,15 @@ class SingleSignOn(BaseClient):
 
     async def remove_provider(self, provider: str) -> None:
         """Remove a provider with its links and sessions. Raises Refused: "provider-not-found", "last-way-in"."""
-        await self.tell("DELETE", f"{_ADMIN}/providers/{_part(provider)}", None)
+        await self.send_no_content("DELETE", f"{_ADMIN}/providers/{_part(provider)}", None)
 
     async def set_break_glass(self, logins: Sequence[str]) -> None:
         """Switch passwords off for all but these administrators; none: on again. Raises Refused: "last-way-in"."""
-        await self.tell("PUT", f"{_ADMIN}/break-glass", {"logins": list(logins)})
+        await self.send_no_content("PUT", f"{_ADMIN}/break-glass", {"logins": list(logins)})
 
     async def approve_applicant(self, applicant_id: str, login: str, *, existing: bool = False) -> None:
         """Give somebody who waits a new account, or the `existing` one of that login. Raises Refused: "login-taken", "identity-taken"."""
-        await self.tell(
+        await self.send_no_content(
             "POST",
             f"{_ADMIN}/applicants/{_part(applicant_id)}/approve",
             {"login": login, "existing": existing},
@@ -137,7 +137,7 @@ class SingleSignOn(BaseClient):
 
     async def decline_applicant(self, applicant_id: str) -> None:
         """Forget somebody who waits."""
-        await self.tell("DELETE", f"{_ADMIN}/applicants/{_part(applicant_id)}", None)
+        await self.send_no_content("DELETE", f"{_ADMIN}/applicants/{_part(applicant_id)}", None)
 
 
 def _part(text: str) -> str:

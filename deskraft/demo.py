@@ -182,11 +182,9 @@ class Record:
                 2,
             )
         if not self.nodes:
-            strangers = [node_id for node_id in wanted if (self._data_dir / node_id).exists()]
-            if strangers:
-                raise LaunchError(
-                    f"{self._data_dir / strangers[0]} was not made by this demo; move it away", 2
-                )
+            foreign = [node_id for node_id in wanted if (self._data_dir / node_id).exists()]
+            if foreign:
+                raise LaunchError(f"{self._data_dir / foreign[0]} was not made by this demo; move it away", 2)
         self.nodes = wanted
         self.write()
 

@@ -168,7 +168,7 @@ def verify(path: Path | None, data_dir: Path | None, key_path: Path | None) -> N
     """Prove that nothing is lost, doubled or damaged.
 
     Of all members, of a stopped member's files, or of a backup. Without FILE and --data-dir every running
-    member tells the digest of its state at one entry of the log. With --data-dir journal and snapshots are read
+    member reports the digest of its state at one entry of the log. With --data-dir journal and snapshots are read
     whole and replayed; nothing there is changed. A backup is proved with the recovery key; without it only damage
     is found. Exit status 0: proved, 1: not.
 

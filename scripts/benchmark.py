@@ -62,7 +62,7 @@ cases (all of them unless --case names some):
                 are seen; left out where there is no Chromium
 
 peers, measured beside the nodes in the same run:
-  aiohttp       a server that answers a constant; what a request costs is told as a multiple of its cost
+  aiohttp       a server that answers a constant; what a request costs is reported as a multiple of its cost
   postgres      three aiohttp servers on PostgreSQL with a synchronous standby
   etcd          three aiohttp servers on three members of etcd
 
@@ -73,7 +73,7 @@ The HTTP cases before `client`: three nodes as processes with fsync on, 100 sign
 its next request when the last one is answered. Latencies are therefore those of a saturated machine.
 
 Exits 0 when nothing was violated: no seat sold twice, no confirmed booking lost, no status that the case does not
-allow, no node dead. A missed speed target is told and is no violation. 2 is wrong usage."""
+allow, no node dead. A missed speed target is reported and is no violation. 2 is wrong usage."""
 
 
 def list_of(known: tuple[str, ...], text: str) -> list[str]:

@@ -1,6 +1,6 @@
 """Writes the list of events in docs/integrating/events.md from the code, so that it stays true.
 
-One event of every kind (`scripts/tools/members/every_event.py`) is told as it would be outside, in full and, where there is something, as
+One event of every kind (`scripts/tools/members/every_event.py`) is encoded as consumers receive it, in full and, where there is something, as
 others see it, and written between the marker `<!-- events -->` and `<!-- /events -->`. `--check` writes nothing and
 exits 1 when the page says something else.
 
@@ -27,13 +27,13 @@ _MARKED = re.compile(r"(<!-- events -->\n).*?(<!-- /events -->)", re.DOTALL)
 
 
 def listing() -> str:
-    """The part of the page that is made: a heading, what is told of it and an example for each type."""
+    """The part of the page that is made: a heading, a description and an example for each type."""
     parts = []
     for event in EVERY_EVENT:
         story = story_of(event)
-        told = (type(event).__doc__ or "").strip().replace("\n    ", " ")
+        description = (type(event).__doc__ or "").strip().replace("\n    ", " ")
         example = json.dumps(cloud_event("demo", PLACE, story, story), indent=2, ensure_ascii=False)
-        part = [f"### `{story.type}`", "", told, "", f"Seen by: {_readers(story)}.", ""]
+        part = [f"### `{story.type}`", "", description, "", f"Seen by: {_readers(story)}.", ""]
         parts.append("\n".join([*part, "```json", example, "```", ""]))
         if story.public is not None and story.public.type != story.type:
             others = json.dumps(cloud_event("demo", PLACE, story, story.public), indent=2, ensure_ascii=False)

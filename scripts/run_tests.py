@@ -198,10 +198,11 @@ class _Beside:
         return _counted(self._name, time.monotonic() - self._begun, self._process.wait(), self._report)
 
     def __exit__(self, *_: object) -> None:
+        # the first leaves tests the time to end their processes
         for number in (
             signal.SIGINT,
             signal.SIGKILL,
-        ):  # the first leaves tests the time to end their processes
+        ):
             if self._process.poll() is None:
                 os.killpg(self._process.pid, number)
                 with contextlib.suppress(subprocess.TimeoutExpired):
@@ -243,7 +244,7 @@ def _counted(name: str, seconds: float, status: int, report: Path) -> Ended:
 
 
 if __name__ == "__main__":
-    # Who starts this in the background may have told it to ignore Ctrl-C; tests send that signal to their own processes, which inherit it.
+    # A background job may ignore Ctrl-C; tests send that signal to their own processes, which inherit it.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:

@@ -220,7 +220,7 @@ CALLS = (
     Endpoint(
         "GET",
         "/api/v1/me/colleagues",
-        "Of whose bookings I am told, and who is told of mine",
+        "The colleagues I follow, and my followers",
         get_colleagues,
         {200: ColleaguesView},
         problems=("unavailable",),
@@ -228,7 +228,7 @@ CALLS = (
     Endpoint(
         "PUT",
         "/api/v1/me/colleagues",
-        "Say of whose bookings I want to be told",
+        "Choose the colleagues I follow",
         set_colleagues,
         {204: None},
         body=ColleaguesBody,

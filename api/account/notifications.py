@@ -29,7 +29,7 @@ from deskraft.wire.accounts import NotificationsView
 
 
 async def get_notifications(context: RequestContext, _: None) -> web.Response:
-    """What I want to hear."""
+    """My notification settings."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -37,7 +37,7 @@ async def get_notifications(context: RequestContext, _: None) -> web.Response:
 
 
 async def set_notifications(context: RequestContext, body: NotificationsBody) -> web.Response:
-    """Say what I want to hear; another address is mailed a code."""
+    """Replace my notification settings; another address is mailed a code."""
     if body.address is not None and not is_address(body.address):
         raise Refusal("invalid-body", errors=[("/address", "is not an address that mail can be sent to")])
     wanted = ALL_KINDS if body.kinds is None else tuple(body.kinds)

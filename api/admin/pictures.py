@@ -29,7 +29,7 @@ class PictureBody(Body, frozen=True):
 
     content: Annotated[
         bytes,
-        Meta(description=f"PNG, JPEG or WebP in base64, {MAX_PICTURE_BYTES // 1024} KiB at most. What tells of more than the picture is taken out."),
+        Meta(description=f"PNG, JPEG or WebP in base64, {MAX_PICTURE_BYTES // 1024} KiB at most. Metadata is removed."),
     ]  # fmt: skip
     units: Annotated[
         int,
@@ -53,7 +53,7 @@ FLOOR = Parameter(
 
 REVISION = Parameter(
     "revision",
-    "That of the picture, as the space tells it: then the answer may be kept for good.",
+    "That of the picture, as the space returns it: then the answer may be kept for good.",
     {"type": "string", "maxLength": MAX_REVISION_CHARACTERS},
     lambda text: text[: MAX_REVISION_CHARACTERS + 1],  # a longer one is that of no picture
 )

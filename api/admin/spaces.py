@@ -53,7 +53,7 @@ MAX_LISTED = 200  # affected bookings per response; `count` is the total
 
 Make = Callable[[State], Command | None]
 
-DRY_RUN = choice("dry_run", ("true", "false"), "`true` only tells what the change would touch.")
+DRY_RUN = choice("dry_run", ("true", "false"), "`true` only reports what the change would touch.")
 
 
 async def list_all(context: RequestContext, _: None) -> web.Response:

@@ -61,7 +61,7 @@ def _to_text(number: int, length: int) -> str:
 
 
 class TokenUses:
-    """Tells the cluster which tokens are in use, each once a day, beside the requests that use them."""
+    """Reports to the cluster which tokens are in use, each once a day, beside the requests that use them."""
 
     def __init__(self, replica: Replica) -> None:
         self._replica = replica
@@ -88,6 +88,6 @@ class TokenUses:
             )
 
     def close(self) -> None:
-        """Tell nothing more."""
+        """Stop reporting."""
         for task in tuple(self._recording.values()):
             task.cancel()

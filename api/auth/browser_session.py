@@ -6,7 +6,7 @@ the person.
 
 **The cookie** is `session.mac`, keyed with the cluster's secret, bound to the replicated session: a log-out, a block or a new password on any
 node ends it on all of them at once. It never changes while the session lives, so tabs cannot outrun each other. It is HttpOnly and
-SameSite=Strict, and `__Host-` and Secure where the page came by HTTPS, which the browser's own `Origin` tells. It opens one door only:
+SameSite=Strict, and `__Host-` and Secure where the page came by HTTPS, which the browser's own `Origin` shows. It opens one door only:
 
 **`POST /api/v1/auth/browser/token`** exchanges it for an access token, as a log-in gives one. The page sends that as a bearer to any member.
 But for binding a key (`hand_over.py`), no other call takes the cookie for a log-in, so there is nothing in them to forge.

@@ -1,4 +1,4 @@
-"""Who may try a password now: failed log-ins are counted before they happen.
+"""Log-in throttling: failed log-ins are counted before they happen.
 
 The counts and the delays are the state's (`statemachine/accounts/login_throttle.py`). An attempt is *admitted* before its password is looked
 at, and counts from that moment as if it had failed; a log-in that succeeds forgets the counts. So attempts that arrive together, on one node
@@ -9,10 +9,10 @@ or on all, are admitted no faster than one after the other. (A count that grows 
 - Every other attempt is admitted by the log, `CountLogIns`: one command for each password that is looked at, and none for a refused one.
 
 Keys are keyed hashes of the login and of a coarse address (a /24 of IPv4, a /56 of IPv6), so the state holds neither. The address is
-the one of the connection, or what a trusted proxy tells (`api/core/client_address.py`).
+the one of the connection, or what a trusted proxy reports (`api/core/client_address.py`).
 
 **Devices.** A log-in gives a *device token*, which says that this client has logged in as this user before (OWASP's device
-cookie). With it a client answers for its own failures only, and strangers cannot keep it waiting. It opens nothing.
+cookie). With it a client answers for its own failures only, and other clients cannot keep it waiting. It opens nothing.
 """
 
 from __future__ import annotations

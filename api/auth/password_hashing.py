@@ -4,10 +4,10 @@ argon2id with explicit parameters, at the OWASP minimum (Password Storage Cheat 
 takes tens of milliseconds of a core, so it runs in a thread of its own (argon2-cffi releases the interpreter lock), and
 the queue before that thread is bounded: beyond the bound the answer is 429, while bookings go on.
 
-The queue is fair. Each user who is logged in, each known device and each address of strangers has its turn, and the known ones have
+The queue is fair. Each user who is logged in, each known device and each anonymous address has its turn, and the known ones have
 more turns. When the queue is full, whoever has most in it gives up a place: an address that asks for hundreds of hashes waits for itself.
 
-A log-in with an unknown login verifies against a dummy hash, so that the time taken does not tell whether the login
+A log-in with an unknown login verifies against a dummy hash, so that the time taken does not reveal whether the login
 exists. Failed log-ins are counted in the state (`login_throttle.py`).
 """
 
@@ -148,7 +148,7 @@ class PasswordHasher:
         source: Source,
         pointer: str = "/password",
     ) -> None:
-        """`password_strength.refuse_weak` in the same thread and queue: it takes tens of milliseconds as well, and strangers may ask for it."""
+        """`password_strength.refuse_weak` in the same thread and queue: it takes tens of milliseconds as well, and anybody may ask for it."""
         await self._run(
             lambda: refuse_weak(password, login, known_words, pointer, self.breached), timeout_seconds, source
         )
@@ -172,7 +172,7 @@ class PasswordHasher:
         self._pool.shutdown(wait=False, cancel_futures=True)
 
     def _verify(self, password: str, password_hash: str | None) -> bool:
-        if not self._dummy_hash:  # made by whichever log-in comes first, so it tells nothing either
+        if not self._dummy_hash:  # made by whichever log-in comes first, so it reveals nothing either
             self._dummy_hash = self._argon2.hash("nobody has this password")
         known = password_hash not in (None, NO_PASSWORD)
         try:

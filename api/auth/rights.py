@@ -1,4 +1,4 @@
-"""What the caller of a read may see. The role is that of `acting_user`, which may be less than the state has for the user."""
+"""Authorisation of reads. The role is that of `acting_user`, which may be less than the state has for the user."""
 
 from __future__ import annotations
 

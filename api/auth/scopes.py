@@ -1,4 +1,4 @@
-"""What an access token may be used for: the scope that each call needs.
+"""Scopes of access tokens: the scope that each call needs.
 
 It follows from the path, the first row that fits: so a new call has one without anybody thinking of it, and what is for the person alone is never
 open to programs. A test shows all calls with theirs.

@@ -55,7 +55,7 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     if not repeated and not invitation:
         require_proof(context, body.proof, scope)
     if not repeated and state.user_by_login_key(login_key) is not None:
-        # Refused without the log, so that strangers can neither spend the keys of a user nor the time of hashing.
+        # Refused without the log, so that anonymous clients can neither spend the keys of a user nor the time of hashing.
         raise Refusal("login-taken")
     source, words = source_of(context.client.address), names_here(context, state)
     await services.passwords.refuse_weak(body.password, login, words, context.remaining_seconds(), source)

@@ -13,7 +13,7 @@ the state machine finds and ends the session for.
 
 A **browser's cookie** is `session.mac`, for as long as the session lives (`browser_session.py`).
 
-A **member's token** shows that its bearer has the secret file. A node that joins has no session; it is told who the members are for this.
+A **member's token** shows that its bearer has the secret file. A node that joins has no session; it fetches the membership with this token.
 
 Time is the cluster's clock, not the node's: tokens travel between nodes. Every line of the secret file verifies,
 the active one signs.
@@ -145,7 +145,7 @@ class AccessTokens:
         return self._codec.encode(claims, key.signs, algorithm=key.algorithm, headers={"kid": key.id})
 
     def verify(self, token: str, now_ms: int) -> Identity:
-        """Whose token it is. Raises `Refusal("unauthenticated")`, which never tells what exactly was wrong."""
+        """Whose token it is. Raises `Refusal("unauthenticated")`, which never reveals what exactly was wrong."""
         if (
             not 0 <= now_ms - self._turned_ms < VERIFIED_FOR_MS // 2
             or len(self._young) >= MAX_REMEMBERED_TOKENS

@@ -196,9 +196,8 @@ async def _made_page(context: RequestContext, state: State, user_id: str, now_ms
     limit = query.get("limit", DEFAULT_LIMIT)
     until_ms = FOR_EVER
     archived = state.booking_positions.counts.get(user_id)
-    if (
-        archived is not None and archived.until_cell * CELL_MS > now_ms
-    ):  # a cancelled one that is not past yet
+    # a cancelled one that is not past yet
+    if archived is not None and archived.until_cell * CELL_MS > now_ms:
         until_ms = (now_ms // CELL_MS + 1) * CELL_MS
     texts, reader_id = context.services.booking_texts, context.identity().user_id
     when, wanted_status = query.get("when"), query.get("status")

@@ -1,4 +1,4 @@
-"""What people type: codes of authenticator apps (TOTP, RFC 6238: SHA-1, 6 digits, 30 seconds) and recovery codes."""
+"""One-time codes: codes of authenticator apps (TOTP, RFC 6238: SHA-1, 6 digits, 30 seconds) and recovery codes."""
 
 from __future__ import annotations
 

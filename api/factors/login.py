@@ -183,7 +183,7 @@ async def _proof(
     try:
         proof = await _verified(context, own, body, session_id, alone=alone)
     except Refusal as refusal:
-        if refusal.code == "wrong-factor" and not alone:  # strangers write nothing
+        if refusal.code == "wrong-factor" and not alone:  # anonymous clients write nothing
             context.note_failure(
                 "factor-refused", own.user_id, "recovery-code" if body.passkey is None else "passkey"
             )

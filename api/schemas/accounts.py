@@ -63,7 +63,7 @@ class LimitsBody(Body, frozen=True, omit_defaults=True):
 
 
 class NotificationsBody(Body, frozen=True):
-    """What I want to hear. It replaces what I wanted before."""
+    """My notification settings. They replace the previous ones."""
 
     address: Annotated[
         Annotated[str, Meta(max_length=MAX_ADDRESS_CHARACTERS)] | None,

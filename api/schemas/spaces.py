@@ -37,7 +37,9 @@ FieldId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["scre
 Title = Annotated[str, Meta(min_length=1, max_length=MAX_TITLE_CHARACTERS)]
 Option = Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS, pattern="^[^,]+$", description="No commas.")]
 SlotMinutes = Annotated[int, Meta(ge=5, le=1440, multiple_of=5)]
-Reason = Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="Why; told to those who are affected.")]
+Reason = Annotated[
+    str, Meta(max_length=MAX_REASON_CHARS, description="Why; shown to those who are affected.")
+]
 Coordinate = Annotated[int, Meta(ge=0, le=MAX_PLACE, description="On the plan, in its own unit.")]
 ReleaseMinutes = Annotated[
     int,

@@ -1,4 +1,4 @@
-"""Where requests come from, and the failed ones on their way into the security log.
+"""Origins of requests, and the queue of failed ones for the security log.
 
 A failure is written before its refusal is sent. After BURST_ENTRIES in quick succession a node writes one entry every FLUSH_SECONDS, and no refusal
 waits. An entry has MAX_FAILURES_NOTED records at most: equal failures are counted in one, and those that find no room in a last one.

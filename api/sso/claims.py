@@ -1,4 +1,4 @@
-"""From what a provider says of somebody to what the rules are told."""
+"""Maps an identity provider's claims to the fields of a command."""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
 `start` writes nothing to the log: state, nonce and verifier go into an encrypted cookie, which binds them to the browser and lets any node take the
 `callback`. Each provider has its own callback and the cookie names it, so no code goes to another provider than it came from (RFC 9700, 4.4).
 
-Browsers are sent to the provider, to a route of the page, or to a port of their own machine (RFC 8252), and nowhere else. They are told the code of a
+Browsers are sent to the provider, to a route of the page, or to a port of their own machine (RFC 8252), and nowhere else. They receive the code of a
 failure; the reason is in the node's log.
 """
 
@@ -308,7 +308,7 @@ async def _link(context: RequestContext, flow: Flow, claims: Claims) -> None:
 
 
 def log_failure(context: RequestContext, error: Exception) -> None:
-    """One line with the reason. Strangers can cause them, so a node writes one a second at most."""
+    """One line with the reason. Anybody can cause them, so a node writes one a second at most."""
     services = context.services
     second = services.replica.now_ms() // 1000
     if second != services.sso_logged_second:
@@ -320,7 +320,7 @@ def log_failure(context: RequestContext, error: Exception) -> None:
 
 
 def _failure(context: RequestContext, error: Exception, port: int, challenge: str, *, linking: bool) -> str:
-    """Where a browser is told. The page tries again when it is given the provider."""
+    """Where a browser is redirected. The page tries again when it is given the provider."""
     log_failure(context, error)
     match error:
         case Refusal():

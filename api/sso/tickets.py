@@ -1,4 +1,4 @@
-"""What browsers and programs carry between the steps of a log-in. It is encrypted, so any node can go on and none keeps anything."""
+"""The state that clients carry between the steps of a log-in. It is encrypted, so any node can go on and none keeps anything."""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ FieldValue = bool | int | str | None  # of a seat, by the kind of the field
 
 
 class Agreed(Struct, frozen=True):
-    """What to do with the affected bookings whose list has this token."""
+    """The decision on the affected bookings whose list has this token."""
 
     token: str = ""
     if_affected: Literal["keep", "cancel"] = "keep"
@@ -249,11 +249,15 @@ class Premises:
         Raises Refused: "invalid-body", "too-many-pictures"; "not-yet" while the cluster is being upgraded.
         """
         body = {"content": b64encode(picture).decode(), "units": units}
-        await self._client.tell("PUT", _path(space_id) + "/picture", body, query={"floor": floor}, key=key)
+        await self._client.send_no_content(
+            "PUT", _path(space_id) + "/picture", body, query={"floor": floor}, key=key
+        )
 
     async def remove_picture(self, space_id: str, *, floor: str = "", key: str | None = None) -> None:
         """Remove a floor's picture, if any."""
-        await self._client.tell("DELETE", _path(space_id) + "/picture", None, query={"floor": floor}, key=key)
+        await self._client.send_no_content(
+            "DELETE", _path(space_id) + "/picture", None, query={"floor": floor}, key=key
+        )
 
     async def _change(
         self,

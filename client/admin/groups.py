@@ -42,11 +42,11 @@ class Groups:
 
     async def rename(self, group_id: str, name: str, *, key: str | None = None) -> None:
         """Give a group another name; its id stays."""
-        await self._client.tell("PATCH", _path(group_id), {"name": name}, key=key)
+        await self._client.send_no_content("PATCH", _path(group_id), {"name": name}, key=key)
 
     async def remove(self, group_id: str, *, key: str | None = None) -> None:
         """Remove a group. Raises Refused: "group-in-use" while a space keeps a zone for it."""
-        await self._client.tell("DELETE", _path(group_id), None, key=key)
+        await self._client.send_no_content("DELETE", _path(group_id), None, key=key)
 
     async def change(
         self, group_id: str, *, add: Sequence[str] = (), remove: Sequence[str] = (), key: str | None = None
@@ -56,7 +56,7 @@ class Groups:
         Raises Refused: "user-not-found", "too-many-groups", "group-full".
         """
         body = {"add": list(add), "remove": list(remove)}
-        await self._client.tell("POST", _path(group_id) + "/members", body, key=key)
+        await self._client.send_no_content("POST", _path(group_id) + "/members", body, key=key)
 
 
 class BlockingGroups(Blocking):

@@ -29,4 +29,4 @@ class Keys(BaseClient):
     ) -> None:
         """Sign access tokens with a new key; nobody is logged out. What is None stays as it is. `revoke`: earlier keys verify no longer."""
         body = {"algorithm": algorithm, "max_age_days": max_age_days, "revoke": revoke}
-        await self.tell("POST", f"{_PATH}/rotate", body, key=key)
+        await self.send_no_content("POST", f"{_PATH}/rotate", body, key=key)

@@ -12,7 +12,7 @@ _PATH = "/api/v1/admin/mail-texts"
 
 
 class MailTexts(BaseClient):
-    """What mails say. For anybody but administrators each raises Refused "forbidden"."""
+    """Mail templates. For anybody but administrators each raises Refused "forbidden"."""
 
     async def mail_texts(self, space_id: str | None = None) -> list[MailText]:
         """The words of each kind of mail in each language, for one space or for all that have none of their own."""
@@ -29,12 +29,12 @@ class MailTexts(BaseClient):
         key: str | None = None,
     ) -> None:
         """Use these words from now on; what is empty is as usual. Raises Refused: "invalid-body" for an unknown name in braces."""
-        await self.tell("PUT", _PATH, _body(language, kind, subject, opening, space_id), key=key)
+        await self.send_no_content("PUT", _PATH, _body(language, kind, subject, opening, space_id), key=key)
 
     async def preview_mail_text(
         self, language: str, kind: str, *, subject: str = "", opening: str = "", space_id: str | None = None
     ) -> MailPreview:
-        """What such a mail would look like."""
+        """A preview of the mail."""
         body = _body(language, kind, subject, opening, space_id)
         return await self.send("POST", f"{_PATH}/preview", body, MailPreview)
 

@@ -21,13 +21,13 @@ class SecurityLog(BaseClient):
     """Log-ins, failures and changes to accounts. All but the first two calls are for administrators."""
 
     async def my_security_log(self, *, what: str = "", limit: int = 50, cursor: str = "") -> SecurityLogView:
-        """What one did, and what was done to one's account, newest first."""
+        """The user's security log, newest first."""
         query = {"what": what or None, "limit": str(limit), "cursor": cursor or None}
         return await self._read(_OWN, SecurityLogView, query, signed=True)
 
     async def report_not_me(self, number: int, *, key: str | None = None) -> None:
         """Report a record as somebody else's doing. Other sessions, access tokens and calendar feeds end; change the password next."""
-        await self.tell("POST", f"{_OWN}/{number}/not-me", None, key=key)
+        await self.send_no_content("POST", f"{_OWN}/{number}/not-me", None, key=key)
 
     async def security_log(
         self, *, user_id: str = "", what: str = "", address: str = "", limit: int = 50, cursor: str = ""
@@ -50,7 +50,7 @@ class SecurityLog(BaseClient):
             after = records[-1].number
 
     async def security_receipt(self) -> SecurityReceiptView:
-        """Where each chain ends now. Keep it away from the cluster, for `verify`."""
+        """The current head of each chain. Keep it away from the cluster, for `verify`."""
         return await self._read(f"{_ALL}/receipt", SecurityReceiptView, signed=True)
 
 

@@ -27,7 +27,7 @@ class ServiceAccounts(BaseClient):
 
     async def remove_service_account(self, user_id: str, *, key: str | None = None) -> None:
         """Erase it: its tokens end, and its own bookings are cancelled. Raises Refused: "user-not-found"."""
-        await self.tell("DELETE", _path(user_id), None, key=key)
+        await self.send_no_content("DELETE", _path(user_id), None, key=key)
 
     async def make_service_token(
         self,
@@ -50,7 +50,7 @@ class ServiceAccounts(BaseClient):
 
     async def revoke_service_token(self, user_id: str, token_id: str, *, key: str | None = None) -> None:
         """End a token of a service account, on every node at once. Raises Refused: "token-not-found"."""
-        await self.tell("DELETE", _path(user_id, "tokens", token_id), None, key=key)
+        await self.send_no_content("DELETE", _path(user_id, "tokens", token_id), None, key=key)
 
 
 def _path(*parts: str) -> str:

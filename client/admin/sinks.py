@@ -42,7 +42,7 @@ class Sinks:
         return (await self._client.send("GET", _PATH, None, sinks.SinksView)).items
 
     async def get(self, sink_id: str) -> Sink:
-        """One of them."""
+        """One sink."""
         return await self._client.send("GET", _path(sink_id), None, Sink)
 
     async def pause(self, sink_id: str, *, key: str | None = None) -> Sink:
@@ -55,10 +55,10 @@ class Sinks:
 
     async def remove(self, sink_id: str) -> None:
         """Forget it with all that waits for it. The leader opens "mail", "broker" and "push" anew while its cluster.yml names what they need."""
-        await self._client.tell("DELETE", _path(sink_id), None)
+        await self._client.send_no_content("DELETE", _path(sink_id), None)
 
     async def letters(self, sink_id: str) -> AsyncIterator[DeadLetter]:
-        """What it did not take, oldest first."""
+        """The sink's dead letters, oldest first."""
         query = {"limit": str(_PAGE_LETTERS)}
         while True:
             page = await self._client.send(

@@ -12,7 +12,7 @@ _EXPORT = "/api/v1/admin/export"
 
 
 class Tables(BaseClient):
-    """What is exchanged with spreadsheets and other systems. For anybody but administrators each raises Refused "forbidden"."""
+    """Imports and exports. For anybody but administrators each raises Refused "forbidden"."""
 
     async def import_table(
         self,

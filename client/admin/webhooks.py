@@ -37,7 +37,7 @@ class Webhooks:
         return (await self._client.send("GET", _PATH, None, webhooks.WebhooksView)).items
 
     async def get(self, webhook_id: str) -> Webhook:
-        """One of them."""
+        """One webhook."""
         return await self._client.send("GET", _path(webhook_id), None, Webhook)
 
     async def create(
@@ -99,7 +99,7 @@ class Webhooks:
 
     async def remove(self, webhook_id: str) -> None:
         """Deliver nothing there any more."""
-        await self._client.tell("DELETE", _path(webhook_id), None)
+        await self._client.send_no_content("DELETE", _path(webhook_id), None)
 
 
 def _path(webhook_id: str) -> str:

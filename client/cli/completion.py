@@ -209,7 +209,7 @@ HAVING = _Having()
 
 
 def parted(having: Sequence[str]) -> tuple[list[str], list[str]]:
-    """What was asked for by `HAVING`, as the client takes it: attributes, and conditions on own fields."""
+    """Parse `HAVING` into the client's arguments: attributes, and conditions on own fields."""
     return [each for each in having if each in ATTRIBUTES], [
         each for each in having if each not in ATTRIBUTES
     ]

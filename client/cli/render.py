@@ -32,7 +32,7 @@ _SYMBOLS = {
 
 
 class NodeView(Struct, frozen=True):
-    """What one server said about the cluster, or why it said nothing."""
+    """One server's view of the cluster, or its error."""
 
     server: str
     answer: Cluster | None
@@ -118,7 +118,7 @@ def draw_seats(out: Console, space: Space, day: Availability) -> None:
 
 
 def booked(booking: Booking) -> str:
-    """What became of a wish."""
+    """The result of one requested item."""
     return "Waits for approval:" if booking.status == "requested" else "Booked"
 
 
@@ -178,7 +178,7 @@ def failures(views: Sequence[NodeView]) -> list[str]:
 
 
 def warnings(views: Sequence[NodeView]) -> list[str]:
-    """What no healthy cluster shows: two leaders of one term, two digests at one index, a mix of programs."""
+    """Inconsistencies between the views: two leaders of one term, two digests at one index, a mix of programs."""
     messages = []
     leaders: dict[int, str] = {}
     digests: dict[int, tuple[str, str]] = {}

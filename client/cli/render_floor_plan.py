@@ -41,7 +41,7 @@ class Plan(Struct, frozen=True):
 
 
 def arrange(seats: Sequence[Seat], columns: int) -> Plan:
-    """Where each seat is drawn when there is room for so many columns."""
+    """The position of each seat within the given number of columns."""
     placed = [seat for seat in seats if seat.x is not None and seat.y is not None]
     column_of = _places([seat.x for seat in placed if seat.x is not None], columns)
     row_of = _places([seat.y for seat in placed if seat.y is not None], MAX_ROWS)

@@ -229,7 +229,7 @@ class ProfilesView(Struct, frozen=True):
 
 
 class NotificationsView(Struct, frozen=True):
-    """What I want to hear. Mails come when the address is `confirmed`; `available` is whether this cluster sends any."""
+    """My notification settings. Mails come when the address is `confirmed`; `available` is whether this cluster sends any."""
 
     address: str | None
     confirmed: bool
@@ -288,13 +288,14 @@ class ExportView(Struct, frozen=True):
     favourites: list[FavouriteView] = []
     deputies: Annotated[list[PersonView], Meta(description="Who may book for the user.")] = []
     shown_to: Annotated[str, Meta(description="Who sees where the user sits.")] = "nobody"
-    colleagues: Annotated[list[PersonView], Meta(description="Of whose bookings the user is told.")] = []
+    colleagues: Annotated[list[PersonView], Meta(description="The colleagues whom the user follows.")] = []
     tokens: list[AccessTokenView] = []
     devices: Annotated[list[DeviceView], Meta(description="Browsers that notify the user.")] = []
     calendars: Annotated[list[CalendarView], Meta(description="Feeds, without their secret addresses.")] = []
     security_log: Annotated[list[SecurityRecordView], Meta(description="The newest 2,000 records.")] = []
     histories: Annotated[
-        dict[str, list[StepView]], Meta(description="By booking, where there is more to tell than it says.")
+        dict[str, list[StepView]],
+        Meta(description="By booking, where the history adds to the booking itself."),
     ] = {}
     factors: Annotated[list[FactorView], Meta(description="Second factors.")] = []
     identities: Annotated[list[IdentityView], Meta(description="Links to identity providers.")] = []

@@ -204,7 +204,7 @@ class SpaceView(Struct, frozen=True):
     day_parts: Annotated[list[DayPartView], Meta(description="What `part` of a booking may name.")] = []
     anonymous: Annotated[bool, Meta(description="Nobody but staff is shown who sits here.")] = False
     seat_fields: Annotated[
-        list[SeatFieldView], Meta(description="What is told of the seats besides their attributes.")
+        list[SeatFieldView], Meta(description="Custom fields of the seats, besides their attributes.")
     ] = []
     pictures: Annotated[
         list[FloorPictureView],

@@ -72,7 +72,7 @@ class ConfigError(Exception):
 
 @dataclass(frozen=True)
 class NodeAddress:
-    """Where one member is reached: by its peers (`raft`) and by clients (`api`). `url` is how people reach it, "" when that is the same.
+    """The addresses of a member for its peers (`raft`) and for clients (`api`). `url` is how people reach it, "" when that is the same.
 
     `bind_raft` and `bind_api` are where it listens, None when that is the same.
     """
@@ -141,7 +141,7 @@ class Config:
     source: Path | None = None  # the file that it was read from, for `node.config.reload`
 
     def reaches(self, member_id: str) -> tuple[str, int] | None:
-        """Where cluster.yml says that this node reaches a member's peer port; None when it does not name that member.
+        """A member's peer address for this node, from cluster.yml; None when it does not name that member.
 
         Who the members are is the cluster's own record. How one is reached may differ from machine to machine, so the file counts there.
         """
@@ -176,7 +176,7 @@ def member_address(member_id: str, raft: str, api: str) -> NodeAddress:
 
 
 def bind_address(key: str, value: object) -> tuple[str, int]:
-    """Where to listen, `0.0.0.0` and `[::]` included. Raises `Mistake`."""
+    """Parse a listen address, `0.0.0.0` and `[::]` included. Raises `Mistake`."""
     return _address(key, value, set(), to_listen=True)
 
 
@@ -190,7 +190,7 @@ def joining_config(
     *,
     wants_vote: bool,
 ) -> Config:
-    """What a member that joins has instead of cluster.yml. `own` is its id and where it listens.
+    """The configuration of a joining member, which has no cluster.yml. `own` is its id and where it listens.
 
     Of `file`, the others' cluster.yml, it takes how it reaches the world: mail, broker and webhooks, pages and logs, certificates.
 

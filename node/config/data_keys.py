@@ -50,7 +50,7 @@ def encrypt(keyring: Keyring, state: Tables, plain: bytes, label: str) -> bytes 
 
 
 def decrypt(keyring: Keyring, state: Tables, box: bytes, label: str) -> bytes | None:
-    """What `encrypt` was given; None when its data key is lost, and for anything else."""
+    """The inverse of `encrypt`; None when its data key is lost, and for anything else."""
     kid, _, ciphertext = box.partition(b".")
     key = unwrap(keyring, state, "storage", kid.decode("latin-1"))
     return None if key is None else sealing.decrypt([key], ciphertext, label)

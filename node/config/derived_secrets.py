@@ -17,7 +17,7 @@ TOKEN = b"personal access token"
 
 
 class Opened(Protocol):
-    """What a secret opens."""
+    """The purpose of a secret."""
 
     @property
     def id(self) -> str:
@@ -55,5 +55,5 @@ def _made(key: bytes, opened_id: str) -> str:
 
 
 def hash_of(secret: str) -> bytes:
-    """What the state keeps of a secret. It has 256 random bits, so a fast hash without salt is enough."""
+    """The stored hash of a secret. It has 256 random bits, so a fast hash without salt is enough."""
     return hashlib.sha256(secret.encode()).digest()

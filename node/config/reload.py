@@ -41,7 +41,7 @@ class Reread(NamedTuple):
 
 
 def reread(now: Config, file: Config) -> Reread:
-    """What a node that runs by `now` makes of its file as it is today. Raises `Mistake` when it is another cluster's."""
+    """Compare the running configuration `now` with the current file. Raises `Mistake` when it is another cluster's."""
     if file.cluster != now.cluster:
         raise Mistake("cluster", f"this node belongs to {now.cluster}, not to {file.cluster}")
     joined = now.joined_by is not None

@@ -26,7 +26,7 @@ def encrypt(key: bytes, plain: bytes, label: str) -> bytes:
 
 
 def decrypt(keys: Iterable[bytes], box: bytes, label: str) -> bytes | None:
-    """What `encrypt` was given with one of these keys; None for anything else."""
+    """The inverse of `encrypt`, with any of these keys; None for anything else."""
     from cryptography.exceptions import InvalidTag
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 

@@ -24,7 +24,7 @@ _URL = re.compile(r"https?://[^\s/@]+/\S+")
 
 @dataclass(frozen=True)
 class Limits:
-    """How much may be open on one node at a time; 0: the default of the program."""
+    """Concurrency limits of one node; 0: the default of the program."""
 
     connections: int = 0
     connections_per_address: int = 0
@@ -42,7 +42,7 @@ class RateLimit:
 
 @dataclass(frozen=True)
 class TracingConfig:
-    """Where spans go by OTLP over HTTP, and of how many requests in a hundred."""
+    """The OTLP/HTTP endpoint for spans, and the sampling rate in percent."""
 
     endpoint: str
     sample_percent: int

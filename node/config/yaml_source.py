@@ -24,7 +24,7 @@ P = ParamSpec("P")
 
 
 class Mistake(Exception):  # noqa: N818 - `load_config` turns it into its ConfigError
-    """What is wrong, and under which key ("" for the whole file)."""
+    """A configuration error and its key ("" for the whole file)."""
 
     def __init__(self, key: str, text: str) -> None:
         super().__init__(key, text)
@@ -52,10 +52,11 @@ def read_document(path: Path) -> object:
         raise Mistake("", f"not UTF-8 (byte {error.start})") from None
     except yaml.YAMLError as error:
         raise Mistake("", _yaml_mistake(error)) from None
+    # a date such as 2026-13-45; a file made of ten thousand brackets
     except (
         ValueError,
         RecursionError,
-    ) as error:  # a date such as 2026-13-45; a file made of ten thousand brackets
+    ) as error:
         raise Mistake("", f"not readable as YAML: {_one_line(str(error))}") from None
     finally:
         if loader is not None:
@@ -170,7 +171,7 @@ class Section:
         *rules: P.args,
         **more: P.kwargs,
     ) -> T:
-        """What `read` makes of the full name, the value and the rules; the default when the key is absent."""
+        """Call `read` with the full name, the value and the rules; the default when the key is absent."""
         self._known.append(name)
         return read(self.key(name), self._left.pop(name), *rules, **more) if name in self._left else default
 

@@ -131,13 +131,13 @@ def resetting(language: Language, secret: str, login: str, page_url: str) -> Mai
 
 
 def lapsing(language: Language, login: str) -> MailContent:
-    """That an unused account will be erased. Without a link, as a warning."""
+    """The notice that an unused account will be erased. Without a link, as a warning."""
     subject, opening = _WORDS[language].lapsing
     return MailContent(language, subject, opening.format(login=login, days=LAPSE_NOTICE_DAYS))
 
 
 def warning(event: Event, language: Language, login: str) -> MailContent:
-    """That something has changed by which others could get into the account. It has no link: such mails are what is forged."""
+    """The notice of a security-relevant change of the account. It has no link: such mails are what is forged."""
     words = _WORDS[language]
     subject, opening = words.changed[type(event)]
     return MailContent(language, subject, opening.format(login=login), remarks=(words.warning,))

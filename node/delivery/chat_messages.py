@@ -54,7 +54,7 @@ def has_message(event: Event) -> bool:
 
 
 def line_about(event: Event, state: State, language: Language) -> str | None:
-    """What is said about an event; None when nothing is."""
+    """The text that is posted for an event; None when nothing is."""
     words = _WORDS.get(type(event))
     booking: Booking | None = getattr(event, "booking", None)
     if words is None or booking is None:
@@ -65,7 +65,7 @@ def line_about(event: Event, state: State, language: Language) -> str | None:
 
 
 def test_line(language: Language) -> str:
-    """What a test says."""
+    """The test message."""
     return _TEST[language]
 
 

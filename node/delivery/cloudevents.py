@@ -49,7 +49,7 @@ _LATEST_MS = 253_402_300_799_999  # the last instant that RFC 3339 can write
 
 
 class Seen(Struct, frozen=True):
-    """What everybody may see of an event."""
+    """The public part of an event."""
 
     type: str
     subject: str
@@ -81,7 +81,7 @@ def story_of(event: Event) -> EventStory:
 def seen_by(
     story: EventStory, user_id: str, *, administrator: bool = False, staff_of: tuple[str, ...] = ()
 ) -> EventStory | Seen | None:
-    """What a reader may see of it; the empty `user_id` is anybody."""
+    """The part that a reader may see; the empty `user_id` is anybody."""
     if administrator or (user_id and user_id in story.users):
         return story
     if staff_of and story.desks and all(each in staff_of for each in story.desks):

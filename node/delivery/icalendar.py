@@ -63,7 +63,7 @@ def sequence_of(revision: str) -> int:
 
 
 def label_of(space: Space | None, seat_id: str) -> str:
-    """What people read on a seat."""
+    """The label of a seat."""
     for seat in space.seats if space else ():
         if seat.id == seat_id:
             return seat.label

@@ -24,7 +24,7 @@ _DATE = {"en": "d MMMM y", "ru": "d MMMM y 'г.'"}
 
 
 def length(language: Language, minutes: int) -> str:
-    """How long something is: `2 hours 30 minutes`, `2 часа 30 минут`."""
+    """Format a duration: `2 hours 30 minutes`, `2 часа 30 минут`."""
     hours, minutes = divmod(max(0, minutes), 60)
     days, hours = divmod(hours, 24)
     parts = [
@@ -72,7 +72,7 @@ def when_short(language: Language, booking: Booking, zone_name: str) -> str:
 
 
 def minutes_of(booking: Booking) -> int:
-    """How long a booking is."""
+    """The duration of a booking."""
     return (booking.end_cell - booking.start_cell) * CELL_SECONDS // 60
 
 

@@ -51,7 +51,7 @@ class Fact(NamedTuple):
 
 @dataclass(frozen=True)
 class MailContent:
-    """What a mail says. `struck` are facts that hold no more, such as the place before a move."""
+    """The content of a mail. `struck` are facts that hold no more, such as the place before a move."""
 
     language: Language
     subject: str
@@ -261,7 +261,7 @@ def about(event: Event, state: State, language: Language) -> MailContent | None:
 
 
 def _of_colleague(event: ColleagueBooked, state: State, language: Language) -> MailContent | None:
-    """Where and when somebody else sits; None when they have left meanwhile."""
+    """The seat and time of a colleague's booking; None when they have left meanwhile."""
     words, booking = _WORDS[language], event.booking
     colleague = state.accounts.users.get(booking.user_id)
     if colleague is None or not colleague.login:
@@ -373,7 +373,7 @@ def _letter(
 
 
 def _named(state: State, language: Language, booking: Booking) -> tuple[str, str, str]:
-    """What a seat and its space are called, and when a booking begins."""
+    """The names of a booking's seat and space, and its start."""
     space = state.spaces.by_id.get(booking.space_id)
     label, place = label_of(space, booking.seat_id), space.name if space else booking.space_id
     return plain(label), plain(place), localization.when_short(language, booking, _zone_of(state, booking))

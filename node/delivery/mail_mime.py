@@ -42,7 +42,7 @@ _CALENDAR_PARAMS = {"charset": "utf-8"}
 
 @dataclass(frozen=True)
 class Sender:
-    """Who the mails come from."""
+    """The sender of the mails."""
 
     address: Address
     cluster: str

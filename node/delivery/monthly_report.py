@@ -1,7 +1,7 @@
 """The report that staff gets by mail about the month that is over: when it is due, and what it says.
 
 A month is a number, `12 * year + month - 1`, as the log knows no calendar. It is over when that is so in every zone but the last few: at noon UTC on
-the first. The leader then has the log tell everybody who wants a report (`statemachine.delivery.notifications.announce_reports`), once.
+the first. The leader then has the log notify everybody who wants a report (`statemachine.delivery.notifications.announce_reports`), once.
 """
 
 from __future__ import annotations

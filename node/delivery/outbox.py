@@ -97,12 +97,11 @@ class Outbox:
         self._through = 0  # the highest read index confirmed
         self._confirming = False
         self._month = 0  # for which no reports remain to be sent
-        self._executing: dict[
-            str, float
-        ] = {}  # by sink: until when no other command is made; infinity: one is under way
+        # by sink: until when no other command is made; infinity: one is under way
+        self._executing: dict[str, float] = {}
 
     def turn(self, leads: bool, state: State, now_ms: int, now: float) -> list[Action]:
-        """What to do now. `leads`: this node leads and has applied an entry of its own term; `now` in seconds."""
+        """Return the actions that are due. `leads`: this node leads and has applied an entry of its own term; `now` in seconds."""
         if not leads or not state.born:
             return self._step_down()
         self.leading = True

@@ -38,7 +38,7 @@ SCOPE = "outbox:"  # under which the outcomes of its commands are remembered, fo
 
 
 class OutboxHost(Protocol):
-    """What the outbox stands on: a member."""
+    """The part of a member that the outbox uses: a member."""
 
     @property
     def state(self) -> State:
@@ -164,7 +164,7 @@ class OutboxRunner:
         except TimeoutError:
             result = Retry(f"no end within {DELIVERY_SECONDS:g} s")
         except Exception as error:
-            log.exception("the courier of %s failed over event %s", sink.id, action.delivery.event_id)
+            log.exception("the transport of %s failed over event %s", sink.id, action.delivery.event_id)
             result = Retry(f"this node failed: {type(error).__name__}")
         if isinstance(result, Delivered):
             self._timed(max(0, self._host.now_ms() - action.delivery.event.at_ms) / 1000)
@@ -227,4 +227,4 @@ async def _close(transports: Mapping[SinkKind, SinkTransport]) -> None:
         try:
             await transport.close()
         except Exception:
-            log.exception("the connections of the courier for %s could not be closed", kind)
+            log.exception("the connections of the transport for %s could not be closed", kind)

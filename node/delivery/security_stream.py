@@ -26,7 +26,7 @@ def is_security_sink(sink: Sink) -> bool:
 
 
 def has_record(_sink: Sink, place: EventPosition, _event: Event, state: State) -> bool:
-    """What such a sink wants."""
+    """The filter of a security sink."""
     return place in state.security.by_place
 
 

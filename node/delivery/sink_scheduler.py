@@ -66,9 +66,8 @@ class SinkScheduler:
         self._erasures = -1  # of accounts, when events were looked at last
         self._examined = sink.cursor
         self._passed = 0  # unwanted events since the cursor moved last
-        self._ahead: dict[
-            EventPosition, tuple[Event, str]
-        ] = {}  # wanted, after the cursor, in order; with their subjects
+        # wanted, after the cursor, in order; with their subjects
+        self._ahead: dict[EventPosition, tuple[Event, str]] = {}
         self._flying: dict[EventPosition, Flight] = {}
         self._results: dict[EventPosition, tuple[Flight, Result]] = {}  # that the log does not know yet
         self._included: tuple[EventPosition, ...] = ()  # those of them that are in the last settlement
@@ -94,7 +93,7 @@ class SinkScheduler:
     # --- what to try ----------------------------------------------------------------------------------------
 
     def tick(self, state: State, through: int, wants: Wants, now_ms: int, now: float) -> list[Flight]:
-        """What to start now. Events of entries after `through` are left alone: the caller cannot vouch for them yet."""
+        """Return the deliveries to start now. Events of entries after `through` are left alone: the caller cannot vouch for them yet."""
         sink = state.outbox.sinks[self.sink_id]
         if state.feed.erasures != self._erasures:  # erased users are removed, which changes the subject
             self._erasures = state.feed.erasures
@@ -203,7 +202,7 @@ class SinkScheduler:
             self._results[flight.place] = (flight, result)
 
     def settlement(self, state: State, now_ms: int) -> Settle | None:
-        """What to write down now, if anything; `settled` has to follow."""
+        """Return the progress to commit now, if any; `settled` has to follow."""
         if self._settling:
             return None
         sink = state.outbox.sinks[self.sink_id]

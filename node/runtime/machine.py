@@ -45,10 +45,11 @@ def knows_timezone(name: str) -> bool:
     """Whether the database has that zone."""
     try:
         zoneinfo.ZoneInfo(name)
+    # OSError: "Europe" is a folder of the database
     except (
         zoneinfo.ZoneInfoNotFoundError,
         ValueError,
         OSError,
-    ):  # OSError: "Europe" is a folder of the database
+    ):
         return False
     return True

@@ -253,9 +253,8 @@ class _Replay:
         self.state = State()
         self._at = 1  # the last entry applied: every log begins with one that never reaches the state
         self._begun = journal.first_index == 1
-        self._promised: dict[
-            tuple[str, str], tuple[int, Outcome]
-        ] = {}  # by scope and key: until when, and what
+        # by scope and key: until when, and what
+        self._promised: dict[tuple[str, str], tuple[int, Outcome]] = {}
         self._bookings: set[str] = set()
         self.gone: set[str] = set()  # of these, what a later state did not have
 

@@ -1,4 +1,4 @@
-"""Where a test takes its chance from.
+"""Random seeds for tests.
 
 `./scripts/test` decides whether unrelated work may land, so whatever it draws is the same in every run: one fixed seed here, derandomised Hypothesis
 (`conftest.py`), a corpus of simulated worlds (`simulation/corpus.txt`). `./scripts/nightly` runs the same tests with fresh seeds.

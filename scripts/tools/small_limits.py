@@ -27,24 +27,27 @@ PIECES: Final[Mapping[str, tuple[int, ...]]] = {
     "deskraft.node.delivery.sink_scheduler.MAX_EXAMINED": SIZES,
     "deskraft.node.delivery.sink_scheduler.MAX_WIDTH": SIZES,
     "deskraft.node.storage.group_commit.GROUP_BYTES": SIZES,
+    # less is a round trip for each entry, and nobody catches up
     "deskraft.node.raft.guards.WINDOW_BYTES": (
         1_000,
         3_000,
         10_000,
-    ),  # less is a round trip for each entry, and nobody catches up
+    ),
     "deskraft.node.raft.log.MESSAGE_BYTES": SIZES,
+    # the library asks for two to see whether there is more than one
     "deskraft.node.raft.log.MESSAGE_ENTRIES": (
         2,
         3,
         4,
-    ),  # the library asks for two to see whether there is more than one
+    ),
     "deskraft.node.raft.proposals.MAX_BATCH_BYTES": SIZES,
     "deskraft.node.raft.proposals.MAX_BATCH_COMMANDS": SIZES,
+    # less is more round trips than a world has time for
     "deskraft.node.snapshot_transfer.CHUNK_BYTES": (
         5_000,
         10_000,
         20_000,
-    ),  # less is more round trips than a world has time for
+    ),
     "deskraft.node.snapshot_transfer.MIN_CHUNK_BYTES": (1_000, 2_000, 3_000),
     "deskraft.statemachine.store.frozen_view.USERS_EXAMINED": SIZES,
     "deskraft.statemachine.limits.MAX_DUE_PER_ENTRY": SIZES,
@@ -52,11 +55,12 @@ PIECES: Final[Mapping[str, tuple[int, ...]]] = {
     "deskraft.statemachine.store.paged_list.PAGE_ITEMS": SIZES,
     "deskraft.statemachine.store.paged_list.RUN_ITEMS": SIZES,
     "deskraft.statemachine.accounts.administration.ERASE_STEP": SIZES,
+    # less is a step for each row, which took half of the time of such a world
     "deskraft.statemachine.snapshot.codec.CHUNK_BYTES": (
         200,
         500,
         1_000,
-    ),  # less is a step for each row, which took half of the time of such a world
+    ),
     "deskraft.statemachine.store.bookings.MAX_DAY_TUPLE": SIZES,
     "deskraft.statemachine.store.timers.STALE_DUES_KEPT": SIZES,
     "deskraft.statemachine.store.accounts.STALE_ENDS_KEPT": SIZES,

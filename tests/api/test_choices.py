@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import Node, expect_problem
+from tests.api.test_admin_spaces import AT_TEN, HQ, good
 from tests.api.test_front_desk import id_of
-from tests.api.test_shaping import AT_TEN, HQ, good
 
 DAY = "2026-12-01"  # a Tuesday
 SUGGESTIONS = "/api/v1/suggestions"

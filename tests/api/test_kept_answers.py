@@ -19,8 +19,8 @@ from deskraft.statemachine.store import last_changes
 from deskraft.statemachine.store.last_changes import LastChanges
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import CONFIG, SECRET, Node
+from tests.api.test_admin_spaces import DAY, HQ
 from tests.api.test_groups import FOUNDERS, GROUPS
-from tests.api.test_shaping import DAY, HQ
 
 BOOKINGS = "/api/v1/bookings"
 SEATS = ("A1", "A2", "A3", "B1")

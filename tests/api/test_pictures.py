@@ -13,7 +13,7 @@ import pytest
 from deskraft.api.admin.picture_files import NotAPictureError, cleaned
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_shaping import HQ, good, space
+from tests.api.test_admin_spaces import HQ, good, space
 
 SECRET = b"55.7558 N, 37.6173 E <script>alert(1)</script>"
 PICTURE = "/api/v1/spaces/hq/picture"

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import Node, expect_problem
+from tests.api.test_admin_spaces import AT_TEN, HQ, good, slots, space
 from tests.api.test_front_desk import BOOKINGS, a_clerk, booked
-from tests.api.test_shaping import AT_TEN, HQ, good, slots, space
 
 FIELDS: list[dict[str, Any]] = [
     {"id": "standing", "name": "Standing desk", "kind": "flag"},

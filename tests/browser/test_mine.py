@@ -87,9 +87,8 @@ async def test_a_booking_is_moved_and_moved_back(
     await row(page, booking).get_by_role("button", name="Move").click()
     dialog = page.get_by_role("dialog")
     await expect(dialog.get_by_role("radio", name="10:00")).to_be_checked()
-    await expect(
-        dialog.get_by_role("button", name="Move", exact=True)
-    ).to_be_disabled()  # nothing would change
+    # nothing would change
+    await expect(dialog.get_by_role("button", name="Move", exact=True)).to_be_disabled()
     await dialog.get_by_label("Day").fill(TUESDAY)
     await dialog.get_by_label("How long").select_option("3")
     await dialog.get_by_role("radio", name="11:00").focus()

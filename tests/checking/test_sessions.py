@@ -66,7 +66,7 @@ BAD = {
         ("ann", 0, BOOK_3, "ok", 7, "linearizable", 0),
         ("ann", 2, READ, 0, 6, "linearizable", 0),
     ),
-    "stands before what had been told": history(
+    "stands before what had been observed": history(
         ("ann", 0, BOOK_3, "ok", 7, "linearizable", 0),
         ("bob", 2, BOOK_5, "ok", 7, "linearizable", 0),
     ),

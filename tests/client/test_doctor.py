@@ -215,7 +215,7 @@ def test_the_archive_has_no_secrets(shell: Shell, node: FakeNode, tmp_path: Path
             "about.json", "findings.txt", "cluster.yml", "logs/1-n1.log", "n1/node.json", "n1/metrics.txt", "n1/sightings.json",
         )
     }  # fmt: skip
-    assert "not told" in files["help/n1/metrics.txt"]  # this node has them at an address of their own
+    assert "not available" in files["help/n1/metrics.txt"]  # this node has them at an address of their own
     assert (
         files["help/cluster.yml"]
         == "secret_file: data/secret\nnats: {servers: ['nats://bob:[blotted out]@h:4222']}\n"

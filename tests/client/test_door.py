@@ -8,7 +8,7 @@ from aiohttp import web
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok, problem
 from tests.client.test_cli import Shell, shell
-from tests.client.test_peopling import deskraft
+from tests.client.test_users import deskraft
 
 __all__ = ["deskraft", "shell"]
 

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from deskraft.client import _async_client, _sync_client, events
 from deskraft.client._sse import MAX_MESSAGE_CHARACTERS, MessageReader, ServerSentEvent, TooLong
 from deskraft.client.errors import BadAnswer, NoNodeAnswers, Refused, Unauthenticated
-from deskraft.client.events import Reset, Told
+from deskraft.client.events import FeedEvent, Reset
 from deskraft.console import main
 from tests.client.fake import FakeNode, fake_node, ok, problem, tokens
 
@@ -75,8 +75,8 @@ def test_a_message_without_end_is_no_message() -> None:
             collections.deque(map(reader.feed, pieces), maxlen=0)
 
 
-async def some(client: _async_client.Client, count: int, **asked: Any) -> list[Told | Reset]:
-    found: list[Told | Reset] = []
+async def some(client: _async_client.Client, count: int, **asked: Any) -> list[FeedEvent | Reset]:
+    found: list[FeedEvent | Reset] = []
     stream = client.events(**asked)
     async with asyncio.timeout(10):
         async for told in stream:

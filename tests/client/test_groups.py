@@ -6,8 +6,8 @@ import json
 
 from tests.client.fake import FakeNode, ok, problem
 from tests.client.test_cli import Shell, shell
-from tests.client.test_peopling import ANN, USERS, deskraft
-from tests.client.test_shaping import HQ, MANAGED, SPACE, change, good
+from tests.client.test_spaces import HQ, MANAGED, SPACE, change, good
+from tests.client.test_users import ANN, USERS, deskraft
 
 __all__ = ["deskraft", "shell"]
 

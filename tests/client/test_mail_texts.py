@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.client.fake import FakeNode, no_content, ok
 from tests.client.test_cli import Shell, shell
-from tests.client.test_hooking import HOOK, HOOKS, SECRET
+from tests.client.test_webhooks import HOOK, HOOKS, SECRET
 
 __all__ = ["shell"]
 

@@ -89,13 +89,13 @@ def test_a_stranger_is_asked_last_and_has_to_be_who_it_should_be() -> None:
     servers.learn(A, {"n4": "10.0.0.4:8001"})
     servers.measured(fourth, 0.1)
     assert servers.healthy(0.0) == [A, B, C, fourth]
-    assert servers.strangers() == [fourth]
+    assert servers.foreign_urls() == [fourth]
     assert not servers.meet(fourth, "n9")
     assert servers.meet(fourth, "n4")
-    assert servers.strangers() == []
+    assert servers.foreign_urls() == []
     assert servers.healthy(0.0) == [A, fourth, B, C]
     servers.learn(A, {"n5": "10.0.0.4:8001"})
-    assert servers.strangers() == [fourth], "another member has moved in"
+    assert servers.foreign_urls() == [fourth], "another member has moved in"
     assert servers.meet(A, "whoever"), "a given one is trusted by whoever gave it"
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from tests.client.fake import FakeNode, ok, problem
 from tests.client.test_cli import Shell, shell
-from tests.client.test_shaping import HQ, change, deskraft, good
+from tests.client.test_spaces import HQ, change, deskraft, good
 
 __all__ = ["deskraft", "shell"]
 

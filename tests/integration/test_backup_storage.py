@@ -17,8 +17,8 @@ from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.records.backups import BackupSchedule
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, SPACES, running_cluster
 from scripts.tools.servers import s3_server
+from tests.integration.test_backup import BACKUP_SECONDS, booked, deskraft
 from tests.integration.test_reload import reloaded_by_signal
-from tests.integration.test_safekeeping import BACKUP_SECONDS, booked, deskraft
 from tests.node.test_scheduled_backups import HOUR_MS, KEY, FakeHost, made
 
 

@@ -7,7 +7,7 @@ import tarfile
 from pathlib import Path
 
 from scripts.tools.cluster.cluster import ADMIN_PASSWORD, running_cluster
-from tests.integration.test_safekeeping import booked, deskraft
+from tests.integration.test_backup import booked, deskraft
 
 
 async def test_a_dead_node_is_found_and_no_secret_is_packed(tmp_path: Path) -> None:

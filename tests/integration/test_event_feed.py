@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from deskraft.client._async_client import Client
-from deskraft.client.events import Reset, Told
+from deskraft.client.events import FeedEvent, Reset
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
 
 PASSWORD = "a long pass phrase"
@@ -19,13 +19,13 @@ WAIT_SECONDS = 30.0
 STOP_SECONDS = 5.0  # the bound of requests in flight: streams must not use it up
 
 
-async def follow(client: Client, found: list[Told | Reset], **asked: str) -> None:
+async def follow(client: Client, found: list[FeedEvent | Reset], **asked: str) -> None:
     async for told in client.events(after="0", **asked):  # type: ignore[arg-type]  # filters are not used here
         found.append(told)
 
 
-async def feed_of(client: Client) -> list[Told]:
-    items: list[Told] = []
+async def feed_of(client: Client) -> list[FeedEvent]:
+    items: list[FeedEvent] = []
     place: str | None = "0"
     while place is not None:
         page = await client.events_page(place, limit=20)
@@ -33,7 +33,7 @@ async def feed_of(client: Client) -> list[Told]:
     return items
 
 
-async def wait_until_told(readers: list[list[Told | Reset]], count: int) -> None:
+async def wait_until_told(readers: list[list[FeedEvent | Reset]], count: int) -> None:
     async with asyncio.timeout(WAIT_SECONDS):
         while not all(len(found) >= count for found in readers):  # noqa: ASYNC110 - what comes, comes over sockets
             await asyncio.sleep(0.02)
@@ -58,7 +58,7 @@ async def test_followed_through_kills(tmp_path: Path) -> None:
             await ada.register("ada", PASSWORD)
             await ada.login("ada", PASSWORD)
             await root.login(ADMIN_LOGIN, ADMIN_PASSWORD)
-            readers: list[list[Told | Reset]] = [[] for _ in range(3)]
+            readers: list[list[FeedEvent | Reset]] = [[] for _ in range(3)]
             following = [
                 asyncio.create_task(follow(client, found))
                 for client, found in zip((ada, root, anybody), readers, strict=True)
@@ -76,10 +76,10 @@ async def test_followed_through_kills(tmp_path: Path) -> None:
             booked = [
                 told
                 for told in readers[0]
-                if isinstance(told, Told) and told.type == "deskraft.booking.confirmed"
+                if isinstance(told, FeedEvent) and told.type == "deskraft.booking.confirmed"
             ]
             assert len({told.data["booking_id"] for told in booked}) == len(booked) == BOOKINGS
-            assert {told.type for told in readers[2] if isinstance(told, Told)} <= {
+            assert {told.type for told in readers[2] if isinstance(told, FeedEvent)} <= {
                 "deskraft.space.created",
                 "deskraft.seat.state",
             }

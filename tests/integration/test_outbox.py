@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from scripts.tools.cluster import telling
+from scripts.tools.cluster import webhook_failover
 
 KILLS, BOOKINGS = 5, 240
 
 
 @pytest.mark.timeout(300)
 async def test_everything_committed_is_told_through_five_kills_of_the_leader(tmp_path: Path) -> None:
-    verdict = await telling.run(tmp_path, KILLS, BOOKINGS, print)
+    verdict = await webhook_failover.run(tmp_path, KILLS, BOOKINGS, print)
     print(verdict)
     assert verdict.complaints == ()
     assert verdict.committed == verdict.received >= BOOKINGS

@@ -289,14 +289,14 @@ async def test_a_promotion_against_snipers(arena: Arena) -> None:
         assert {said.code for said in answers} == {"seat-taken"}, "nobody is quicker than the line"
         (got,) = await arena.waits(first, day)
         assert got["status"] == "promoted"
-        arena.told[first.user_id][got["booking_id"]] = "confirmed"
+        arena.acknowledged[first.user_id][got["booking_id"]] = "confirmed"
         assert await arena.kinds(got["booking_id"]) == ["promoted"]
         (waiting,) = await arena.waits(second, day)
         assert (waiting["status"], waiting["position"]) == ("waiting", 1)
         gone = await arena.send(first, f"/api/v1/bookings/{got['booking_id']}/cancel", {})
         assert gone.status == 200
         (got,) = await arena.waits(second, day)
-        arena.told[second.user_id][got["booking_id"]] = "confirmed"
+        arena.acknowledged[second.user_id][got["booking_id"]] = "confirmed"
         assert (got["status"], (await arena.row(day, "A1")).count("taken")) == ("promoted", 1)
 
 
@@ -381,7 +381,7 @@ async def _against_bookings(
     for booking_id in agreed:
         assert (await arena.booking(booking_id))["status"] == "cancelled"
         assert await arena.kinds(booking_id) == ["confirmed", "cancelled"]
-        arena.told[(await arena.booking(booking_id))["user_id"]][booking_id] = "cancelled"
+        arena.acknowledged[(await arena.booking(booking_id))["user_id"]][booking_id] = "cancelled"
     assert await arena.row(day, seat, "neva") == []
     late = await arena.book(arena.people[0], place(day, 20, seat, "neva"))
     assert (late.status, late.code) == (422, refusal)
@@ -477,7 +477,7 @@ async def test_check_in_against_release(arena: Arena, clock: Clock) -> None:
             )
             # the next round begins when this one's bookings end
             over = came and round_ + 1 < ROUNDS_OF_THE_CLOCK
-            arena.told[owner.user_id][booking_id] = "completed" if over else status
+            arena.acknowledged[owner.user_id][booking_id] = "completed" if over else status
             waiting = await arena.everywhere(waiter, f"/api/v1/waitlist/{line.body['id']}")
             assert waiting["status"] == ("waiting" if came else "promoted")
             if not came:

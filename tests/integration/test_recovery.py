@@ -11,7 +11,7 @@ from deskraft.client._async_client import Client
 from deskraft.client.receipts import compare
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
-from tests.integration.test_safekeeping import booked, deskraft
+from tests.integration.test_backup import booked, deskraft
 
 
 async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) -> None:

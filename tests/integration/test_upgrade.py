@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from scripts.tools.release import kept
-from scripts.tools.release.drill import Plan, run, told
+from scripts.tools.release.drill import Plan, run, summary
 from scripts.tools.release.wheel import build
 
 
@@ -14,6 +14,6 @@ async def test_nobody_notices_an_upgrade(tmp_path: Path) -> None:
     known = kept.releases()
     wheel = kept.wheel_of(known[-1]) if known else build(tmp_path)
     outcome = await run(Plan(operations_per_second=20.0, people=4, back=1), tmp_path, wheel)
-    print("\n".join(told(outcome)))
-    assert outcome.ok, told(outcome)
+    print("\n".join(summary(outcome)))
+    assert outcome.ok, summary(outcome)
     assert len(outcome.calls) > 100

@@ -21,7 +21,7 @@ from standardwebhooks.webhooks import WebhookVerificationError
 from deskraft.client._async_client import Client
 from deskraft.client.admin.webhooks import Webhook, WebhookWithSecret
 from deskraft.client.errors import Refused
-from deskraft.client.events import Told
+from deskraft.client.events import FeedEvent
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from scripts.tools.servers.receiver import Behaviour, Received, Receiver, answering, hang, receiving
@@ -50,9 +50,9 @@ async def until(
         raise AssertionError(f"not within {seconds:g} s: {what}") from None
 
 
-async def feed_of(admin: Client) -> list[Told]:
+async def feed_of(admin: Client) -> list[FeedEvent]:
     """All that has happened, in order."""
-    found: list[Told] = []
+    found: list[FeedEvent] = []
     after: str | None = None
     while True:
         page = await admin.events_page(after)
@@ -257,7 +257,7 @@ async def _judge(
     assert {f"test/{event.id}" for event in feed} == set(published)
 
 
-def _compare(received: list[Received], wanted: list[Told], secrets: tuple[str, ...]) -> None:
+def _compare(received: list[Received], wanted: list[FeedEvent], secrets: tuple[str, ...]) -> None:
     """The ids are the same, each is signed by a secret of its time, and the first time that each came keeps the order of its subject."""
     assert {each.id for each in received} == {event.id for event in wanted}
     first: dict[str, dict[str, Any]] = {}

@@ -93,9 +93,8 @@ def test_a_failing_event_holds_back_its_own_subject_only() -> None:
     assert list(world.state.outbox.dead_letters["hook"]) == [first]
     assert desk.heard == [("hook", other), ("hook", second)], "the rest of the subject goes on"
     desk.answer = lambda _: Delivered()
-    assert world.do(
-        OpenSession("later", "root", "hash-root", "", 10**10), scope="login:root"
-    ).ok  # a day later the first one has ended
+    # a day later the first one has ended
+    assert world.do(OpenSession("later", "root", "hash-root", "", 10**10), scope="login:root").ok
     assert world.do(ReplayLetters("hook", ()), scope="root", session="later").ok
     desk.run(1)
     assert desk.heard[-1] == ("hook", first)

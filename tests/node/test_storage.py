@@ -334,9 +334,8 @@ def test_a_received_snapshot_is_checked_before_it_counts(snapshot_bytes: bytes) 
     assert disk.names() == []
     receiver = SnapshotReceiver(disk, name, len(snapshot_bytes))
     receiver.write(0, snapshot_bytes)
-    with pytest.raises(
-        OtherProgramError, match="begins with 2"
-    ):  # whole, and of a version that this program does not run
+    # whole, and of a version that this program does not run
+    with pytest.raises(OtherProgramError, match="begins with 2"):
         receiver.publish(range(2, 4))
     assert disk.names() == []
     receiver = SnapshotReceiver(disk, name, len(snapshot_bytes))

@@ -56,7 +56,7 @@ def test_the_same_each_time(name: str) -> None:
     """Message for message, at the same times."""
     narratives: list[list[str]] = [[], []]
     for narrative in narratives:
-        Scenario(FOLDER / f"{name}.txt").play(tell=narrative.append)
+        Scenario(FOLDER / f"{name}.txt").play(emit=narrative.append)
     assert narratives[0] == narratives[1]
 
 

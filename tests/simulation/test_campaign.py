@@ -19,7 +19,7 @@ from scripts.tools.simulator.minimise import Minimiser
 from scripts.tools.simulator.nemesis.failpoints import OFFLINE, all_points, points
 from scripts.tools.simulator.nemesis.plan import make_plan, theme_of
 from scripts.tools.simulator.network import MAX_UNSENT_BYTES
-from scripts.tools.simulator.report import tell, write_report
+from scripts.tools.simulator.report import describe, write_report
 from scripts.tools.simulator.runs import Job, Result, kind_of, members_for, run_job
 from scripts.tools.simulator.settings import FAULTS, Settings
 from scripts.tools.simulator.world import World
@@ -88,7 +88,7 @@ def test_a_violation_is_shrunk() -> None:
 def test_looking_on_changes_nothing() -> None:
     """A run with a recorder is the run without it."""
     job = Job(3, 3, 0.6)
-    result, lines, _ = tell(job)
+    result, lines, _ = describe(job)
     assert result.trace_hash == run_job(job).trace_hash
     assert len(lines) > 100
 

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from scripts.tools.planted_defects.told import hurried
+from scripts.tools.planted_defects.outbox import hurried
 from scripts.tools.simulator.world import World
 
 

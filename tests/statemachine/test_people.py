@@ -462,9 +462,8 @@ def _commands() -> st.SearchStrategy[Command]:
         st.builds(lambda user: RegisterUser(f"{user}2", user, user, f"hash-{user}"), _PEOPLE),
         st.builds(CancelBooking, st.sampled_from(["b0", "b1", "b2"])),
         st.just(CloseSession()),
-        st.tuples(st.integers(0, 3), st.integers(1, 3)).map(
-            lambda place: place
-        ),  # a booking, made with its world
+        # a booking, made with its world
+        st.tuples(st.integers(0, 3), st.integers(1, 3)).map(lambda place: place),
     )
 
 

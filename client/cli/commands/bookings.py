@@ -97,7 +97,7 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
 
 
 def _print_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> None:
-    """What would have become of each wish, and what is free instead."""
+    """The result that each item would have had, with free alternatives."""
     for name, item in zip(asked, refused.problem.items, strict=False):
         terminal.echo(f"  {name}: {'free' if item.code == 'ok' else _why(item)}", err=True)
         for place in item.alternatives:
@@ -117,7 +117,7 @@ def _why(item: Placed | Occurrence | Moved) -> str:
 
 
 def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], space_id: str | None) -> None:
-    """What would have become of each wish, and the same basket with the first free place for each that is taken."""
+    """The result that each item would have had, and the basket with the first free alternative for each conflict."""
     _print_each(refused, asked, spaces)
     items = refused.problem.items
     if not items:

@@ -12,7 +12,7 @@ from deskraft.client.cli import context, terminal
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
-    from deskraft.client.events import Reset, Told
+    from deskraft.client.events import FeedEvent, Reset
 
 _PLACE = re.compile(r"0|[0-9]{1,16}\.[0-9]{1,10}")
 
@@ -76,7 +76,7 @@ def events(follow: bool, spaces: tuple[str, ...], types: tuple[str, ...], after:
         terminal.echo("", err=True)  # the way to end it, not a failure
 
 
-def _show(event: Told | Reset) -> None:
+def _show(event: FeedEvent | Reset) -> None:
     from deskraft.client.events import Reset  # loaded by now, and not for --help
 
     if isinstance(event, Reset):

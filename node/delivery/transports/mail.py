@@ -114,7 +114,7 @@ class MailTransport:
         """Nothing is kept between mails."""
 
     def _mail(self, delivery: Delivery, settings: Notifications, letter: MailContent) -> Callable[[], bytes]:
-        """What makes the bytes, and needs the state no longer."""
+        """A function that renders the message without access to the state."""
         event, cluster = delivery.event, self._sender.cluster
         # That of a colleague is no business of this mail's headers.
         booking: Booking | None = (

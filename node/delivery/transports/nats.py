@@ -49,7 +49,7 @@ class _AwayError(Exception):
 
 
 def message_id(cluster: str, event_id: str) -> str:
-    """What a stream, which may be shared by clusters, knows an event by."""
+    """The id of an event in a stream, which clusters may share."""
     return f"{cluster}/{event_id}"
 
 

@@ -52,7 +52,7 @@ class PushKeys:
         return self._secret.active_kid
 
     def public(self, kid: str) -> bytes:
-        """What a browser subscribes to: a point of 65 bytes. Raises KeyError when the line is gone."""
+        """The public key with which a browser subscribes: a point of 65 bytes. Raises KeyError when the line is gone."""
         return _point(self._private(kid).public_key())
 
     def authorization(

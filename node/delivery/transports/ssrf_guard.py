@@ -111,7 +111,7 @@ class Target:
 
 @dataclass(frozen=True)
 class AllowedHosts:
-    """What the operator allows: names of hosts, and addresses and networks, each on every port or on one.
+    """The operator's allowlist: names of hosts, and addresses and networks, each on every port or on one.
 
     An allowed name may resolve to any address. An allowed address or network may be reached by any name; like every address, it is checked
     on connect.

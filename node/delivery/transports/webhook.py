@@ -56,7 +56,7 @@ _DELTA_SECONDS = re.compile(r"[0-9]{1,10}")
 
 @dataclass(frozen=True)
 class WebhookMessage:
-    """What is sent. `now_ms` is the time of the attempt."""
+    """Build the request. `now_ms` is the time of the attempt."""
 
     id: str
     now_ms: int
@@ -79,7 +79,7 @@ class WebhookMessage:
 
 @dataclass(frozen=True)
 class WebhookResponse:
-    """What a receiver said, without its body."""
+    """A receiver's response, without its body."""
 
     status: int
     retry_after_ms: int | None = None
@@ -223,7 +223,7 @@ def chat_message(webhook: Webhook, event_id: str, now_ms: int, line: str) -> Web
 
 
 def result_of(answer: WebhookResponse) -> Result:
-    """What an answer means."""
+    """Classify a response."""
     status = answer.status
     if 200 <= status <= 299:
         return Delivered()

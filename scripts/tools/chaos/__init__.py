@@ -1,1 +1,1 @@
-"""Faults in a cluster of real processes, and the judge of what clients saw."""
+"""Fault injection in a cluster of real processes, and checks of the client history."""

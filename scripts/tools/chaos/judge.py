@@ -1,4 +1,4 @@
-"""The verdict: what was seen is held against what is promised, and nothing else counts.
+"""Checks the history of a chaos run against the documented guarantees.
 
 1. **Linearizability** of the whole history, seat by seat and user by user (`scripts.tools.checkers.linearizability`); the last lists of every
 person on
@@ -29,11 +29,11 @@ from typing import Any
 import aiohttp
 
 from deskraft.node.storage.verify import examine_directories
+from scripts.tools.chaos.clients import RawPerson
 from scripts.tools.chaos.faults import Struck
 from scripts.tools.chaos.faults.archive import archive_metrics
 from scripts.tools.chaos.faults.field import ABUSES, Return
 from scripts.tools.chaos.people import ATTEMPT_SECONDS, Call, Keyed, Storm
-from scripts.tools.chaos.speaking import RawPerson
 from scripts.tools.checkers.history import Listed, Operation, ReadUser
 from scripts.tools.checkers.linearizability import check_history
 from scripts.tools.checkers.sessions import check_sessions
@@ -108,9 +108,9 @@ async def keys_again(
             continue
         for row in filter(is_kept, rows):
             asked += 1
-            told = await person.again(rng.choice(sorted(urls)), row.path, row.body, row.key)
-            if told != row.status:
-                wrong.append(f"key {row.key} of {login} was answered {row.status}, and now {told}")
+            status = await person.again(rng.choice(sorted(urls)), row.path, row.body, row.key)
+            if status != row.status:
+                wrong.append(f"key {row.key} of {login} was answered {row.status}, and now {status}")
     return wrong, asked
 
 
@@ -184,14 +184,14 @@ class Auditor(RawPerson):
         return False
 
     async def listed(self, node: str) -> list[Listed] | None:
-        """All bookings as one node tells them; part of the history."""
+        """All bookings as one node returns them; part of the history."""
         only, self._urls = self._urls, {node: self._urls[node]}
         try:
             number = self.storm.diary.begin(self.name, ReadUser(self.user_id))
             seen = await self.list()
             if seen is None:
                 return None
-            self._told(number, frozenset(seen[1]), seen[0])
+            self._complete(number, frozenset(seen[1]), seen[0])
             return seen[1]
         finally:
             self._urls = only
@@ -285,7 +285,7 @@ def recoveries(calls: Sequence[Call], struck: Sequence[Struck], kinds: Sequence[
 
 
 def availability(calls: Sequence[Call]) -> dict[str, float | int]:
-    """Shares of requests that were told what became of them: raw ones to members that are up, and calls of the library."""
+    """Shares of requests that got a final answer: raw ones to members that are up, and calls of the library."""
     raw = [call for call in calls if call.node]
     library = [call for call in calls if not call.node]
     return {
@@ -314,7 +314,7 @@ class Served:
         return 1 - self.failed.total() / max(1, self.asked)
 
     def note(self, call: Call) -> None:
-        """To be told to come again later is not to be served."""
+        """A request to retry later does not count as served."""
         self.asked += 1
         if not call.final or call.status in (401, 429):
             self.failed[f"{call.kind}: {call.status or 'no answer'} {call.code}".strip()] += 1
@@ -323,7 +323,7 @@ class Served:
         """What is wrong when it is not enough."""
         return f"{kind}: honest people were served {self.share:.2%} of {self.asked} requests: {dict(self.failed.most_common(5))}"
 
-    def told(self) -> dict[str, Any]:
+    def figures(self) -> dict[str, Any]:
         """For the report."""
         return {"asked": self.asked, "served": self.share, "failed": dict(self.failed.most_common(5))}
 
@@ -374,7 +374,7 @@ def late(calls: Sequence[Call]) -> int:
 
 def returns(calls: Sequence[Call], came_back: Sequence[Return]) -> list[dict[str, float | str]]:
     """How long each that came back to a backlog took, and what raw requests to the others took meanwhile, beside just before."""
-    told: list[dict[str, float | str]] = []
+    summaries: list[dict[str, float | str]] = []
     for one in came_back:
 
         def p99_ms(since: float, until: float, member: str = one.member) -> float:
@@ -385,7 +385,7 @@ def returns(calls: Sequence[Call], came_back: Sequence[Return]) -> list[dict[str
             )
             return round(took[int(len(took) * 0.99)] * 1e3, 1) if took else 0.0
 
-        told.append(
+        summaries.append(
             {
                 "member": one.member,
                 "seconds": round(one.caught_up_at - one.started_at, 1),
@@ -393,7 +393,7 @@ def returns(calls: Sequence[Call], came_back: Sequence[Return]) -> list[dict[str
                 "p99_meanwhile_ms": p99_ms(one.started_at, one.caught_up_at),
             }
         )
-    return told
+    return summaries
 
 
 def spread(values: Sequence[float]) -> dict[str, float | int]:

@@ -142,7 +142,7 @@ class PacketWire:
             self._space.rule(f"delete element inet chaos silent {{ {self._source} }}")
 
     def break_connections(self) -> None:
-        """Whoever sends is told that there is no such connection; the other side learns it when it sends."""
+        """The sender gets a connection reset; the other side learns it when it sends."""
         self._space.rule(f"add element inet chaos broken {{ {self._source} }}")
 
 

@@ -1,4 +1,4 @@
-"""People under the storm: what they want, at what pace, and all that they saw. How they speak is in `scripts.tools.chaos.speaking`.
+"""The workload of a chaos run and its history. The HTTP clients are in `scripts.tools.chaos.clients`.
 
 Every operation becomes an `Operation` of `scripts.tools.checkers.history`, which judges know nothing but; a row of `Call` is one
 HTTP request or one call of the library, for the picture and for availability. Seats are contended: few of them, on a day that moves on every
@@ -53,7 +53,7 @@ class Call(NamedTuple):
     node: str
     status: int
     code: str
-    final: bool  # whether it was told what became of it
+    final: bool  # whether the outcome is known
     write: bool
 
 
@@ -87,7 +87,7 @@ class Diary:
         self.operations.append(Operation(number, process, time.monotonic(), math.inf, ask, None, floor=floor))
         return number
 
-    def told(
+    def complete(
         self, number: int, answer: Answer, index: int, position: int = 0, ask: Ask | None = None
     ) -> None:
         """It has been answered."""
@@ -172,7 +172,7 @@ class Person:
         elif dice < 0.55:
             await self._cancel(self.rng.choice(sorted(self.live)))
         elif dice < 0.85:
-            await self._look(day)
+            await self._read_availability(day)
         else:
             await self._list()
 
@@ -184,20 +184,20 @@ class Person:
         ended = await self.book(seat, moment)
         if isinstance(ended, Made):
             self.live[ended.booking] = seat, day
-            self._told(number, "ok", ended.index, ended.position, ask._replace(booking=ended.booking))
+            self._complete(number, "ok", ended.index, ended.position, ask._replace(booking=ended.booking))
         elif ended is not None:
-            self._told(number, ended.code, ended.index)
+            self._complete(number, ended.code, ended.index)
 
     async def _cancel(self, booking: str) -> None:
         seat, day = self.live.pop(booking)
         number = self.storm.diary.begin(self.name, Cancel(self.user_id, seat_name(seat, day), booking))
         ended = await self.cancel(booking)
         if isinstance(ended, Made):
-            self._told(number, "ok", ended.index, ended.position)
+            self._complete(number, "ok", ended.index, ended.position)
         elif ended is not None:
-            self._told(number, ended.code, ended.index)
+            self._complete(number, ended.code, ended.index)
 
-    async def _look(self, day: date) -> None:
+    async def _read_availability(self, day: date) -> None:
         first = cell_of(datetime(day.year, day.month, day.day, tzinfo=UTC))
         diary = self.storm.diary
         self.choose_floor()
@@ -205,7 +205,7 @@ class Person:
             seat: diary.begin(self.name, ReadSeat(seat_name(seat, day), first, HOURS * SLOT_CELLS), self.sent)
             for seat in SEATS
         }
-        seen = await self.look(day)
+        seen = await self.read_availability(day)
         if seen is None:
             return
         index, taken = seen
@@ -213,10 +213,10 @@ class Person:
             bits = 0
             for slot in taken[seat]:
                 bits |= ((1 << SLOT_CELLS) - 1) << (slot * SLOT_CELLS)
-            self._told(number, bits, index)
+            self._complete(number, bits, index)
 
     def choose_floor(self) -> None:
-        """What the next read carries along. The library always sends what it has seen, and does not tell."""
+        """What the next read carries along. The library always sends what it has seen, and does not expose it."""
 
     async def _list(self) -> None:
         self.choose_floor()
@@ -224,13 +224,13 @@ class Person:
         seen = await self.list()
         if seen is not None:
             index, lines = seen
-            self._told(number, frozenset(lines), index)
+            self._complete(number, frozenset(lines), index)
 
-    def _told(
+    def _complete(
         self, number: int, answer: Answer, index: int, position: int = 0, ask: Ask | None = None
     ) -> None:
         self.floor = max(self.floor, index)
-        self.storm.diary.told(number, answer, index, position, ask)
+        self.storm.diary.complete(number, answer, index, position, ask)
 
     # How it speaks.
 
@@ -250,7 +250,7 @@ class Person:
         """As above."""
         raise NotImplementedError
 
-    async def look(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
+    async def read_availability(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
         """The taken slots of each seat, and the index; None: no answer."""
         raise NotImplementedError
 

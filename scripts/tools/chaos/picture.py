@@ -1,8 +1,8 @@
-"""What a storm looked like, in one picture that can be read without anything else at hand.
+"""The timeline chart of a chaos run.
 
 Time goes from left to right, the same in the three upper panels: requests a second (answered, and not); how long answers took; a lane for each
 member, coloured by its term, with a dark bar while it leads, a gap where it said nothing, and above it the faults that it suffered. Below, what
-came of it: how long the cluster was away after each fault of its leader, what clients were told instead of an answer, and availability.
+came of it: how long the cluster was away after each fault of its leader, what clients received instead of an answer, and availability.
 """
 
 from __future__ import annotations
@@ -88,12 +88,12 @@ def _draw_head(figure: Any, outcome: Outcome) -> None:
     verdict = "Every promise kept" if outcome.verdict.ok else f"Promises broken: {count}"
     figure.text(0.055, 0.957, verdict, fontsize=19, weight="bold", color=GOOD if outcome.verdict.ok else BAD)
     plan, figures = outcome.plan, outcome.figures
-    told = (
+    subtitle = (
         f"{plan.seconds / 60:.3g} min, {plan.members} members, {len(outcome.struck)} faults, {figures['requests']:,} requests of "
         f"{plan.people} clients, {figures['asked_per_second']:.0f} a second · {outcome.verdict.checked['operations']:,} operations judged, "
         f"{figures['events']:,} events followed · seed {plan.seed}"
     )
-    figure.text(0.055, 0.932, told, fontsize=10.5, color=QUIET)
+    figure.text(0.055, 0.932, subtitle, fontsize=10.5, color=QUIET)
 
 
 def _draw_calls(rate: Any, latency: Any, outcome: Outcome) -> None:

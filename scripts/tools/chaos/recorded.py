@@ -1,4 +1,4 @@
-"""What was measured and how often things were tested, kept as records, and drawn into docs/operating/reliability.md from nothing but these.
+"""Stores measurements and test counts, and renders them into docs/operating/reliability.md.
 
 `docs/results/storms.jsonl` has one line for each storm that was recorded (`./scripts/chaos --record`), `docs/results/targets-3.json` and
 `docs/results/targets-5.json` what `./scripts/chaos --targets --record` measured, `docs/results/simulation-campaign.json` the simulated seeds.
@@ -124,8 +124,8 @@ def _storms() -> str:
             f"| {row['raw_answered']:.4%} | {row['library_answered']:.4%} | {row['events']:,} | {row['violations']} |"
         )
     faults = sum((Counter(row["faults"]) for row in rows), Counter[str]())
-    told = ", ".join(f"{kind} {count:,}" for kind, count in sorted(faults.items()))
-    return "\n".join([*lines, "", f"Faults of these storms: {told}."])
+    listed = ", ".join(f"{kind} {count:,}" for kind, count in sorted(faults.items()))
+    return "\n".join([*lines, "", f"Faults of these storms: {listed}."])
 
 
 def _simulated() -> str:

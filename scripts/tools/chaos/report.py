@@ -1,4 +1,4 @@
-"""What came of a storm, as one page that needs nothing else: the verdict, the picture, and the figures in words."""
+"""The self-contained report of a chaos run: verdict, chart and figures."""
 
 from __future__ import annotations
 
@@ -123,7 +123,9 @@ def _heard(figures: dict[str, Any]) -> dict[str, int]:
 
 
 def _honest(honest: dict[str, dict[str, Any]]) -> str:
-    rows = [(kind, f"{told['asked']:,}", _share(told["served"])) for kind, told in sorted(honest.items())]
+    rows = [
+        (kind, f"{counts['asked']:,}", _share(counts["served"])) for kind, counts in sorted(honest.items())
+    ]
     return (
         f"<div><h2>People beside who means harm</h2>{_table(('', 'asked', 'served'), rows)}</div>"
         if rows

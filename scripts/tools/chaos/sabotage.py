@@ -38,7 +38,7 @@ def unsynced_journal() -> None:
     )
     promised = itertools.count(1)
     newest = [0]
-    tell: list[Callable[[int], None]] = []
+    callbacks: list[Callable[[int], None]] = []
     late: deque[tuple[bytes, int, bytes]] = deque()
     turn = threading.Lock()  # a member closes its journal on a thread
 
@@ -51,7 +51,7 @@ def unsynced_journal() -> None:
         number = next(promised)
         late.append((payload, max_index, preamble))
         loop = asyncio.get_running_loop()
-        loop.call_soon(tell[0], number)
+        loop.call_soon(callbacks[0], number)
         loop.call_later(LATE_SECONDS, catch_up, self, 1)
         return number
 
@@ -73,7 +73,7 @@ def unsynced_journal() -> None:
             newest[0] = max(newest[0], number)
             on_synced(newest[0])
 
-        tell.append(forward)
+        callbacks.append(forward)
         begin(self, log, forward, on_failed)
 
     JournalWriter.__init__ = silent  # type: ignore[method-assign]  # the defect

@@ -29,14 +29,14 @@ from typing import Any, NamedTuple
 import aiohttp
 
 from scripts.tools.chaos import judge, recorded, records, scaled, targets
+from scripts.tools.chaos.clients import LibraryPerson, RawPerson
+from scripts.tools.chaos.consumers import CATCH_UP_SECONDS, Receiver, consuming
 from scripts.tools.chaos.faults import FAULTS, GROUPS, ONE_MEMBER, Field, Struck, named, possible, stage_for
 from scripts.tools.chaos.faults.stage import Stage, keep_mounts_to_ourselves
-from scripts.tools.chaos.hearing import CATCH_UP_SECONDS, Receiver, hearing
 from scripts.tools.chaos.packets import HERE, live_apart, spaces_for
 from scripts.tools.chaos.packets import missing as missing_spaces
 from scripts.tools.chaos.people import SPACE_RULES, Diary, Person, Storm
 from scripts.tools.chaos.report import write_report
-from scripts.tools.chaos.speaking import LibraryPerson, RawPerson
 from scripts.tools.chaos.wires import Network, on_wires
 from scripts.tools.cluster.cluster import ProcessCluster, free_ports, running_cluster
 
@@ -231,7 +231,10 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         ]
         sights: list[Sight] = []
         began = time.monotonic()
-        async with _doing(_watch(cluster, at, sights)), hearing(cluster, urls, receiver, plan.seed) as heard:
+        async with (
+            _doing(_watch(cluster, at, sights)),
+            consuming(cluster, urls, receiver, plan.seed) as consumers,
+        ):
             async with asyncio.TaskGroup() as tasks:
                 for person in people:
                     tasks.create_task(person.work())
@@ -249,14 +252,14 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             print("  the storm is over; judging", flush=True)
             calls = list(storm.diary.calls)
             wrong, keys = await judge.keys_again(cluster, storm, session, rng)
-            await heard.catch_up(plan.catch_up_seconds)
+            await consumers.catch_up(plan.catch_up_seconds)
         wrong += storm.diary.strange + at.wrong
         try:
             await cluster.wait_until_equal(SETTLE_SECONDS)
         except (AssertionError, TimeoutError) as error:
             wrong.append(f"the members do not agree after the storm: {error}")
         wrong += await judge.last_lists(cluster, storm, session)
-        wrong += heard.judge(storm.diary.operations)
+        wrong += consumers.judge(storm.diary.operations)
         wrong_of_members, held = await judge.judge_members(cluster, before)
         wrong += wrong_of_members
         wrong_of_files, archive = (
@@ -277,10 +280,10 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         verdict.violations += wrong
         verdict.checked |= {"keys": keys, "looks_back": storm.diary.looks_back, **archive}
         storm.diary.calls = calls
-    figures = _figures(calls, at.struck) | heard.figures() | _pace(plan, storm.diary, until)
+    figures = _figures(calls, at.struck) | consumers.figures() | _pace(plan, storm.diary, until)
     figures["memory_mib"] = held
-    figures["honest"] = {kind: served.told() for kind, served in honest.items()}
-    figures["in_quiet"] = quiet.told()
+    figures["honest"] = {kind: served.figures() for kind, served in honest.items()}
+    figures["in_quiet"] = quiet.figures()
     figures["returns"] = judge.returns(calls, at.returns)
     return Outcome(plan, began, ended, storm.diary, at.struck, sights, verdict, figures)
 

@@ -1,7 +1,7 @@
-"""`./scripts/chaos --targets`: how long people wait when something breaks, held against the table of docs/operating/reliability.md.
+"""`./scripts/chaos --targets`: compares recovery times with the targets in docs/operating/reliability.md.
 
 A storm says whether promises hold; this measures. One kind of fault is repeated on a cluster that is whole and under load
-(`scripts.tools.chaos.waiting`); at the moment of the fault every node that is left is asked for a write and for a linearizable read. What
+(`scripts.tools.chaos.probes`); at the moment of the fault every node that is left is asked for a write and for a linearizable read. What
 counts is the time from the fault to the end of an answer that was asked after it:
 
 - *first write*: one of the nodes that are left acknowledges; *on every node*: the last of them answers (reads go by read index, on followers too);
@@ -27,7 +27,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from scripts.tools.chaos.waiting import (
+from scripts.tools.chaos.probes import (
     CROWD_SEATS,
     FIRST_DAY,
     HOURS,

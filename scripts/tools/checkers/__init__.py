@@ -1,1 +1,1 @@
-"""Judges of what clients saw: linearizability and session guarantees."""
+"""Checkers of client histories: linearizability and session guarantees."""

@@ -1,6 +1,6 @@
-"""What clients saw, as plain records: the only thing that the checkers know of a system.
+"""Client histories as plain records: the only input of the checkers.
 
-A history comes from the simulator or from real processes over HTTP alike. An `Operation` is what one client asked and was told, with
+A history comes from the simulator or from real processes over HTTP alike. An `Operation` is one client's request and response, with
 all its tries under one idempotency key counted as one: from the first try to the answer that the client believed. Times are seconds of one
 monotonic clock; where clients sit on several clocks, `widened` makes every interval longer by how far apart they can be, which can hide a violation
 but never invents one. **No answer** means an unknown outcome: the operation may take effect at any time after it was asked, or never.
@@ -65,7 +65,7 @@ Answer = str | int | frozenset[Listed]
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One operation of one client. `index` is where in the log it says it happened (0: not told), `floor` what the client had seen and sent."""
+    """One operation of one client. `index` is where in the log it says it happened (0: unknown), `floor` what the client had seen and sent."""
 
     number: int  # its name, unique in a history
     process: str

@@ -1,4 +1,4 @@
-"""Is there an order in which one clerk could have given all these answers?
+"""The linearizability checker: searches for a sequential order that explains all responses.
 
 The search of Wing and Gong (1993) in the just-in-time form of Lowe ("Testing for linearizability", 2017), with memory of the configurations
 that were tried, as Porcupine does it. Events are taken in the order of time. When an operation returns, it must have taken effect: if it has not,

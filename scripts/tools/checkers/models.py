@@ -1,4 +1,4 @@
-"""What a single desk clerk would do: the sequential rules that a history is held against.
+"""The sequential specifications that a history is checked against.
 
 Linearizability is local (Herlihy and Wing 1990, theorem 1): a history is linearizable if and only if its part for each object is. The objects
 here are a **seat** (who holds which of its cells, and who held them once) and a **user** (the list of their bookings), so that the search never sees
@@ -222,9 +222,9 @@ class UserModel:
         """Lines that are wrong."""
         if isinstance(operation.ask, ReadUser):
             return sum(
-                len(mine ^ told)
-                for mine, told in zip(state, self._answer(operation), strict=True)
-                if mine != told
+                len(mine ^ observed)
+                for mine, observed in zip(state, self._answer(operation), strict=True)
+                if mine != observed
             )
         return int(self.step(state, operation) is None)
 

@@ -1,12 +1,12 @@
-"""What one client may expect while it moves from node to node, at both levels of reading.
+"""Session guarantees of a client that moves between nodes, at both read consistency levels.
 
 Every answer says at which entry of the log it stands (`Deskraft-Index`); a client that sends the newest it has seen (`Deskraft-Min-Index`: its
 *floor*) reads its own writes and never goes back in time (the session guarantees of Terry et al., 1994). These indexes are claims of the system
-under test, so they are held against two things that it cannot make up: the order in which clients asked and were told, and what the answers contain.
+under test, so they are checked against two things that it cannot make up: the order of requests and responses, and what the answers contain.
 
 1. **Floor:** no answer stands before the floor that was sent with its request.
 2. **Session:** whatever a client asks after an answer, with its floor or linearizably, stands at or after that answer.
-3. **Real time:** a change, and a linearizable read, stands at or after everything that anybody had been told before it was asked; a change after it.
+3. **Real time:** a change, and a linearizable read, stands at or after everything that anybody had observed before it was asked; a change after it.
 4. **Honesty:** a read at entry N, linearizable or stale, shows exactly the changes up to N: a state that existed, whole. Cells and bookings that an
    operation of unknown outcome may have touched are left out.
 
@@ -32,28 +32,28 @@ from scripts.tools.checkers.history import (
 
 def check_sessions(operations: Sequence[Operation]) -> list[str]:
     """Every broken expectation, in words; empty when there is none."""
-    told = [operation for operation in operations if operation.index and not unknown(operation)]
+    completed = [operation for operation in operations if operation.index and not unknown(operation)]
     return [
-        *_floors(told),
-        *_sessions(told),
-        *_real_time(told),
+        *_floors(completed),
+        *_sessions(completed),
+        *_real_time(completed),
         *_honesty(settled(operations)),
     ]
 
 
-def _floors(told: Iterable[Operation]) -> list[str]:
+def _floors(completed: Iterable[Operation]) -> list[str]:
     return [
         f"{operation} stands before the floor {operation.floor} that was sent"
-        for operation in told
+        for operation in completed
         if operation.index < operation.floor
     ]
 
 
-def _sessions(told: Iterable[Operation]) -> list[str]:
+def _sessions(completed: Iterable[Operation]) -> list[str]:
     """Within one process, operations that do not overlap."""
     broken = []
     by_process: dict[str, list[Operation]] = {}
-    for operation in told:
+    for operation in completed:
         by_process.setdefault(operation.process, []).append(operation)
     for mine in by_process.values():
         newest = _Newest(mine)
@@ -71,14 +71,14 @@ def _sessions(told: Iterable[Operation]) -> list[str]:
     return broken
 
 
-def _real_time(told: Sequence[Operation]) -> list[str]:
+def _real_time(completed: Sequence[Operation]) -> list[str]:
     broken = []
-    newest = _Newest(told)
-    for operation in told:
+    newest = _Newest(completed)
+    for operation in completed:
         before = newest.before(operation.invoked)
         if operation.level == "linearizable" and operation.index < before.index + _changes(operation):
             broken.append(
-                f"{operation} stands before what had been told when it was asked: {before.operation}"
+                f"{operation} stands before what had been observed when it was asked: {before.operation}"
             )
     return broken
 
@@ -88,7 +88,7 @@ def _changes(operation: Operation) -> bool:
 
 
 class _Seen:
-    """The newest index told by some moment, and by whom."""
+    """The newest index observed by some moment, and by whom."""
 
     __slots__ = ("index", "operation")
 
@@ -98,7 +98,7 @@ class _Seen:
 
 
 class _Newest:
-    """Answers "the newest index told before that moment"."""
+    """Answers "the newest index observed before that moment"."""
 
     def __init__(self, operations: Iterable[Operation]) -> None:
         self._moments: list[float] = []
@@ -116,7 +116,7 @@ class _Newest:
         return self._seen[place]
 
 
-# Honesty: the state at each index is made again from the changes that clients were told of.
+# Honesty: the state at each index is made again from the changes that were acknowledged.
 
 
 def _honesty(operations: Sequence[Operation]) -> list[str]:

@@ -1,11 +1,11 @@
-"""Where races are run: three real nodes, several people, and a record of what everybody was told.
+"""The fixture of race tests: three real nodes, several users, and a record of acknowledged bookings.
 
 A round takes a day of its own, so rounds know nothing of each other. `Arena.at_once` lets requests go through different nodes in an
 order that the seed decides, all under way together. An answer that is not final (a 503, a lost connection) is asked for again
-with the same key, as docs/integrating/api.md tells clients to.
+with the same key, as docs/integrating/api.md prescribes.
 
-What was answered is written down (`Arena.told`), and `Arena.audit` asks every node afterwards: each booking that somebody was
-told of is there as it was told, nothing else is, no seat is held twice, and all members have one digest.
+What was answered is written down (`Arena.acknowledged`), and `Arena.audit` asks every node afterwards: each booking that was
+acknowledged is there unchanged, nothing else is, no seat is held twice, and all members have one digest.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ READ_SECONDS = 20.0
 
 
 class Arena:
-    """The cluster, the administrator, people with tokens, and what they were told."""
+    """The cluster, the administrator, people with tokens, and their acknowledged bookings."""
 
     def __init__(self, cluster: ProcessCluster, seed: int) -> None:
         self.cluster = cluster
         self.rng = random.Random(seed)
         self.admin = Raw(cluster.session)
         self.people: list[Raw] = []
-        self.told: dict[str, dict[str, str]] = {}  # by user: status by booking id
+        self.acknowledged: dict[str, dict[str, str]] = {}  # by user: status by booking id
         self.ends: Counter[str] = Counter()  # how races ended that may end either way
         self._days = 0
 
@@ -78,7 +78,7 @@ class Arena:
     async def newcomer(self, login: str) -> Raw:
         """Somebody new, logged in."""
         person = await Raw(self.cluster.session).sign_in(self.nodes, login, rng=self.rng)
-        self.told[person.user_id] = {}
+        self.acknowledged[person.user_id] = {}
         return person
 
     def fresh_day(self) -> str:
@@ -116,7 +116,7 @@ class Arena:
         for booking in (said.body, *said.body.get("items", ())):
             booking = booking.get("booking") or booking
             if "seat_label" in booking:  # only bookings have it
-                self.told[booking["user_id"]][booking["id"]] = booking["status"]
+                self.acknowledged[booking["user_id"]][booking["id"]] = booking["status"]
 
     async def at_once(
         self, *calls: Callable[[], Any], spread_seconds: float = LATEST_START_SECONDS
@@ -140,12 +140,12 @@ class Arena:
         return bodies[0]
 
     async def booking(self, booking_id: str) -> dict[str, Any]:
-        """A booking, as all nodes tell it to the administrator."""
+        """A booking, as all nodes return it to the administrator."""
         found: dict[str, Any] = await self.everywhere(self.admin, f"/api/v1/bookings/{booking_id}")
         return found
 
     async def kinds(self, booking_id: str) -> list[str]:
-        """The history of a booking, as all nodes tell it."""
+        """The history of a booking, as all nodes return it."""
         steps = await self.everywhere(self.admin, f"/api/v1/bookings/{booking_id}/history")
         return [step["kind"] for step in steps["items"]]
 
@@ -157,18 +157,20 @@ class Arena:
         return next((row["slots"] for row in page["seats"] if row["id"] == seat), [])
 
     async def waits(self, person: Raw, day: str) -> list[dict[str, Any]]:
-        """What somebody waits for on a day, or got by waiting, as all nodes tell it."""
+        """What somebody waits for on a day, or got by waiting, as all nodes return it."""
         found = await self.everywhere(person, "/api/v1/waitlist")
         return [each for each in found["items"] if each["starts_at"].startswith(day)]
 
     async def audit(self, people: Sequence[Raw] = ()) -> None:
-        """What everybody was told holds on every node, nothing else is there, no seat is held twice, and digests are equal."""
+        """Every acknowledged change holds on every node, nothing else is there, no seat is held twice, and digests are equal."""
         await self.cluster.wait_until_equal()
         for node in self.nodes:
             held: list[tuple[str, str, datetime, datetime]] = []
             for person in [*self.people, *people]:
                 kept = await person.all_bookings(node)
-                assert {each["id"]: each["status"] for each in kept} == self.told[person.user_id], node.id
+                assert {each["id"]: each["status"] for each in kept} == self.acknowledged[person.user_id], (
+                    node.id
+                )
                 held += [
                     (each["space_id"], each["seat_id"], *map(datetime.fromisoformat, (each["starts_at"], each["ends_at"])))
                     for each in kept
@@ -237,7 +239,7 @@ def only(answers: Sequence[Said], status: int) -> Said:
 
 @asynccontextmanager
 async def running_arena(folder: Path, **options: Any) -> AsyncIterator[Arena]:
-    """Three nodes with people in them; at the end all that was told is audited."""
+    """Three nodes with people in them; at the end all that was acknowledged is audited."""
     seed = seed_of_run()
     async with running_cluster(folder, **options) as cluster:
         arena = Arena(cluster, seed)

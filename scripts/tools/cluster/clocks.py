@@ -1,4 +1,4 @@
-"""The wall clocks of real nodes in the hand of a test: what waits for minutes in the world need not wait for them here.
+"""Lets a test set the wall clocks of real nodes.
 
 Each node's Python finds `sitecustomize` in a folder of the test and adds to its wall clock what a file says. Nothing else is touched: timers
 and elections go by the monotonic clock.

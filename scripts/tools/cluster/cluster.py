@@ -339,7 +339,7 @@ class ProcessCluster:
             return None
 
     def _member_token(self) -> str:
-        """Who can read the secret file is told all."""
+        """Access to the secret file grants the full view."""
         return MemberTokens(Keyring.load(self.folder / "secret")).active
 
     async def statuses(self, nodes: Iterable[NodeProcess] | None = None) -> dict[str, Cluster]:

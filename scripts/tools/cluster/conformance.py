@@ -1,4 +1,4 @@
-"""The node is asked everything that its own `/openapi.json` allows and forbids, and its answers are judged by that document.
+"""Sends valid and invalid requests generated from `/openapi.json`, and validates the responses against it.
 
 schemathesis reads the document from a node of a real cluster and makes requests from it: the examples, the edges of every schema and just beyond
 them, random bodies, and chains along the document's links. What is judged: no 5xx but the two documented 503s, no status and no
@@ -6,7 +6,7 @@ header that the document does not have, bodies by their schemas and types, media
 sent by it not refused as misshapen, and no answer for who is not logged in. `_judged` adds what a schema cannot say.
 
 **Guide.** Random ids would meet nothing but 404, so `Guide` puts real ones into requests before they leave: of a space, seats, bookings, users.
-It also keeps requests from what would end the exploration instead of being explored (its `_keep_from_harm` tells each case with its reason);
+It also keeps requests from what would end the exploration instead of being explored (its `_keep_from_harm` lists each case with its reason);
 so those calls are made too, but with a member, a user, a space or a session that may be lost.
 
 **Roles.** An administrator, a user, nobody, and *leavers*: users made for one request each, for the calls that end sessions and accounts.
@@ -91,8 +91,8 @@ class Report:
 
     def shown(self) -> str:
         """What is wrong, to read."""
-        told = [f"{' · '.join(key)}\n{text}" for key, text in self.findings.items()]
-        return f"{len(told)} findings\n\n" + "\n\n".join(told[:MAX_SHOWN])
+        rendered = [f"{' · '.join(key)}\n{text}" for key, text in self.findings.items()]
+        return f"{len(rendered)} findings\n\n" + "\n\n".join(rendered[:MAX_SHOWN])
 
 
 class Fixtures:
@@ -230,7 +230,7 @@ class Guide:
                 case.path_parameters[name] = dice.choice(self._ids[name])
         if positive:
             if isinstance(case.body, dict) and dice.random() < 0.85:
-                case.body = self._told(case.body, dice)
+                case.body = self._with_known_values(case.body, dice)
             for name in case.query or {}:
                 given = self._ground.value(name)
                 if given is not None and dice.random() < 0.85:
@@ -242,20 +242,22 @@ class Guide:
         if self._role == "leaver":
             self._be_a_leaver(case, dice, positive)
 
-    def _told(self, body: dict[str, Any], dice: random.Random) -> dict[str, Any]:
-        told = dict(body)
+    def _with_known_values(self, body: dict[str, Any], dice: random.Random) -> dict[str, Any]:
+        rendered = dict(body)
         for name, value in body.items():
             if isinstance(value, dict):
-                told[name] = self._told(value, dice)
+                rendered[name] = self._with_known_values(value, dice)
             elif isinstance(value, list):
-                told[name] = [self._told(each, dice) if isinstance(each, dict) else each for each in value]
+                rendered[name] = [
+                    self._with_known_values(each, dice) if isinstance(each, dict) else each for each in value
+                ]
             elif value is not None and (given := self._ground.value(name)) is not None:
-                told[name] = given
+                rendered[name] = given
             elif name in ("booking_id", "from_booking_id") and value is not None:
-                told[name] = dice.choice(self._ids["booking_id"])
-        if told.get("starts_at") is not None:  # it stands instead of the two
-            told = {name: value for name, value in told.items() if name not in ("date", "time")}
-        return told
+                rendered[name] = dice.choice(self._ids["booking_id"])
+        if rendered.get("starts_at") is not None:  # it stands instead of the two
+            rendered = {name: value for name, value in rendered.items() if name not in ("date", "time")}
+        return rendered
 
     def _set_headers(self, case: Any, dice: random.Random, positive: bool) -> None:
         headers = case.headers or {}
@@ -328,10 +330,10 @@ def explore(url: str, ground: Fixtures, plan: Plan, seed: int) -> Report:
     with _guided(Guide(ground, plan.role)):
         for event in from_schema(schema).execute():
             if isinstance(event, events.NonFatalError | events.FatalError):
-                told = (
+                rendered = (
                     event.info.format() if isinstance(event, events.NonFatalError) else repr(event.exception)
                 )
-                report.findings["schemathesis", type(event).__name__, plan.role] = told[:2000]
+                report.findings["schemathesis", type(event).__name__, plan.role] = rendered[:2000]
             elif isinstance(event, events.ScenarioFinished):
                 _take(report, event.recorder, plan.role)
     return report

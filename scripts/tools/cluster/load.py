@@ -1,4 +1,4 @@
-"""People who book and cancel without pause, each request with its key, and remember every answer that they got.
+"""Clients that book and cancel continuously with idempotency keys, and record every response.
 
 A request is repeated with its key on another node until its answer is final, so in the end it is known of every key what
 became of it. `Load.check` then holds the nodes to all of those answers.
@@ -29,7 +29,7 @@ REPLAYED_KEYS = 40
 
 @dataclass
 class Writer:
-    """One person, what they asked, and what they were told."""
+    """One person, with their requests and responses."""
 
     number: int
     raw: Raw
@@ -133,8 +133,8 @@ class Load:
                 )
             assert not [place for place, count in held.items() if count > 1], f"{node.id}: a seat is doubled"
         rng = random.Random(self._seed)
-        told = [(writer, *answer) for writer in self.writers for answer in writer.answers]
-        for writer, path, key, body, said in rng.sample(told, min(REPLAYED_KEYS, len(told))):
+        answered = [(writer, *answer) for writer in self.writers for answer in writer.answers]
+        for writer, path, key, body, said in rng.sample(answered, min(REPLAYED_KEYS, len(answered))):
             again = await writer.raw.post(rng.choice(nodes), path, body, key=key)
             assert (again.status, again.body, again.index) == (said.status, said.body, said.index), key
         for writer in self.writers:

@@ -1,7 +1,7 @@
-"""People who speak plain HTTP, without the client library: nothing is hidden, nothing is retried unless asked for.
+"""A plain HTTP client without the library. It retries only on request.
 
 `Raw.ask` is one request to one node and its answer as it came. `Raw.settle` repeats a write with its key on one node after
-the other until the answer is final, as docs/integrating/api.md tells clients to, and fails when that takes too long.
+the other until the answer is final, as docs/integrating/api.md prescribes, and fails when that takes too long.
 """
 
 from __future__ import annotations
@@ -148,7 +148,7 @@ class Raw:
         )
 
     async def all_bookings(self, node: NodeProcess, *, stale: bool = False) -> list[dict[str, Any]]:
-        """The whole history of this person as one node tells it, page by page."""
+        """The whole history of this person as one node returns it, page by page."""
         found: list[dict[str, Any]] = []
         query = "?limit=200" + ("&consistency=stale" if stale else "")
         path: str | None = f"/history{query}"

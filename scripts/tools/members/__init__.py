@@ -1,1 +1,1 @@
-"""Members without a disk or a network, driven step by step."""
+"""Members on virtual I/O, and other in-process fixtures."""

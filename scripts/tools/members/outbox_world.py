@@ -1,4 +1,4 @@
-"""The outbox over one state, with sinks that a test tells how to answer, in virtual time: no loop, no sockets."""
+"""The outbox over one state, with scripted sinks and virtual time."""
 
 from __future__ import annotations
 

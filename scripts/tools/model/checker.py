@@ -1,4 +1,4 @@
-"""Judges a state by the slowest and plainest means, sharing no code with what it judges."""
+"""Checks the invariants of a state by brute force, sharing no code with the state machine."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What must hold for every log, as lists of complaints, so that a state machine with a planted bug can be put before the same judges.
+"""Properties of every log. They return lists of violations, so that planted defects can use them too.
 
 Each judge takes a log and a maker of state machines, carries the log out, and says what is wrong; an empty list is a pass.
 """
@@ -72,7 +72,7 @@ def changing_refusals(batches: list[Batch], make_state: MakeState = State) -> li
             after = table_checksums(state)
             changed = [name for name, checksum in after.items() if checksum != before[name]]
             if outcome.code == "refresh-reused":
-                # The reuse ends the session, which is told, and is remembered under no key.
+                # The reuse ends the session, which emits an event, and is remembered under no key.
                 allowed = changed == ["sessions", "feed"]
             elif known is not None or outcome.code in FORGETTABLE:
                 allowed = changed == []

@@ -1,4 +1,4 @@
-"""The rules once more, as plainly as they can be said: sets of cells, linear searches, no index, no cleverness.
+"""The reference model of the rules: sets of cells and linear searches, no indexes.
 
 It shares with the state machine only the shapes of commands. It answers with codes, and a random log must make both
 say the same.

@@ -1,1 +1,1 @@
-"""What looks for the unknown: fresh seeds, storms, mutants."""
+"""Randomised testing: fresh seeds, chaos runs, mutation testing."""

@@ -39,7 +39,12 @@ BROWSER = shutil.which("chromium-headless-shell") or CHROMIUM
 RUNS = 5
 SCORES = {"performance": 98, "accessibility": 100, "best-practices": 100, "seo": 100}  # at least
 DESKTOP_SCORES = {**SCORES, "performance": 99}
-TOLD = ("first-contentful-paint", "total-blocking-time", "speed-index", "total-byte-weight")  # without a goal
+INFORMATIVE = (
+    "first-contentful-paint",
+    "total-blocking-time",
+    "speed-index",
+    "total-byte-weight",
+)  # without a goal
 FIGURES = {"largest-contentful-paint": 1_500, "cumulative-layout-shift": 0.02}  # ms and a sum, at most
 # ms, bytes/s
 SLOW = {
@@ -83,12 +88,12 @@ def main() -> int:
         "browser": Path(str(BROWSER)).name,
         "runs": chosen.runs,
     }
-    told, missed = asyncio.run(_measured(chosen.runs))
+    results, missed = asyncio.run(_measured(chosen.runs))
     if chosen.record:
         RECORD.write_text(
-            json.dumps({**setting, **told, "missed": missed}, indent=1) + "\n", encoding="utf-8"
+            json.dumps({**setting, **results, "missed": missed}, indent=1) + "\n", encoding="utf-8"
         )
-    print(json.dumps(told))
+    print(json.dumps(results))
     print(f"missed: {'; '.join(missed)}" if missed else "the page is there in time")
     return 1 if missed else 0
 
@@ -108,7 +113,7 @@ def _install() -> None:
 
 async def _measured(runs: int) -> tuple[dict[str, Any], list[str]]:
     """The medians, and in words what is not as good as it has to be."""
-    told: dict[str, Any] = {}
+    results: dict[str, Any] = {}
     missed: list[str] = []
     sample = yaml.safe_load(SAMPLE.read_text(encoding="utf-8"))
     spaces, name = sample["bootstrap"]["spaces"], {"cluster": sample["cluster"]}
@@ -118,14 +123,14 @@ async def _measured(runs: int) -> tuple[dict[str, Any], list[str]]:
             await furnish([node.url], ADMIN_LOGIN, ADMIN_PASSWORD)
             for device, scores in (("phone", SCORES), ("desktop", DESKTOP_SCORES)):
                 reports = [await asyncio.to_thread(_lighthouse, node.url, device) for _ in range(runs)]
-                told[device] = _medians(reports)
-                missed += [f"{device}: {each}" for each in _missed(told[device], scores)]
-                print(f"{device}: {told[device]}", flush=True)
+                results[device] = _medians(reports)
+                missed += [f"{device}: {each}" for each in _missed(results[device], scores)]
+                print(f"{device}: {results[device]}", flush=True)
             frame, day = await _slowly(node.url, runs)
-            told["slow network"] = {"frame_ms": frame, "day_ms": day}
+            results["slow network"] = {"frame_ms": frame, "day_ms": day}
             if frame > FRAME_MS or day > DAY_MS:
                 missed.append(f"slow network: frame {frame} ms of {FRAME_MS}, day {day} ms of {DAY_MS}")
-    return told, missed
+    return results, missed
 
 
 def _lighthouse(url: str, device: str) -> dict[str, Any]:
@@ -146,7 +151,7 @@ def _medians(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
     """Of the scores in percent, of the figures, and of the index that says how fast the machine was."""
     return {
         **{name: median(round(100 * (each["categories"][name]["score"] or 0)) for each in reports) for name in SCORES},
-        **{name: round(median(each["audits"][name]["numericValue"] for each in reports), 3) for name in (*FIGURES, *TOLD)},
+        **{name: round(median(each["audits"][name]["numericValue"] for each in reports), 3) for name in (*FIGURES, *INFORMATIVE)},
         "benchmark_index": median(each["environment"]["benchmarkIndex"] for each in reports),
     }  # fmt: skip
 

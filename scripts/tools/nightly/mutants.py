@@ -77,11 +77,11 @@ class Session:
                         seconds += took
                 pid = _child(lambda mutant=mutant, chosen=chosen: _try(mutant, chosen))  # type: ignore[misc]  # such a lambda
                 running[pid] = mutant, time.monotonic() + 10 + SLOWER * seconds
-            self._look(running)
+            self._poll(running)
             time.sleep(0.02)
         return True
 
-    def _look(self, running: dict[int, tuple[Mutant, float]]) -> None:
+    def _poll(self, running: dict[int, tuple[Mutant, float]]) -> None:
         for pid, (mutant, until) in list(running.items()):
             ended, status = os.waitpid(pid, os.WNOHANG)
             if not ended and time.monotonic() < until:
@@ -143,7 +143,7 @@ def _note(items: list[pytest.Item], part: int, parts: int, file: Path) -> int:
         if event == "call":
             seen.add(frame.f_code)
 
-    told = []
+    records = []
     chosen = range(part, len(items), parts)
     for number in chosen:
         following = items[number + parts] if number + parts < len(items) else None
@@ -152,15 +152,15 @@ def _note(items: list[pytest.Item], part: int, parts: int, file: Path) -> int:
         sys.setprofile(called)
         passed = _passes(items[number], following)
         sys.setprofile(None)
-        if passed:  # one that fails without any mutant tells nothing
+        if passed:  # one that fails without any mutant proves nothing
             seconds = time.monotonic() - begun
             functions = {
                 (str(Path(code.co_filename).relative_to(ROOT)), code.co_qualname.split(".<locals>")[0])
                 for code in seen
                 if code.co_filename.startswith(rooms)
             }
-            told.append((number, seconds, sorted(functions)))
-    file.write_text(json.dumps(told), encoding="utf-8")
+            records.append((number, seconds, sorted(functions)))
+    file.write_text(json.dumps(records), encoding="utf-8")
     return 0
 
 

@@ -24,7 +24,7 @@ SWAPS: dict[type[ast.AST], type[ast.AST]] = {
     ast.In: ast.NotIn, ast.NotIn: ast.In, ast.Is: ast.IsNot, ast.IsNot: ast.Is, ast.And: ast.Or, ast.Or: ast.And,
     ast.Add: ast.Sub, ast.Sub: ast.Add, ast.BitOr: ast.BitAnd, ast.BitAnd: ast.BitOr,
 }  # fmt: skip
-QUIET = ("_log", "logging", "warnings")  # what is only told is not judged
+QUIET = ("_log", "logging", "warnings")  # logging is not mutated
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,7 @@ def _functions(
 
 
 def _quiet(node: ast.AST) -> bool:
-    """Assertions, docstrings, and calls that only tell somebody something."""
+    """Assertions, docstrings, and calls that only log."""
     if isinstance(node, ast.Assert | ast.Raise | ast.Import | ast.ImportFrom | ast.JoinedStr):
         return True
     if not isinstance(node, ast.Expr):
@@ -70,7 +70,7 @@ def _quiet(node: ast.AST) -> bool:
 
 
 def _places(body: list[ast.stmt]) -> Iterator[tuple[ast.AST, str]]:
-    """What can be changed, in the order of the source, and how it is told."""
+    """What can be changed, in the order of the source, and its description."""
     waiting: list[ast.AST] = list(reversed(body))
     while waiting:
         node = waiting.pop()

@@ -30,7 +30,7 @@ from scripts.tools.simulator.runs import Job, members_for, run_job
 
 ROOT = Path(__file__).resolve().parents[3]
 NIGHTS = ROOT / "build" / "nightly"
-GRACE_SECONDS = 120.0  # for a part that was asked to stop, to tell what it has found
+GRACE_SECONDS = 120.0  # for a part that was asked to stop, to report what it has found
 LEAST_MINUTES = 0.5
 HANGS_SECONDS = 3 * 3600.0  # a part that runs to its end takes half an hour at most
 SEEDS = 100_000  # more than any night simulates

@@ -36,9 +36,8 @@ def build() -> None:
     buildah("add", base, MINIMAL, "/")
     buildah("commit", "--rm", base, "localhost/base")
     trust = []
-    if (
-        authorities := ssl.get_default_verify_paths().cafile
-    ):  # pip in the build trusts whom this machine trusts
+    # pip in the build trusts whom this machine trusts
+    if authorities := ssl.get_default_verify_paths().cafile:
         (storage / "pip.conf").write_text("[global]\ncert = /run/ca.pem\n")
         trust = [f"--volume={authorities}:/run/ca.pem:ro", f"--volume={storage}/pip.conf:/etc/pip.conf:ro"]
     options = ("--isolation=chroot", "--format=docker", "--pull-never", "--build-arg=BASE=localhost/base")

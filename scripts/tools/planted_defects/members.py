@@ -33,7 +33,7 @@ def _one_history(table: Table) -> None:
 
 
 def _only_may_lead(table: Table, node_id: str) -> None:
-    """Whoever else would stand for election is kept from it by its clock, so that the scenario goes as it is told."""
+    """Whoever else would stand for election is kept from it by its clock, so that the scenario goes as scripted."""
     for core in table.cores():
         far_off = core.node_id != node_id and not core.guard.leading
         core.clock.is_outlier = (lambda: True) if far_off else (lambda: False)  # type: ignore[method-assign]  # the defect

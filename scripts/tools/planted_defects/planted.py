@@ -1,6 +1,6 @@
 """Every planted defect, by name: the rows of docs/internals/planted-defects.md.
 
-What is taken away is in `worlds`, `rules`, `promised`, `told`, `directed` and `regressions`; here it is said what must then be found, and how.
+What is taken away is in `worlds`, `rules`, `promised`, `outbox`, `directed` and `regressions`; here it is said what must then be found, and how.
 """
 
 from __future__ import annotations

@@ -116,7 +116,7 @@ ENGINE: list[Control] = [
         "H6",
         "a new leader's commit index may lie behind what its predecessor answered",
         "`Core.own_term_applied`",
-        "it tells its commit index at once",
+        "it returns its commit index at once",
         InWorld(kinds.restarts, worlds.fresh_leader_reads, budget=60),
         "stale read|missing" + kinds.HISTORY,
     ),

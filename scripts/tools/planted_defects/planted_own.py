@@ -1,4 +1,4 @@
-"""Defects of our own that were found and mended, brought back."""
+"""Negative controls that reintroduce fixed defects."""
 
 from __future__ import annotations
 

@@ -239,7 +239,7 @@ RULES: list[Control] = [
     Control(
         "feed-not-in-snapshot",
         "invariant 5 (events)",
-        "a member that comes from a snapshot does not know what was told before: readers who move to it miss events",
+        "a member that comes from a snapshot does not know what was emitted before: readers who move to it miss events",
         "the feed is a primary table, `statemachine/event_log.py`",
         "a snapshot holds none of it",
         InWorld(kinds.compactions, patch=worlds.feed_left_out),

@@ -78,8 +78,8 @@ def lists_are_not_compared(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(spaces, "_refusal_of_consent", lambda *_: None)
 
 
-def nobody_is_told(patch: pytest.MonkeyPatch) -> None:
-    """Bookings that a change touches are neither cancelled nor told of."""
+def nobody_is_notified(patch: pytest.MonkeyPatch) -> None:
+    """Bookings that a change touches are neither cancelled nor reported."""
     patch.setattr(spaces, "_settle", lambda *_: None)
 
 
@@ -202,7 +202,7 @@ def the_day_is_local(guarded: bool, patch: pytest.MonkeyPatch) -> None:
 
 
 def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None:
-    """An account is erased in several entries, and between them a change tells of a booking that is still to be made anonymous."""
+    """An account is erased in several entries, and between them a change emits an event for a booking that is still to be made anonymous."""
     patch.setattr(administration, "ERASE_STEP", 1)
     if not guarded:
         forget = Tables.erase_from_events
@@ -227,12 +227,12 @@ def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None
             raise DamageError(f"entry {index} of the feed still names who was erased")
 
 
-def cancelling_tells_no_line(patch: pytest.MonkeyPatch) -> None:
+def cancelling_skips_waitlist(patch: pytest.MonkeyPatch) -> None:
     """What is given back is for whoever comes next."""
     patch.setattr(cancellation, "offer", lambda *_: None)
 
 
-def changes_tell_no_line(patch: pytest.MonkeyPatch) -> None:
+def changes_skip_waitlist(patch: pytest.MonkeyPatch) -> None:
     """A seat that is back, and hours that are, are for whoever comes next."""
     patch.setattr(spaces, "offer_seat", lambda *_: None)
     patch.setattr(spaces, "serve_all", lambda *_: None)

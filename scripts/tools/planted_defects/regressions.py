@@ -25,7 +25,7 @@ CALLS = 40
 
 
 def _journal_life(disk: SimDisk) -> None:
-    """Several segments, old ones dropped; dies where it is told to."""
+    """Several segments, old ones dropped; dies at the given call."""
     log = SegmentedLog(disk, SEGMENT_BYTES)
     log.recover()
     for number in range(12):
@@ -118,7 +118,7 @@ def a_flipped_bit_is_no_torn_write(guarded: bool, patch: pytest.MonkeyPatch) -> 
 
 
 def who_steps_down_is_quiet(guarded: bool, patch: pytest.MonkeyPatch) -> None:
-    """A leader that was cut off comes back and is told of the later term; the new leader must stay, in its term."""
+    """A leader that was cut off comes back and learns of the later term; the new leader must stay, in its term."""
     if not guarded:
         state_changed = Guard._state_changed
 

@@ -282,15 +282,15 @@ def commit_index_believed_whole(node: SimNode) -> None:
     guard = core_of(node).guard
     engine = guard.engine
     receive, feed = guard.on_append_entries, engine.feed
-    told = [0]
+    announced = [0]
 
     def on_append_entries(peer_id: str, message: m.AppendEntries) -> bool:
-        told[0] = message.commit_index
+        announced[0] = message.commit_index
         return receive(peer_id, message)
 
     def feeding(peer_id: str | None, message: dict[str, Any]) -> None:
         if message["type"] == "append_entries" and message["commit_index"]:
-            message["commit_index"] = told[0]
+            message["commit_index"] = announced[0]
         feed(peer_id, message)
 
     guard.on_append_entries = on_append_entries  # type: ignore[method-assign]  # the defect
@@ -325,7 +325,7 @@ def leader_reads_unproven(node: SimNode) -> None:
 
 
 def fresh_leader_reads(node: SimNode) -> None:
-    """A leader tells its commit index before it has applied an entry of its own term."""
+    """A leader returns its commit index before it has applied an entry of its own term."""
     core = core_of(node)
     core.own_term_applied = lambda: core.guard.leading  # type: ignore[method-assign]  # the defect
 

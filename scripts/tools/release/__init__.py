@@ -1,4 +1,4 @@
-"""What a release leaves in `tests/fixtures` for every later program: what it has written and said, its wheel, and what came of it all.
+"""The compatibility fixtures of a release in `tests/fixtures`: its files, its messages, its wheel and the expected results.
 
 - `kept`: the files of a release, and how they are read;
 - `making`: how they are made;

@@ -103,8 +103,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         os.execv(SCRIPT, [str(SCRIPT)])
     found = said()
     if len(set(found.values())) > 1:
-        told = ", ".join(f"{name} says {each or 'nothing'}" for name, each in found.items())
-        return _refuse(f"{told}: name the version that is meant, and they will agree")
+        listed = ", ".join(f"{name} says {each or 'nothing'}" for name, each in found.items())
+        return _refuse(f"{listed}: name the version that is meant, and they will agree")
     version = found["pyproject.toml"]
     if _is_tagged(version):
         return _refuse(f"v{version} is released already: name the next version")

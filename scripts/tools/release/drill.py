@@ -2,7 +2,7 @@
 
 What an operator does is done in the order of docs/operating/upgrade.md: hold the version, give one member after the other the new program, and let
 the version rise. In between the leader is killed, and members go back to the old program. People use the client library alone. None of their
-calls may fail, and what they were told has to have an order (`scripts.tools.chaos.judge`).
+calls may fail, and their history must be linearizable (`scripts.tools.chaos.judge`).
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ import aiohttp
 
 from deskraft.client._async_client import Client
 from scripts.tools.chaos import judge
+from scripts.tools.chaos.clients import LibraryPerson
 from scripts.tools.chaos.people import SPACE_RULES, Call, Diary, Storm
-from scripts.tools.chaos.speaking import LibraryPerson
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
@@ -216,7 +216,7 @@ async def run(plan: Plan, folder: Path, wheel: Path) -> Outcome:
     return Outcome(drill.steps, calls, rise, verdict)
 
 
-def told(outcome: Outcome) -> list[str]:
+def summary(outcome: Outcome) -> list[str]:
     """Each step with its pause, what went wrong, and the verdict in one line."""
     pauses = [outcome.pause_ms(step) for step in outcome.steps]
     lines = [
@@ -259,7 +259,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         print(f"{plan.members} members from {release or 'a wheel of the tree'} to the tree", flush=True)
         wheel = kept.wheel_of(known[release]) if release else build(folder)
         outcome = asyncio.run(run(plan, folder, wheel))
-    print("\n".join(told(outcome)))
+    print("\n".join(summary(outcome)))
     return 0 if outcome.ok else 1
 
 

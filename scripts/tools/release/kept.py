@@ -1,4 +1,4 @@
-"""The files that a release is kept by, in `tests/fixtures/<its version>/`, and how they are read.
+"""The layout of `tests/fixtures/<version>/`, and its readers.
 
 | File | Holds |
 |---|---|

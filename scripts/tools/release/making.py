@@ -1,4 +1,4 @@
-"""Makes the files of a release (`kept`) by running the tree: a node that people use, members at a table, and the recorded logs."""
+"""Generates the fixtures of a release (`kept`) from a real node, a stepped cluster and the recorded logs."""
 
 from __future__ import annotations
 

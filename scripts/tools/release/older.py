@@ -1,4 +1,4 @@
-"""The program of an earlier release beside the tree's, in one process: both are called `deskraft`, and neither meets the other's modules."""
+"""Imports an earlier release beside the current one, with separate modules."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""What members say to each other, byte for byte: recorded of one cluster, and said again to a later program.
+"""Records peer traffic byte for byte, and replays it to a later release.
 
-One follower is listened to: everything that the others told it, as it came over its links with handshake and MACs, and everything that it said
+One follower is listened to: everything that the others sent it, as it came over its links with handshake and MACs, and everything that it said
 to them. A later program in its place hears the same at the same moments, and has to come to the same state by it.
 """
 
@@ -65,8 +65,8 @@ def _link(table: Table, introductions: dict[str, Introduction], a: str, b: str) 
     stream = dialler.opening()
     stream += dialler.received(listener.received(stream))
     moments = []
-    for moment, speaker, hearer, message in table.log:
-        if (speaker, hearer) == (a, b):
+    for moment, speaker, receiver, message in table.log:
+        if (speaker, receiver) == (a, b):
             stream += b"".join(dialler.frame(m.encode(message)))
             moments.append(moment)
     return Link(a, b, stream, moments)
@@ -91,20 +91,20 @@ def heard(link: Link) -> list[m.Message]:
 
 
 def say_again(conversation: Conversation) -> tuple[int, bytes, list[m.Message]]:
-    """A follower of this program is told all of it: where it stands in the end, and what it has said."""
+    """A follower of this program receives all of it: where it stands in the end, and what it has sent."""
     table = Table(version=conversation.version)
     for node_id, node in table.nodes.items():
         if node_id != FOLLOWER:
             node.pipeline = None  # the others speak from the record
-    told = [
+    incoming = [
         (moment, link.speaker, message)
         for link in conversation.links
         if link.listener == FOLLOWER
         for moment, message in zip(link.moments, heard(link), strict=True)
     ]
-    for moment, speaker, message in sorted(told, key=lambda each: each[0]):
+    for moment, speaker, message in sorted(incoming, key=lambda each: each[0]):
         table.run(max(0.0, moment - table.now))
         table.deliver((speaker, FOLLOWER, message))
     follower = table.core(FOLLOWER)
-    said = [message for _, speaker, _, message in table.log if speaker == FOLLOWER]
-    return follower.applied_index, follower.state.digest, said
+    replies = [message for _, speaker, _, message in table.log if speaker == FOLLOWER]
+    return follower.applied_index, follower.state.digest, replies

@@ -1,4 +1,4 @@
-"""People and programs that speak HTTP to a node: the requests of docs/integrating/api-reference.md, recorded, and asked again of a later program.
+"""Records the HTTP requests of docs/integrating/api-reference.md, and replays them to a later release.
 
 The node is a whole member, with a cluster of its own, in this process. What one run makes up (ids, tokens, cursors) is found in its answers, and
 later requests of another run are given what stands at the same place there. So a recording needs nothing but itself to be played.
@@ -83,8 +83,8 @@ async def record(url: str) -> Session:
         for step in takewhile(lambda step: not step.stop, SCENARIO):
             path, headers, body = request_of(step, known)
             headers.pop("Deskraft-Min-Index", None)  # another run has other indexes
-            told, exchange = await _ask(client, url, step.method, path, headers, body)
-            known.update({name: take(exchange.answer, told) for name, take in step.keep.items()})
+            received, exchange = await _ask(client, url, step.method, path, headers, body)
+            known.update({name: take(exchange.answer, received) for name, take in step.keep.items()})
             exchanges.append(exchange)
     return Session(url, exchanges)
 

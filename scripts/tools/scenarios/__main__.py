@@ -1,4 +1,4 @@
-"""Play scenarios and tell what happens: `python -m scripts.tools.scenarios [--update] [--sentences] [NAME…]`.
+"""Run scenarios and print their traces: `python -m scripts.tools.scenarios [--update] [--sentences] [NAME…]`.
 
 With names, each is played with its narrative: every step, and below it the messages that arrived. Without, all are played, one line each.
 `--sentences` prints the language for README.md. `--update` writes tables and logs that differ anew; look at the difference before you keep it.
@@ -26,7 +26,7 @@ def main(arguments: list[str]) -> int:
         scenario = Scenario(path)
         print(f"{path.stem}: {scenario.title}")
         try:
-            scenario.play(update=update, tell=print if names else None)
+            scenario.play(update=update, emit=print if names else None)
         except ScenarioError as error:
             failed += 1
             print(error, file=sys.stderr)

@@ -181,9 +181,9 @@ class Scenario:
         tamper: Callable[[Core], None] | None = None,
         prepare: Callable[[World], None] | None = None,
         update: bool = False,
-        tell: Callable[[str], None] | None = None,
+        emit: Callable[[str], None] | None = None,
     ) -> None:
-        """Raises ScenarioError. `tamper` and `prepare` take guards away, for controls; `tell` gets the narrative."""
+        """Raises ScenarioError. `tamper` and `prepare` take guards away, for controls; `emit` gets the narrative."""
         play = Play(tamper)
         if prepare is not None:
             prepare(play.world)
@@ -200,12 +200,12 @@ class Scenario:
                 ):
                     table.append(self.lines[number])
                     number += 1
-                told = len(play.world.trace)
+                emitted = len(play.world.trace)
                 written = self._line(play, number - len(table), line, table, update)
                 result += written
-                if tell is not None:
-                    for event in [*written, *(f"      {event}" for event in play.world.trace[told:])]:
-                        tell(event)
+                if emit is not None:
+                    for event in [*written, *(f"      {event}" for event in play.world.trace[emitted:])]:
+                        emit(event)
         finally:
             play.world.close()
         if update and result != self.lines:

@@ -166,7 +166,7 @@ def release(play: Play, kind: str, a: str | None, b: str | None) -> None:
 
 @_sentence("cut off {those:members}")
 def cut_off(play: Play, those: Sequence[str]) -> None:
-    """Nothing goes between these and the rest, and nobody is told."""
+    """Nothing goes between these and the rest, and nobody notices."""
     everybody = play.world.ids
     play.world.cut({(a, b) for a in everybody for b in everybody if (a in those) != (b in those)})
 
@@ -247,7 +247,7 @@ def sync(play: Play, member: str) -> None:
 
 @_sentence("sync {member} and crash it before anything leaves")
 def sync_and_crash(play: Play, member: str) -> None:
-    """The smallest gap there is: durable, and nobody was told."""
+    """The smallest gap there is: durable, but not acknowledged."""
     play.world.nodes[member].write()
     play.world.crash(member)
 

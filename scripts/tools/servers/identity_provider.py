@@ -1,4 +1,4 @@
-"""An OpenID Connect provider that can be told to fail or lie, for tests, storms and benchmarks."""
+"""An OpenID Connect provider with fault injection, for tests, chaos runs and benchmarks."""
 
 from __future__ import annotations
 

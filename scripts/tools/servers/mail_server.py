@@ -1,4 +1,4 @@
-"""A real SMTP server in the test's own loop (aiosmtpd), with STARTTLS, TLS and AUTH, that keeps what it gets and refuses what it is told to."""
+"""An in-process SMTP server (aiosmtpd) with STARTTLS, TLS and AUTH. It records messages and refuses them on demand."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A receiver of webhooks that does what a test tells it, and keeps what it was sent."""
+"""A webhook receiver with scripted responses. It records the requests."""
 
 from __future__ import annotations
 

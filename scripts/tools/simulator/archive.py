@@ -120,7 +120,7 @@ class Archives:
             world.note(f"{victim.node_id}: {victim.disk.harm(segments.name_of(segment), dice)}")
 
     def has_cause(self, alarm: str) -> bool:
-        """Whether it tells of a fault that there was."""
+        """Whether an injected fault explains the alarm."""
         self._warned_at[alarm.partition(": it is fetched")[0]] = self._world.now
         unreadable = alarm.startswith("archive-") and " cannot be read " in alarm
         return unreadable or alarm.startswith(tuple(map(segments.name_of, self._harmed)))
@@ -143,7 +143,7 @@ class Archives:
         return ChainMap(state.bookings.by_id, archived)
 
     def _segment(self, node: SimNode, view: ArchiveView, segment: int) -> dict[str, Booking]:
-        """Where a fault has harmed the file, the member is told as by its reader, and the client asks another one."""
+        """Where a fault has harmed the file, the member is notified as by its reader, and the client asks another one."""
         for source in (node, *self._world.nodes.values()):
             data = (
                 source.disk.peek(segments.name_of(segment)) if view.stored > view.span(segment).start else b""

@@ -24,13 +24,13 @@ from pathlib import Path
 from scripts.tools.simulator import record as records
 from scripts.tools.simulator.minimise import Minimiser
 from scripts.tools.simulator.nemesis.plan import make_plan
-from scripts.tools.simulator.report import tell, write_report
+from scripts.tools.simulator.report import describe, write_report
 from scripts.tools.simulator.runs import CALM_SECONDS, Job, Result, members_for, run_job
 
 PROGRESS_SECONDS = 5.0
 SAVE_SECONDS = 20.0
 SEEDS_PER_WORKER = 100  # then a new process takes its place, so that nothing piles up
-MAX_TOLD = 5  # violations that are reported whole; the others have a line each
+MAX_REPORTED = 5  # violations that are reported whole; the others have a line each
 INTERRUPTED = 130
 GARBAGE_EVERY = 100_000
 
@@ -84,7 +84,7 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
     parser.add_argument(
         "--trace",
         action="store_true",
-        help="with one seed: tell the run in words, and draw it, whatever its end",
+        help="with one seed: describe the run in words, and draw it, whatever its end",
     )
     arguments = parser.parse_args(argv)
     if arguments.seeds < 1 or arguments.jobs < 1:
@@ -187,19 +187,19 @@ class Campaign:
         records.save(self._arguments.record, self._record)
 
     def report(self, pool: Pool) -> None:
-        """Tell of the violations, and shrink them when asked to."""
+        """Report the violations, and shrink them when asked to."""
         shrunk: set[str] = set()
-        for result in self.failed[:MAX_TOLD]:
-            self._tell(result)
+        for result in self.failed[:MAX_REPORTED]:
+            self._report_violation(result)
             if self._arguments.minimise and result.kind not in shrunk:
                 shrunk.add(result.kind)  # one of each kind is enough to begin with
                 smallest = self._minimised(result, pool)
                 if smallest.job.only != result.job.only:
-                    self._tell(smallest)
-        if len(self.failed) > MAX_TOLD:
-            _say(f"\n{len(self.failed) - MAX_TOLD} more violations are not told of; run their seeds alone")
+                    self._report_violation(smallest)
+        if len(self.failed) > MAX_REPORTED:
+            _say(f"\n{len(self.failed) - MAX_REPORTED} more violations are not shown; run their seeds alone")
 
-    def _tell(self, result: Result) -> None:
+    def _report_violation(self, result: Result) -> None:
         directory, lines = write_report(result, self._arguments.report)
         _say(
             f"\nseed {result.job.seed}, {result.job.members} nodes, at {result.simulated_seconds:.3f} s: {result.violation}"
@@ -246,7 +246,7 @@ class Campaign:
 
 def _trace(job: Job, directory: Path, say: Callable[[str], None]) -> None:
     """One run in words and as a picture."""
-    _, lines, picture = tell(job)
+    _, lines, picture = describe(job)
     directory.mkdir(parents=True, exist_ok=True)
     target = directory / f"seed-{job.seed}-nodes-{job.members}.svg"
     target.write_text(picture, encoding="utf-8")
@@ -298,9 +298,10 @@ def main(argv: list[str] | None = None) -> int:
 
 
 if __name__ == "__main__":
+    # both save; a shell's background jobs begin with SIGINT ignored
     for number in (
         signal.SIGINT,
         signal.SIGTERM,
-    ):  # both save; a shell's background jobs begin with SIGINT ignored
+    ):
         signal.signal(number, signal.default_int_handler)
     sys.exit(main())

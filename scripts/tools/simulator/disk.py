@@ -103,9 +103,8 @@ class _Content:
         self.cache = bytearray(data)
         self.durable_bytes = len(data)  # the length at the last sync
         self.unsynced: list[tuple[int, bytes, bytes]] = []  # (offset, what was there, what was written)
-        self.forgotten: dict[
-            int, bytes
-        ] = {}  # pages that are clean and were not written: what the medium has
+        # pages that are clean and were not written: what the medium has
+        self.forgotten: dict[int, bytes] = {}
 
     def write(self, data: bytes, offset: int) -> None:
         for page in _pages(offset, len(data)) if self.forgotten else ():
@@ -210,7 +209,7 @@ class SimDisk:
         self.full = False
         self.overwrites = False  # a full disk still takes what needs no new blocks
         self.free_for_now_bytes = ROOMY_BYTES
-        self.told_low = False  # when somebody last asked, there was little left
+        self.reported_low = False  # when somebody last asked, there was little left
         self.failing = False  # syncs return EIO
         self.unreadable = False  # the next read returns EIO
         self.misreading = False  # the next read returns a flipped bit
@@ -272,7 +271,7 @@ class SimDisk:
 
     def free_bytes(self) -> int:
         free_bytes = 0 if self.full else self.free_for_now_bytes
-        self.told_low = free_bytes < ROOMY_BYTES
+        self.reported_low = free_bytes < ROOMY_BYTES
         return free_bytes
 
     def read(self, name: str, offset_bytes: int = 0, size_bytes: int = -1) -> bytes:

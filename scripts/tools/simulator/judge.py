@@ -37,9 +37,8 @@ class Judge:
         self.membership_at = 0  # the entry of the newest committed configuration
         self.configuration: Configuration | None = None  # the newest committed one
         self._digests: dict[int, bytes] = {}
-        self._checked: dict[
-            str, tuple[int, int]
-        ] = {}  # by member: its boots, and the index up to which its log was compared
+        # by member: its boots, and the index up to which its log was compared
+        self._checked: dict[str, tuple[int, int]] = {}
         self.log_time_promised = True
         self.began_anew = False
         self._checked_at: dict[str, tuple[object, ...]] = {}

@@ -65,7 +65,7 @@ class SimNode(VirtualMember):
         self.no_place = False  # it stopped because the cluster has no place for it any more
         self.never_started = True
         self.had_identity = False  # a machine may die before its first start has given it one
-        self.joined_by: ConfigurationAt | None = None  # what a member that joins a living cluster was told
+        self.joined_by: ConfigurationAt | None = None  # the configuration fetched by a joining member
         self.changes: dict[int, Callable[[Changed], None]] = {}
         self._links_checked_at = -1
         self.trims_as_usual()
@@ -183,7 +183,7 @@ class SimNode(VirtualMember):
         self._late = 0.0
 
     def _on_loop(self, action: Callable[[], None]) -> None:
-        """What a thread has to tell, as soon as the loop has time for it, in order: a pause may be lifted while something still waits for its end."""
+        """Run a thread's callback once the loop is free, in order: a pause may be lifted while something still waits for its end."""
         if self._completions or self.world.now < self.paused_until:
             self._completions.append(action)
             self._later(0.0, self._run_completions)
@@ -199,9 +199,9 @@ class SimNode(VirtualMember):
             self.pipeline.receive(peer_id, payload)
 
     def crash(self, *, silent: bool = False) -> None:
-        """The process dies, or (always when `silent`: then nobody is told) the machine stops.
+        """The process dies, or (always when `silent`: then no peer notices) the machine stops.
 
-        What the threads were about may have reached the disk in part, or whole, without anybody being told."""
+        What the threads were about may have reached the disk in part, or whole, without an acknowledgement."""
         if self.pipeline is None:
             return
         disk = self.disk
@@ -367,7 +367,7 @@ class SimNode(VirtualMember):
             self.world.network.members_changed(self.node_id)
         if self.world.life.is_spoiled(self.node_id):
             self._spoil_row(self.core.state)
-        if self.disk.told_low:
+        if self.disk.reported_low:
             self.low_at = self.world.now
         self.world.check(self)
         assert self.pipeline is not None
@@ -403,9 +403,9 @@ class SimNode(VirtualMember):
         self.note(message)
 
     def _is_about_room(self, message: str) -> bool:
-        """Whether it tells of a lack of room that there was when somebody last looked."""
+        """Whether the last measurement of disk space explains the alarm."""
         if message.startswith("the disk has "):
-            return self.disk.told_low
+            return self.disk.reported_low
         low = self.world.scarcity.lately_low()
         return low and message.startswith("fewer than a quorum of the members have their reserve")
 

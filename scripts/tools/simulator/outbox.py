@@ -1,7 +1,7 @@
 """The shipped outbox in simulated clusters: sinks that fail, hang, are away and recover, while leaders die.
 
 Every member drives a `node.delivery.outbox.Outbox`, as `node.delivery.runner` does, in virtual time; the sinks are the world's. What is
-checked at the end, when everything has been calm for a while: each sink was told exactly what was committed, after repeats are dropped by id;
+checked at the end, when everything has been calm for a while: each sink received exactly what was committed, after repeats are dropped by id;
 of one subject in the order of the log; nothing is held back; and while the world ran, that what an outbox keeps in memory stayed bounded.
 
 Sinks fail in phases of a few seconds, and an event at its first attempt only, so that the pauses fit into the calm.
@@ -47,11 +47,10 @@ class Sinks:
         self._world = world
         self.rng = stream(world.seed, "sinks")
         self.heard: list[tuple[str, EventPosition, Event]] = []
-        self._subjects: dict[
-            EventPosition, str
-        ] = {}  # as a leader saw them first: before an account was erased, most often
+        # as a leader saw them first: before an account was erased, most often
+        self._subjects: dict[EventPosition, str] = {}
         self._noted: EventPosition = (0, 0)
-        self._told = 0  # how many of these there were when it was last asked whether there are more
+        self._last_count = 0  # how many of these there were when it was last asked whether there are more
         self._modes = dict.fromkeys(KINDS, "well")
         self._tokens = 0
 
@@ -102,7 +101,7 @@ class Sinks:
 
     def catching_up(self) -> bool:
         """Whether a sink has yet to hear of something, and some did hear of something since this was asked before."""
-        before, self._told = self._told, len(self.heard)
+        before, self._last_count = self._last_count, len(self.heard)
         leaders = (
             n.core.state for n in self._world.nodes.values() if n.core is not None and n.core.guard.leading
         )
@@ -111,7 +110,7 @@ class Sinks:
             sink.cursor != state.feed.last or state.outbox.held[kind]
             for kind, sink in state.outbox.sinks.items()
         )
-        return behind and self._told > before
+        return behind and self._last_count > before
 
     def judge(self) -> None:
         """After the calm. Raises ViolationError."""
@@ -131,7 +130,7 @@ class Sinks:
         heard: dict[EventPosition, Event] = {}
         for sink_id, place, event in self.heard:
             if sink_id == kind and not _same(heard.setdefault(place, event), event):
-                raise ViolationError(f"{kind} was told two things under the name {place}")
+                raise ViolationError(f"{kind} received two things under the name {place}")
         committed = {row[:2]: row[2] for row in state.feed.after((0, 0), 10**9)}
         begins = next(
             (
@@ -154,21 +153,21 @@ class Sinks:
             )
         for place, event in expected.items():
             if place not in heard and place not in waits:
-                raise ViolationError(f"{kind} was never told of {place}: {type(event).__name__}")
+                raise ViolationError(f"{kind} never received {place}: {type(event).__name__}")
         for place, event in heard.items():
             if place not in committed or not _same(committed[place], event):
-                raise ViolationError(f"{kind} was told of {place}, which was never committed")
+                raise ViolationError(f"{kind} received {place}, which was never committed")
         # `users/erased` is of several people, whose events had no order among them before. Those of each keep theirs.
         latest: dict[tuple[str, str], EventPosition] = {}
         for place, event in heard.items():
-            told, subject = story_of(event).subject, self._subjects[place]
+            reported, subject = story_of(event).subject, self._subjects[place]
             if subject == f"users/{ERASED}":
                 continue  # nobody saw who it was
-            if place < latest.get((told, subject), (0, 0)):
+            if place < latest.get((reported, subject), (0, 0)):
                 raise ViolationError(
-                    f"{kind} was told of {told}, which was {subject}, in another order than that of the log"
+                    f"{kind} received {reported}, which was {subject}, in another order than that of the log"
                 )
-            latest[told, subject] = place
+            latest[reported, subject] = place
 
 
 def _same(one: Event, other: Event) -> bool:

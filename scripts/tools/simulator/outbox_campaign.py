@@ -1,4 +1,4 @@
-"""Kill leaders while bookings are made, and see that a webhook receiver hears of every one: once after repeats are dropped, in order.
+"""Kill leaders under load, and check that a webhook receiver gets every booking in order, once after deduplication.
 
     .venv/bin/python scripts/tools/simulator/outbox_campaign.py --kills 50 --bookings 10000 --json build/outbox.json
 
@@ -18,7 +18,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT))
 
-from scripts.tools.cluster import telling  # noqa: E402 - needs the path above
+from scripts.tools.cluster import webhook_failover  # noqa: E402 - needs the path above
 
 
 def main() -> int:
@@ -32,7 +32,7 @@ def main() -> int:
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="deskraft-outbox-") as folder:
         verdict = asyncio.run(
-            telling.run(
+            webhook_failover.run(
                 Path(folder), arguments.kills, arguments.bookings, lambda line: print(line, flush=True)
             )
         )
@@ -43,7 +43,7 @@ def main() -> int:
         print(complaint)
     print(
         f"{'VIOLATED' if verdict.complaints else 'ok'}: {verdict.kills} leaders killed, {verdict.bookings} bookings asked for, "
-        f"{verdict.committed} events committed, {verdict.received} told, {verdict.repeats} repeats, "
+        f"{verdict.committed} events committed, {verdict.received} delivered, {verdict.repeats} repeats, "
         f"{len(verdict.complaints)} violations, {verdict.seconds:.0f} s"
     )
     return 1 if verdict.complaints else 0

@@ -1,7 +1,7 @@
 """A run in words: who led when, elections, commits, deaths, faults, and the messages that matter.
 
 A recorder only looks on, so the run is the same with it and without it: a campaign runs without, and runs a seed again with one when it has
-something to tell.
+something to report.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class _Seen:
     role: str
     term: int
     commit: int
-    commit_line: int = -1  # which line of the recorder tells of its commits
+    commit_line: int = -1  # which line of the recorder describes its commits
     commit_from: int = 0
 
 
@@ -66,7 +66,7 @@ class Recorder:
     def _say(self, now: float, node_id: str, text: str) -> None:
         self._lines.append((now, f"{node_id}  {text}"))
 
-    def looked(self, node: SimNode) -> None:
+    def observe(self, node: SimNode) -> None:
         """A member has made a step."""
         core = node.core
         assert core is not None

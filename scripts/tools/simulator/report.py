@@ -1,4 +1,4 @@
-"""What is told of a run: the verdict, how to see it again, the plan, the last steps before the end, and the picture."""
+"""The report of a run: verdict, reproduction command, fault plan, last steps and chart."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from scripts.tools.simulator.picture import draw
 from scripts.tools.simulator.recorder import Recorder
 from scripts.tools.simulator.runs import Job, Result, watch_job
 
-TOLD_LINES = 40
+REPORTED_LINES = 40
 LAST_SECONDS = 4.0
 LINE_CHARACTERS = 180
 
@@ -17,7 +17,7 @@ class NotTheSameRunError(Exception):
     """The same seed gave another run: the simulation is not deterministic, and none of its results can be trusted."""
 
 
-def tell(job: Job) -> tuple[Result, list[str], str]:
+def describe(job: Job) -> tuple[Result, list[str], str]:
     """Run it again with a recorder: the result, the whole run in words, and the picture."""
     recorder = Recorder()
     world, result = watch_job(job, recorder)
@@ -30,7 +30,7 @@ def tell(job: Job) -> tuple[Result, list[str], str]:
 
 def write_report(result: Result, directory: Path) -> tuple[Path, list[str]]:
     """A directory with `report.txt` and `run.svg`; where it is, and the last lines of the run."""
-    again, lines, picture = tell(result.job)
+    again, lines, picture = describe(result.job)
     if (again.trace_hash, again.violation) != (result.trace_hash, result.violation):
         raise NotTheSameRunError(
             f"seed {result.job.seed}: {result.violation} / {again.violation}, {result.trace_hash} / {again.trace_hash}"
@@ -56,5 +56,5 @@ def last_lines(lines: list[str], moment: float) -> list[str]:
     """The last steps before that moment, and the verdict."""
     *before, last = lines
     recent = [line for line in before if moment - LAST_SECONDS <= float(line[:9]) <= moment]
-    shown = [*recent[-TOLD_LINES:], last]
+    shown = [*recent[-REPORTED_LINES:], last]
     return [line if len(line) <= LINE_CHARACTERS else line[:LINE_CHARACTERS] + "…" for line in shown]

@@ -76,7 +76,7 @@ class Settings:
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
     few_voters: bool = False  # operators go below three voters; then one wrong clock may be a majority
-    sinks: bool = False  # events are told to sinks that fail, hang and recover: see `outbox`
+    sinks: bool = False  # events are delivered to sinks that fail, hang and recover: see `outbox`
     limits: Limits = PATIENCE  # of what may wait for a disk
     loses_disks: bool = False  # the world ends with the loss of any number of disks: see `loss`
     # constants by module.NAME: see `scripts.tools.small_limits`

@@ -1,4 +1,4 @@
-"""What the clients of a world saw, as the plain history that `scripts.tools.checkers` judges at the end of every seed.
+"""Records the client history that `scripts.tools.checkers` checks at the end of every seed.
 
 The witness knows no more than a client does: what was asked, when, what the answer was and at which index it claims to stand. It looks into
 no member; so whatever it finds would have been seen from outside, over HTTP, as well.
@@ -35,7 +35,7 @@ class Witness:
         self.steps = 0
 
     def asked(self, process: str, ask: Ask, level: Level = "linearizable", floor: int = 0) -> int:
-        """A client asks; the number under which it will be told."""
+        """Record an invocation and return its number."""
         number = len(self.history)
         self.history.append(Operation(number, process, self._world.now, math.inf, ask, None, level, floor))
         return number
@@ -46,7 +46,7 @@ class Witness:
         ask = operation.ask
         if isinstance(ask, Book) and isinstance(outcome.result, Booking):
             operation = replace(operation, ask=ask._replace(booking=outcome.result.id))
-        self._told(operation, outcome.code, outcome.index, outcome.position)
+        self._complete(operation, outcome.code, outcome.index, outcome.position)
 
     def read(self, number: int, state: State, index: int, space_id: str) -> None:
         """A member answers a read from this state, which it says is that of `index`."""
@@ -65,9 +65,9 @@ class Witness:
                     it for it in self._world.archives.bookings(state).values() if it.user_id == ask.user
                 ]
             answer = frozenset(Listed(it.id, it.status, it.seat_id, it.start_cell) for it in bookings)
-        self._told(operation, answer, index, 0)
+        self._complete(operation, answer, index, 0)
 
-    def _told(self, operation: Operation, answer: Answer, index: int, position: int) -> None:
+    def _complete(self, operation: Operation, answer: Answer, index: int, position: int) -> None:
         self.history[operation.number] = replace(
             operation, returned=self._world.now, answer=answer, index=index, position=position
         )

@@ -12,11 +12,11 @@ Where what is:
 - `archive`: bookings that settle within seconds, and reads across the seam;
 - `scarcity`: disks that are all nearly full for a while;
 - `life`: operators who change the membership;
-- `upgrades`: members of two programs, and the moment when the cluster's version rises; `elder`: the last release, which looks on;
+- `upgrades`: members of two programs, and the moment when the cluster's version rises; `last_release`: the last release, which looks on;
 - `loss`: how some worlds end: any number of disks is lost, and everybody starts again;
 - `clients`: the load; `product` and `people`: another one, of the whole product, in a part of the worlds, with `promises` that are judged at the end;
   `judge`: what is checked all the time; `witness`: what the clients saw, judged at the end by `scripts.tools.checkers`;
-- `outbox`: the shipped outbox, and sinks that it tells events to;
+- `outbox`: the shipped outbox, and sinks that it delivers events to;
 - `campaign`: many seeds, one verdict (`./scripts/simulate`); `minimise`: the smallest plan with the same verdict;
   `recorder` and `picture`: a run in words and as a drawing.
 
@@ -70,7 +70,7 @@ FORGETS_SOON = {  # several times in a run, and everybody who was erased in it b
     "deskraft.node.storage.erasure.FORGOTTEN_WITHIN_MS": 10_000,
 }
 CATCH_UP_SECONDS = 7.0  # longer than any pause of an outbox after the faults: a first retry waits up to six
-LOOKS_IN_A_LONG_TURN = 6  # at the clock, over which the time that it takes is spread
+CLOCK_READS_PER_LONG_TURN = 6  # at the clock, over which the time that it takes is spread
 
 
 class Observer(Protocol):
@@ -79,7 +79,7 @@ class Observer(Protocol):
     def begins(self, world: World) -> None:
         """Before anything happens."""
 
-    def looked(self, node: SimNode) -> None:
+    def observe(self, node: SimNode) -> None:
         """A member has made a step."""
 
     def died(self, node: SimNode) -> None:
@@ -155,7 +155,7 @@ class World:
     def clock(self) -> float:
         """What a member sees when it looks: usually `now`, because a turn takes no time."""
         if self._lag_most:
-            self._lag = min(self._lag_most, self._lag + self._lag_most / LOOKS_IN_A_LONG_TURN)
+            self._lag = min(self._lag_most, self._lag + self._lag_most / CLOCK_READS_PER_LONG_TURN)
         return self.timeline.now + self._lag
 
     @contextmanager
@@ -187,12 +187,12 @@ class World:
     def check(self, node: SimNode) -> None:
         """After every step of a member."""
         if self.recorder is not None:
-            self.recorder.looked(node)
+            self.recorder.observe(node)
         self.judge.check(node)
         self.upgrades.judge(node)
 
     def links_of_dead(self, node_id: str, silent: bool = False) -> None:
-        """A member's process ended; when the power went with it, nobody is told."""
+        """A member's process ended; when the power went with it, no peer notices."""
         if self.recorder is not None:
             self.recorder.died(self.nodes[node_id])
         if silent:

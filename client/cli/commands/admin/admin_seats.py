@@ -35,7 +35,7 @@ def seat() -> None:
 
 
 async def _fields(premises: Premises, space_id: str, given: Sequence[str]) -> dict[str, FieldValue] | None:
-    """What NAME, NAME=VALUE and NAME= say of the own fields of a space."""
+    """Parse NAME, NAME=VALUE and NAME= as values of a space's custom fields."""
     if not given:
         return None
     kinds = {each.id: each.kind for each in (await premises.space(space_id)).space.seat_fields}

@@ -143,7 +143,7 @@ def receipt(index: int, digest: str | None) -> None:
 def sightings() -> None:
     """Show what has just happened to the cluster.
 
-    Newest first: who came to lead, fell silent, was heard again. The first node that answers tells what it has
+    Newest first: who came to lead, fell silent, was heard again. The first node that answers reports what it has
     seen since it started; others may have seen other things.
 
     \b

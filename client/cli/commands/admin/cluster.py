@@ -182,7 +182,7 @@ async def _patiently(
 
 
 def _explain(refused: Refused) -> None:
-    """What to do about a refusal."""
+    """The hint for a refusal."""
     if refused.code in _NEXT:
         terminal.echo(
             _NEXT[refused.code] + (context.server_option() if ": " in _NEXT[refused.code] else ""),

@@ -140,7 +140,7 @@ async def _collected(client: Client) -> dict[str, bytes]:
                     reported.encode() if isinstance(reported, str) else msgspec.json.encode(reported)
                 )
             except DeskraftError as error:  # metrics may have an address of their own
-                files[f"{member_id}/{name}"] = f"not told: {error}".encode()
+                files[f"{member_id}/{name}"] = f"not available: {error}".encode()
     return files
 
 

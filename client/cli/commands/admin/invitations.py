@@ -1,4 +1,4 @@
-"""Who may make an account: `deskraft registration` and `deskraft invitation …`."""
+"""Registration policy: `deskraft registration` and `deskraft invitation …`."""
 
 from __future__ import annotations
 

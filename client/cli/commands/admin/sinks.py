@@ -61,7 +61,7 @@ def list_sinks() -> None:
 
 
 def _standing(sink: Sink) -> str:
-    """What is wrong with it, in words; nothing when all is well."""
+    """A description of the sink's problem; nothing when all is well."""
     parts = [
         f"{what} {count}" for what, count in (("missed", sink.missed), ("dropped", sink.dropped)) if count
     ]
@@ -90,7 +90,7 @@ def _shown(found: Sink) -> None:
     lines = [f"{found.id}{kind}  {found.state}  since {render.utc(found.created_at)} UTC"]
     if found.url is not None:
         lines.append(f"  to {found.url}")
-    lines.append(f"  told through {found.cursor}, {found.behind} behind; delivered {found.delivered}")
+    lines.append(f"  processed through {found.cursor}, {found.behind} behind; delivered {found.delivered}")
     if found.held:
         due = f", next attempt {render.utc(found.next_attempt_at)} UTC" if found.next_attempt_at else ""
         lines.append(f"  held back {found.held}{due}")

@@ -72,7 +72,7 @@ def carry_out(change: Change, terms: dict[str, Any], done: str) -> None:
 
 
 def show_change(change: SpaceChange, done: str) -> None:
-    """What was done, and what became of the bookings."""
+    """The result of the change, and its effect on bookings."""
     became = (
         f"{change.cancelled} bookings cancelled." if change.cancelled else f"{change.affected} bookings kept."
     )

@@ -214,7 +214,7 @@ def approve(booking_id: str) -> None:
 
 @space.command()
 @click.argument("booking_id", metavar="BOOKING")
-@click.option("--reason", default="", help="Told to the person.")
+@click.option("--reason", default="", help="Shown to the person.")
 @context.writing
 def decline(booking_id: str, reason: str) -> None:
     """Decline BOOKING, so that others can have the seat.

@@ -192,7 +192,7 @@ def holidays(
 
 
 def read_text(file: Path) -> str:
-    """What a file says: UTF-8, or UTF-16 with its mark, as MRBS writes. Ends the process when it is neither."""
+    """Decode a file: UTF-8, or UTF-16 with its mark, as MRBS writes. Ends the process when it is neither."""
     data = file.read_bytes()
     utf_16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:

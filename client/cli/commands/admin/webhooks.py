@@ -81,7 +81,7 @@ def _shown(found: Webhook) -> None:
         f"{found.id}  {found.state}",
         f"  to {found.url}" + (f"  ({found.description})" if found.description else ""),
         f"  types: {', '.join(found.types) or 'all'}; spaces: {', '.join(found.space_ids) or 'all'}",
-        f"  told through {found.told_through}; {_standing(found)}",
+        f"  processed through {found.told_through}; {_standing(found)}",
     ]
     if found.old_secret_until is not None:
         lines.append(f"  the old secret works until {found.old_secret_until:%Y-%m-%d %H:%M} UTC")

@@ -1,4 +1,4 @@
-"""A member that is away while the others write far more than any buffer holds, and how it comes back.
+"""A member is down while the others write more than any buffer holds, and then catches up.
 
 The harness writes it by speaking for the dead member: large commands that the rules find malformed. So the log grows by as much as the
 disks take, and the state does not grow at all.

@@ -1,6 +1,6 @@
-"""People who mean harm: bursts of log-ins, floods of hashing, keys that fill the memory, readers who do not read.
+"""Abusive clients: log-in bursts, hashing floods, idempotency keys that fill the memory, stalled readers.
 
-Each comes from an address of its own (Linux answers for the whole of 127/8), because that is what nodes tell strangers apart by. The storm's
+Each comes from an address of its own (Linux answers for the whole of 127/8), because nodes identify anonymous clients by address. The storm's
 own people share another one, as an office does, and what counts is how they are served meanwhile (`scripts.tools.chaos.judge.honest`). Where an abuse
 can see by itself that it was not bounded, it says so as well.
 """
@@ -41,7 +41,7 @@ RECEIVE_BYTES = 4096
 
 
 @asynccontextmanager
-async def _stranger(address: str) -> AsyncIterator[Callable[..., Awaitable[tuple[int, Any]]]]:
+async def _anonymous_client(address: str) -> AsyncIterator[Callable[..., Awaitable[tuple[int, Any]]]]:
     """How somebody at that address posts: status and document; 0 when there was no answer."""
     connector = aiohttp.TCPConnector(limit=0, local_addr=(address, 0))
     timeout = aiohttp.ClientTimeout(total=5)
@@ -66,7 +66,7 @@ async def log_in_burst(at: Field, seconds: float) -> None:
     login = f"guessed-{at.rng.getrandbits(40):x}"
     looked_at = 0
     with at.striking("log-in-burst", down=False):
-        async with _stranger("127.66.1.1") as send:
+        async with _anonymous_client("127.66.1.1") as send:
             until = time.monotonic() + max(seconds, BURST_SECONDS)
             while time.monotonic() < until:
                 said = await asyncio.gather(
@@ -98,7 +98,7 @@ async def hash_flood(at: Field, seconds: float) -> None:
             await asyncio.sleep(0.0 if status in (401, 422) else 0.1)
 
     with at.striking("hash-flood", node.id, down=False):
-        async with _stranger("127.66.2.1") as send:
+        async with _anonymous_client("127.66.2.1") as send:
             until = time.monotonic() + seconds
             await asyncio.gather(*(ask(send, until) for _ in range(HASHES_AT_ONCE)))
 
@@ -132,7 +132,7 @@ async def key_flood(at: Field, seconds: float) -> None:
         await asyncio.gather(*(write() for _ in range(FILLING_AT_ONCE)))
 
     with at.striking("key-flood", down=False):
-        async with _stranger("127.66.3.1") as send:
+        async with _anonymous_client("127.66.3.1") as send:
             until = time.monotonic() + FILL_SECONDS
             await asyncio.gather(*(fill(send, f"filler-{number}", until) for number in range(FILLERS)))
 

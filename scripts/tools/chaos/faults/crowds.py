@@ -1,4 +1,4 @@
-"""Outside of the cluster: thousands of people who look, and a receiver of webhooks that dies.
+"""Faults outside the cluster: thousands of event streams, and a crash of the webhook receiver.
 
 Open event streams at one member cost memory and connections but no answers. Most of them wait for something that does not happen, as most
 pages of a browser do; a few hear everything. What those hear is held against each other when the crowd goes: in order, once, and without holes.
@@ -12,7 +12,7 @@ from scripts.tools.chaos.faults.field import Field
 from scripts.tools.cluster.listeners import Listener, allow_descriptors, open_streams
 
 STREAMS = 2000
-ALL_EARS = 40  # of them hear everything
+UNFILTERED = 40  # of them hear everything
 QUIET = "?type=deskraft.space"  # nobody changes a space in a storm
 # what a member may answer that has no leader, or enough
 TURNED_AWAY = (
@@ -36,7 +36,7 @@ async def streams(at: Field, seconds: float) -> None:
             node.api,
             STREAMS,
             lambda _: "",
-            lambda number: "" if number < ALL_EARS else QUIET,
+            lambda number: "" if number < UNFILTERED else QUIET,
         )
         crowd = [one for one in opened if isinstance(one, Listener)]
         lines = {one for one in opened if isinstance(one, bytes) and one.startswith(b"HTTP")}
@@ -46,12 +46,12 @@ async def streams(at: Field, seconds: float) -> None:
             if not line.startswith(TURNED_AWAY)
         ]
         try:
-            ears = [one for one in opened[:ALL_EARS] if isinstance(one, Listener)]
-            begun = [len(one.places) for one in ears]
+            unfiltered = [one for one in opened[:UNFILTERED] if isinstance(one, Listener)]
+            begun = [len(one.places) for one in unfiltered]
             await asyncio.sleep(seconds)
             heard = [
                 one.places[was:]
-                for one, was in zip(ears, begun, strict=True)
+                for one, was in zip(unfiltered, begun, strict=True)
                 if not one.transport.is_closing()
             ]
         finally:
@@ -74,12 +74,14 @@ async def receiver(at: Field, seconds: float) -> None:
 def complaints(member: str, heard: list[list[tuple[int, int]]]) -> list[str]:
     """What is wrong with what streams of one member heard in the same seconds."""
     wrong = [
-        f"a stream of {member} was told twice or out of order" for one in heard if one != sorted(set(one))
+        f"a stream of {member} received an event twice or out of order"
+        for one in heard
+        if one != sorted(set(one))
     ]
     everything = sorted({place for one in heard for place in one})
     for one in heard:
         # Whoever came or was cut off a moment earlier hears a piece of the whole, and a piece has no holes.
         inside = [place for place in everything if one and one[0] <= place <= one[-1]]
         if inside != one:
-            wrong.append(f"a stream of {member} was not told of {sorted(set(inside) - set(one))[:3]}")
+            wrong.append(f"a stream of {member} missed {sorted(set(inside) - set(one))[:3]}")
     return wrong

@@ -5,7 +5,7 @@ one line, and not start: going on would mean to have forgotten a promise, or to 
 the state anew (docs/operating/operations.md, "Damaged files"), under load. Such faults never begin beside another: two lost disks of three
 are more than any majority survives, and no promise covers them.
 
-Files that were put back as they once were are no faults here: no member alone can tell.
+Files that were put back as they once were are no faults here: no member alone can detect that.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import re
 from pathlib import Path
 
 from deskraft.node.storage.wal import SECTOR_BYTES, encode_frame, frame_size_bytes, scan_segment
-from scripts.tools.chaos.faults.ends import check_end
+from scripts.tools.chaos.faults.fail_stops import check_end
 from scripts.tools.chaos.faults.field import READY_SECONDS, Field, again
 from scripts.tools.chaos.faults.operators import ask_for_snapshot, fetch_anew
 from scripts.tools.cluster.cluster import NodeProcess

@@ -16,7 +16,7 @@ import resource
 import time
 from pathlib import Path
 
-from scripts.tools.chaos.faults.ends import bring_back
+from scripts.tools.chaos.faults.fail_stops import bring_back
 from scripts.tools.chaos.faults.field import Field, again
 from scripts.tools.chaos.faults.stage import MAX_FILES
 
@@ -34,9 +34,8 @@ async def connections(at: Field, seconds: float) -> None:
 
     async def connect() -> None:
         async with gate:
-            with contextlib.suppress(
-                OSError, TimeoutError
-            ):  # a connection that is refused is what limits are for
+            # a connection that is refused is what limits are for
+            with contextlib.suppress(OSError, TimeoutError):
                 async with asyncio.timeout(seconds):
                     held.append((await asyncio.open_connection(host, int(port)))[1])
 

@@ -1,6 +1,6 @@
 """Disks that are full, fail, are slow, or answer no more.
 
-A member that cannot write or sync what it was told to keep **stops**: after such a failure nobody knows what is on the disk
+A member that cannot write or sync its log **stops**: after such a failure nobody knows what is on the disk
 (docs/operating/operations.md, "The disk is full or fails"). It may also not notice, when it had nothing to write meanwhile. Then the disk is
 mended, and it is started again over what it has.
 """
@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 
 from deskraft.node.storage.disk_watch import SYNC_SECONDS
-from scripts.tools.chaos.faults.ends import bring_back, check_end, watch_for_the_end
+from scripts.tools.chaos.faults.fail_stops import bring_back, check_end, watch_for_the_end
 from scripts.tools.chaos.faults.field import Field, again
 from scripts.tools.chaos.faults.operators import ask_for_snapshot
 from scripts.tools.chaos.faults.stage import FOR_EVER, traced
@@ -57,7 +57,7 @@ def fill(folder: Path, left_bytes: int) -> Path:
 
 
 async def full(at: Field, seconds: float) -> None:
-    """A member's file system has no block left, or few; it is told to write a snapshot, and perhaps started anew meanwhile."""
+    """A member's file system has no block left, or few; it is asked to write a snapshot, and perhaps started anew meanwhile."""
     node = at.victim()
     with at.striking("disk-full", node.id):
         filler = await asyncio.to_thread(fill, at.stage.disks[node.id], at.rng.choice(LEFT_BYTES))
@@ -137,9 +137,9 @@ async def slow(at: Field, seconds: float) -> None:
 
 
 async def hang(at: Field, seconds: float) -> None:
-    """No write or sync of a member returns any more: another one leads soon; the member ends by itself, or in time when it is told to."""
+    """No write or sync of a member returns any more: another one leads soon; the member ends by itself, or in time when it is asked to."""
     node = at.victim()
-    told = at.rng.random() < 0.5
+    terminated = at.rng.random() < 0.5
     with at.striking("disk-hang", node.id):
         async with traced(node.pid, f"{WRITES},{SYNCS}", FOR_EVER):
             began = time.monotonic()
@@ -147,21 +147,21 @@ async def hang(at: Field, seconds: float) -> None:
                 await at.cluster.wait_for_leader(not_=node)
                 if (waited := time.monotonic() - began) > REPLACED_SECONDS:
                     at.wrong.append(f"disk-hang: {node.id} was replaced after {waited:.1f} s")
-                if told:
+                if terminated:
                     await asyncio.sleep(min(seconds, SYNC_SECONDS / 2))
                     began = time.monotonic()
                     node.terminate_nowait()
                 await node.wait_until_over(2 * (SYNC_SECONDS + STOP_SECONDS))
                 if (waited := time.monotonic() - began) > (
-                    STOP_SECONDS if told else SYNC_SECONDS + STOP_SECONDS
+                    STOP_SECONDS if terminated else SYNC_SECONDS + STOP_SECONDS
                 ):
                     at.wrong.append(f"disk-hang: {node.id} ended after {waited:.1f} s")
             except TimeoutError as error:
                 at.wrong.append(f"disk-hang: {error}")
-                told = True  # by force, once the tracer has let it go
-        if told:
+                terminated = True  # by force, once the tracer has let it go
+        if terminated:
             node.kill()
         await node.wait_for_exit()
-        if not told:
+        if not terminated:
             check_end(at, node, "disk-hang", SILENT)
         await again(at, [node])

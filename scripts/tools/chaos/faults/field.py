@@ -1,4 +1,4 @@
-"""Where faults strike, and what is noted of them.
+"""The context in which faults are injected and recorded.
 
 A fault is a coroutine that takes the `Field` (the cluster, its wires, chance) and how long to last. It notes what it does, so that the
 picture can show it, and it says which members it takes down, so that requests to them are not counted against availability. Healing
@@ -14,8 +14,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from scripts.tools.chaos.consumers import Receiver
 from scripts.tools.chaos.faults.stage import Stage
-from scripts.tools.chaos.hearing import Receiver
 from scripts.tools.chaos.wires import Network
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 

@@ -1,4 +1,4 @@
-"""Processes that die, stand still, and are started again."""
+"""Process faults: kill, pause, restart."""
 
 from __future__ import annotations
 
@@ -13,9 +13,8 @@ from scripts.tools.cluster.cluster import NodeProcess
 async def _kill(at: Field, nodes: list[NodeProcess], kind: str, seconds: float) -> None:
     with at.striking(kind, *(node.id for node in nodes)):
         for node in nodes:  # all at one moment, before any can notice the end of another
-            with contextlib.suppress(
-                ProcessLookupError
-            ):  # it has ended by itself this moment: the watcher tells
+            # it has ended by itself this moment: the watcher reports it
+            with contextlib.suppress(ProcessLookupError):
                 os.kill(node.pid, 9)
         for node in nodes:
             node.kill()

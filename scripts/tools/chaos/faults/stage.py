@@ -189,7 +189,7 @@ async def traced(pid: int, calls: str, what: str) -> AsyncIterator[None]:
     finally:
         if tracer.returncode is None:
             with suppress(ProcessLookupError):  # the process, and so strace, has ended just now
-                # Told to end, it would wait for the calls that it delays.
+                # On a graceful stop, it would wait for the calls that it delays.
                 tracer.send_signal(signal.SIGKILL if what == FOR_EVER else signal.SIGTERM)
         await tracer.wait()
 

@@ -1,4 +1,4 @@
-"""Wires that fall silent, are slow, or break (`scripts.tools.chaos.wires`)."""
+"""Network faults: partitions, delays and resets (`scripts.tools.chaos.wires`)."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ and what it called (`segments.SegmentedLog._rotate:rename`); a **point** is a si
 - `torn`: of the bytes of a write, some of the sectors; of a file of zeros, a part of its length;
 - `unsynced`: written, and not made durable (only where one call does both);
 - `during`: a sync that was under way: of what it should have made durable, a part is;
-- `after`: it has happened, and the caller has not been told;
+- `after`: it has happened, and the call has not returned;
 - `short`: not a crash: a part is written, then the disk is full;
 - `error`: not a crash: reading returns EIO.
 
@@ -40,7 +40,7 @@ PHASES: Final[dict[str, tuple[str, ...]]] = {
     "sync_directory": ("before", "during", "after"),
     "read": ("error",),
 }
-NOT_CRASHES: Final = ("short", "error")  # the member is told of these, and stops by itself
+NOT_CRASHES: Final = ("short", "error")  # the member gets an error, and stops by itself
 RECEIVERS: Final = frozenset({"disk", "_disk", "file", "_file"})  # what node/ calls its disks and files
 PASSED_SHARE: Final = 0.8  # of the choices that can come true at once
 _DISK_MODULE: Final = "disk.py"  # the port itself is not a user of it

@@ -27,7 +27,7 @@ INSTALL_SECONDS = 0.6  # within which a member that was cut off is sent a snapsh
 SNAPSHOTS_MEANWHILE = 8
 HUNG_POLL_SECONDS = 0.25
 THREADS_SHARE = 0.3  # of the hung disks, those that lose a thread alone
-# Time in which a member stood still does not count for it, and is told here only roughly.
+# Time in which a member stood still does not count for it, and is measured here only roughly.
 HUNG_GRACE_SECONDS = 1.0
 FETCH_BEGINS_SECONDS = 2.0
 POLL_SECONDS = 0.001

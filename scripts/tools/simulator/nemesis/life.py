@@ -1,4 +1,4 @@
-"""Cluster life: operators who add, promote, remove and replace members while everything else goes wrong.
+"""Membership changes during faults: add, promote, remove, replace.
 
 An operator asks through whatever node answers, again and again, as `node.admin_requests` does; two may ask for different things at once. A
 member that is added gets a machine with an empty disk; a replaced one loses its disk first. An operator who has lost a disk never gives up
@@ -42,10 +42,9 @@ class Life:
     def __init__(self, world: World) -> None:
         self._world = world
         self._lost: set[str] = set()  # members whose disk is lost and who are not replaced yet
-        self._spoiled: dict[
-            str, random.Random
-        ] = {}  # of those, members whose memory is bad and who have not stopped yet
-        self.may_disagree = False  # some member has told another hash: who hears of no third one finds no majority, also after its end
+        # of those, members whose memory is bad and who have not stopped yet
+        self._spoiled: dict[str, random.Random] = {}
+        self.may_disagree = False  # some member has reported another hash: who hears of no third one finds no majority, also after its end
         self._leaving = 0  # voters whose removal is being asked for
         # The committed configuration as of which the end of a voter's removal is unknown.
         self._maybe_left = 0
@@ -163,7 +162,7 @@ class Life:
         world.at(delay, lambda: self._join(node))
 
     def _join(self, node: SimNode) -> None:
-        """Start a machine that is to join: somebody who knows it tells it where to begin."""
+        """Start a machine that is to join: a member that knows it provides the configuration."""
         world = self._world
         if node.alive:
             return
@@ -200,14 +199,14 @@ class Life:
         if few and not (self._world.settings.few_voters and dice.random() < BOLD_SHARE):
             return
         self._leaving += member.voter
-        told = self._asked("remove")
+        on_answer = self._asked("remove")
 
         def done(code: str) -> None:
             self._leaving -= member.voter
             if code == "gave-up" and member.voter:
                 # it may stand in somebody's log, and count there already
                 self._maybe_left = self._world.judge.membership_at
-            told(code)
+            on_answer(code)
 
         self.ask(Change("remove", node_id), dice, done)
 
@@ -275,7 +274,7 @@ class Life:
 
     def finish(self) -> None:
         """The faults are over: whoever belongs to the cluster is started (lost disks are still being replaced). A machine whose disk was lost and
-        that was removed before it met anybody may know none of those who are left: nobody can tell it, so its operator ends it.
+        that was removed before it met anybody may know none of those who are left: nobody can notify it, so its operator ends it.
         """
         for node_id, node in sorted(self._world.nodes.items()):
             core = node.core

@@ -10,7 +10,7 @@ again at different times, die again and lose sight of each other. Nobody replace
 | less | members wait or stop; who leads nevertheless has everything that was acknowledged |
 
 Never does an empty cluster begin beside data (`judge`). One thing cannot be known, and is not asked for: when all machines that cluster.yml names
-have lost their disks, and only a member that joined later has data, nobody can tell them while that one is down. Then its disk is lost as well.
+have lost their disks, and only a member that joined later has data, nobody can inform them while that one is down. Then its disk is lost as well.
 """
 
 from __future__ import annotations
@@ -131,10 +131,10 @@ class Loss:
             )
 
     def _start(self, node_id: str) -> None:
-        """Unless it has to be told first where to begin: a machine that joined and has lost that with its disk."""
+        """Unless it must fetch a configuration first: a machine that joined and has lost that with its disk."""
         node = self._world.nodes[node_id]
-        told = node.node_id in self._world.born_ids or not data_directory.is_new(node.disk)
-        if not node.alive and node.stopped_because is None and told:
+        configured = node.node_id in self._world.born_ids or not data_directory.is_new(node.disk)
+        if not node.alive and node.stopped_because is None and configured:
             node.boot()
 
     def _start_all(self) -> None:

@@ -1,4 +1,4 @@
-"""The faults of a run as a list that is made up before it begins.
+"""The fault schedule of a run, generated before it starts.
 
 A seed generates the whole plan from a stream of its own, with everything that a fault needs (victims, durations, a seed for its own dice), and
 `faults.Injector` carries it out. So a plan can be printed, run in part (`Settings.only`, `--only 3,17`), and shrunk to the faults that matter.

@@ -1,7 +1,7 @@
 """In a part of the worlds the disks of all members fill together, and are emptied again before the faults end.
 
 What is left is less than the reserve of `node.raft.disk_space` and more than nothing: no write fails. Judged is what the product promises
-then. What would grow is refused and not carried out, once the members have had time to look and to tell each other; nothing else is refused
+then. What would grow is refused and not carried out, once the members have had time to measure and report it; nothing else is refused
 for want of room; and in the end everything is answered, so the cluster has come back.
 """
 
@@ -53,7 +53,7 @@ class Scarcity:
     def lately_low(self) -> bool:
         """Whether some disk lacks room, or did so recently that a leader may not have heard otherwise."""
         return any(
-            node.disk.told_low or self._world.now < node.low_at + FORGOTTEN_SECONDS
+            node.disk.reported_low or self._world.now < node.low_at + FORGOTTEN_SECONDS
             for node in self._world.nodes.values()
         )
 

@@ -1,7 +1,7 @@
 """In some worlds members are given a newer program, one after the other and among the faults; now and then one gets the older program back.
 
 The newer program can run one version more. Judged is that only the older one ever stops for that, and that in the end, when everybody has the
-newer one, the cluster works by its version; and, by the code of the last release itself (`elder`), that it could have been the older one.
+newer one, the cluster works by its version; and, by the code of the last release itself (`last_release`), that it could have been the older one.
 
 So that there is always something new, a part of what both can do passes for new (`NEWS`): an administrator asks for it all the time.
 """
@@ -35,7 +35,7 @@ from deskraft.statemachine.versions import (
     since_changed,
 )
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.nemesis.elder import Elder
+from scripts.tools.simulator.nemesis.last_release import LastRelease
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ class Upgrades:
         self._newer: set[str] = set()
         self._all_newer = False
         self.stopped = 0
-        self._elder = Elder(world) if world.settings.upgrades else None
+        self._last_release = LastRelease(world) if world.settings.upgrades else None
 
     def program_of(self, node: SimNode) -> Program:
         """What a machine has installed."""
@@ -79,17 +79,17 @@ class Upgrades:
             self._world.at(ALL_BY * settings.fault_seconds, self._install_everywhere)
             self._world.at(BIRTH_AT, lambda: self._ask(0))
         if settings.upgrades or VERSION > 1:
-            self._look()
+            self._tick()
 
     @contextmanager
     def news(self) -> Iterator[None]:
         """Until the block is left, `NEWS` came with the newer program's version, for members and for the last release."""
         news = dict.fromkeys(NEWS, NEW.versions[-1])
-        if self._elder is None:
+        if self._last_release is None:
             yield
             return
         try:
-            with patch.dict(SINCE, news), patch.dict(self._elder.since, news):
+            with patch.dict(SINCE, news), patch.dict(self._last_release.since, news):
                 since_changed()
                 yield
         finally:
@@ -142,7 +142,7 @@ class Upgrades:
         if node.alive:
             self._world.faults.crash(node, self._dice.uniform(*DOWN_SECONDS))
 
-    def _look(self) -> None:
+    def _tick(self) -> None:
         """What `node.member` does in a leader."""
         for node in self._world.nodes.values():
             core = node.core
@@ -155,7 +155,7 @@ class Upgrades:
                 core.execute(request_id, encode_envelope(envelope, core.state.version), 1.0)
         if self._world.calm and self._world.settings.upgrades:
             self._remove_absent()
-        self._world.at(POLL_SECONDS, self._look)
+        self._world.at(POLL_SECONDS, self._tick)
 
     def _remove_absent(self) -> None:
         """A member that was added and never got a machine holds the version back, until its operator removes it."""
@@ -166,13 +166,13 @@ class Upgrades:
 
     def judge(self, node: SimNode) -> None:
         """After each step of a member."""
-        if self._elder is not None:
-            self._elder.judge(node)
+        if self._last_release is not None:
+            self._last_release.judge(node)
 
     def opened(self, node: SimNode) -> None:
         """A member has read its disk, or a snapshot that it has fetched."""
-        if self._elder is not None and node.program is OLD:
-            self._elder.open_disk(node)
+        if self._last_release is not None and node.program is OLD:
+            self._last_release.open_disk(node)
 
     def outdated(self, node: SimNode) -> bool:
         """Whether a member may have stopped because its program cannot follow; its operator installs the newer one."""

@@ -128,13 +128,12 @@ class Clients:
 
     @staticmethod
     def _ask_of(operation: Operation) -> Ask | None:
-        """What the client knows of it: the name of a new booking is told with the answer."""
+        """What the client knows of it: the name of a new booking comes with the answer."""
         match operation.command:
             case BookSeat(space_id="hq", seat_id=seat, start_cell=cell, slots=slots, grid=grid):
                 return Book(operation.user, seat, cell, cell + slots * grid.slot_cells)
-            case CancelBooking(booking_id=booking) if (
-                operation.seat
-            ):  # not in the annex, where `product` books
+            # not in the annex, where `product` books
+            case CancelBooking(booking_id=booking) if operation.seat:
                 return Cancel(operation.user, operation.seat, booking)
         return None
 

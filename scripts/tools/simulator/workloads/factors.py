@@ -98,9 +98,7 @@ def policy_complaints(operations: list[Operation], state: State) -> Iterator[str
         for each in state.audit.newer(0)
         if each.what == "factors-required"
     }
-    askers: dict[
-        tuple[int, int], list[Operation]
-    ] = {}  # who changes nothing is told the place of the next change
+    askers: dict[tuple[int, int], list[Operation]] = {}  # a no-op returns the position of the next change
     for each in operations:
         if each.outcome is not None and each.outcome.ok and each.kind not in WITHOUT_FACTOR + WITHOUT_SESSION:
             askers.setdefault((each.outcome.index, each.outcome.position), []).append(each)

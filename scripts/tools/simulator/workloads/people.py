@@ -81,7 +81,7 @@ HEAD, DEPUTY = "admin", "deputy"  # the second is promoted and demoted
 CLERKS = ("c1", "c2")
 GROUP = "regulars"  # and the zone that is kept for it
 SIZE = SeatField("size", "Size", "number")  # of seats, once the version of the rules knows it
-LARGE = (Condition("size", "at-least", 2),)  # the second is, while it is told
+LARGE = (Condition("size", "at-least", 2),)  # the second is, while the field is set
 APPROVAL_MINUTES = 60  # there, once the cluster knows of it
 FOR_EVER_MS = 10**10
 
@@ -123,7 +123,7 @@ def account(person: Person, name: str, state: State, dice: random.Random) -> Cho
         return "change-password", ChangePassword(person.password, f"own-{name}")
     user = state.accounts.users.get(person.id)
     if dice.random() < 0.5 and user is not None:
-        # Told of a reset, or remembers a change that was never answered.
+        # Notified of a reset, or remembers a change that was never answered.
         person.password = user.password_hash
     return "log-in", OpenSession(f"s-{name}", person.id, person.password, "", FOR_EVER_MS)
 

@@ -193,7 +193,7 @@ class Product:
         self._world.clients.begin(operation, scope, act.session, lambda: self._learn(person, operation))
 
     def _learn(self, person: Person, operation: Operation) -> None:
-        """What an answer tells of one's own account."""
+        """What an answer reveals of one's own account."""
         assert operation.outcome is not None
         person.busy = False
         code, kind = operation.outcome.code, operation.kind

@@ -1,4 +1,4 @@
-"""What people were promised, held against the feed of the state at the end of a run and against the answers they got.
+"""Checks the product's guarantees against the final event feed and the responses.
 
 The feed is carried out once more by the plainest means, which share no code with the rules: who is blocked, what is closed, how many
 bookings everybody has, who waits in which order. Each event must be one that was allowed at its place.
@@ -84,7 +84,7 @@ def complaints(acts: list[Act], state: State, bookings: Container[str]) -> list[
 
 
 class Replay:
-    """The annex as its events tell it."""
+    """The annex as its events describe it."""
 
     def __init__(self, acts: list[Act]) -> None:
         self.found: list[str] = []
@@ -114,7 +114,7 @@ class Replay:
         self._quotas = Quotas()
         self._over: dict[str, Booking] = {}  # they still count against quotas
         self._zones: dict[str, str] = {}  # of each seat
-        self._large: set[str] = set()  # seats of which that is told
+        self._large: set[str] = set()  # seats with that field set
         self._kept: dict[str, tuple[str, ...]] = {}  # zones, and for which groups they are
         self._asked: set[str] = set()  # zones where staff has to approve bookings
         self._closed: list[Range] = []
@@ -123,7 +123,12 @@ class Replay:
         self._index = 0
         self._line: dict[str, WaitlistEntry] = {}  # in the order in which they came
         self._now_ms = 0
-        self._expected: tuple[int, str, set[str]] = (0, "", set())  # index, reason, who is still to be told
+        # index, reason, who is still to be notified
+        self._expected: tuple[int, str, set[str]] = (
+            0,
+            "",
+            set(),
+        )
 
     def _complain(self, place: EventPosition, what: str) -> None:
         self.found.append(f"{what} at {place[0]}.{place[1]}")
@@ -149,7 +154,9 @@ class Replay:
                 user_id,
             ):
                 if not self._sees(user_id, booking.user_id):
-                    self._complain(place, f"{user_id} was told of {booking.user_id}, who does not show it")
+                    self._complain(
+                        place, f"{user_id} was notified of {booking.user_id}, who does not show it"
+                    )
             case GroupsChanged(user_id=user_id, groups=groups):
                 self._quotas.groups[user_id] = groups
             case LimitsChanged(user_id=user_id):
@@ -189,7 +196,7 @@ class Replay:
                 BookingAffected(booking=booking, reason=reason)
                 | BookingCancelled(booking=booking, reason=reason)
             ):
-                self._told(place, booking, reason)
+                self._notified(place, booking, reason)
                 if isinstance(event, BookingCancelled):
                     self._live.pop(booking.id, None)
             case BookingReleased(booking=booking) | BookingDeclined(booking=booking):
@@ -289,11 +296,11 @@ class Replay:
         reason = act.operation.key if act is not None else ""
         self._expected = (place[0], reason, names if act is not None else set())
 
-    def _told(self, place: EventPosition, booking: Booking, reason: str) -> None:
+    def _notified(self, place: EventPosition, booking: Booking, reason: str) -> None:
         index, name, left = self._expected
         if not name or place[0] != index:
             return
-        if name == reason or booking.user_id in NOBODY:  # whose reasons are not told
+        if name == reason or booking.user_id in NOBODY:  # whose reasons are not reported
             if booking.id not in left and name == reason:
                 self._complain(place, f"{name} touched {booking.id}, which is not in its way")
             left.discard(booking.id)
@@ -301,7 +308,7 @@ class Replay:
     def _settled(self, place: EventPosition) -> None:
         _, name, left = self._expected
         if left:
-            self._complain(place, f"{name} touched {sorted(left)} and told nobody")
+            self._complain(place, f"{name} touched {sorted(left)} and notified nobody")
         self._expected = (0, "", set())
 
     # Bookings.
@@ -431,7 +438,7 @@ def _kept(acts: list[Act], state: State, bookings: Container[str]) -> list[str]:
         elif isinstance(command, ImportPeople):
             there = [it.user_id for it in command.people if it.user_id in state.accounts.users]
         whole = outcome.result.added if isinstance(outcome.result, Imported) else len(items)
-        # Who is blocked between two attempts is refused at the second, and not told what became of the first.
+        # Who is blocked between two attempts is refused at the second, and does not learn what became of the first.
         untold = outcome.code == "unauthenticated" and operation.attempts > 1
         if not untold and len(there) != (whole if outcome.ok else 0):
             found.append(f"{operation.key} ended {outcome.code}, and {there} are there")

@@ -1,8 +1,8 @@
-"""Readers of the feed: each follows it on some member, goes on at another one when it likes or has to, and keeps what it was told.
+"""Readers of the event feed: each follows one member, resumes on another, and records its events.
 
 They begin and go on by the code that serves streams over HTTP (`api.events.hub.first_message`, `EventLog.after`), and draw from chance of
-their own, so a world is the same with them and without. What they were told is judged at the end: no event is missing, none comes
-twice or out of order, none differs from what another reader was told under the same place, every one belongs to a
+their own, so a world is the same with them and without. What they received is judged at the end: no event is missing, none comes
+twice or out of order, none differs from what another reader received under the same place, every one belongs to a
 committed entry, and together they are the feed that all members have.
 """
 
@@ -28,14 +28,14 @@ BATCH_EVENTS = 8
 
 
 class _Reader:
-    """One of them: where it has got to, and what it was told."""
+    """One of them: where it has got to, and what it received."""
 
     def __init__(self, number: int) -> None:
         self.name = f"reader {number}"
         self.node: SimNode | None = None
         self.boots = -1
         self.place: EventPosition = BEGINNING
-        self.told: list[LoggedEvent] = []
+        self.received: list[LoggedEvent] = []
 
 
 class Readers:
@@ -63,10 +63,10 @@ class Readers:
         lost = node is None or node.core is None or node.boots != reader.boots
         if lost or self._rng.random() < MOVE_SHARE:
             self._connect(reader)
-        elif node is not None and node.core is not None and self._may_tell(node):
+        elif node is not None and node.core is not None and self._may_serve(node):
             self._read(reader, node.core.state.feed)
 
-    def _may_tell(self, node: SimNode) -> bool:
+    def _may_serve(self, node: SimNode) -> bool:
         return node.core is not None and self._world.now >= node.paused_until
 
     def _connect(self, reader: _Reader) -> None:
@@ -74,14 +74,14 @@ class Readers:
         reader.node = None
         node = self._world.nodes[self._rng.choice(self._world.ids)]
         core = node.core
-        if core is None or not self._may_tell(node):
+        if core is None or not self._may_serve(node):
             return
         asked = reader.place
         if core.applied_index < asked[0]:
             return  # as a request waits for its read index
         begins, message = first_message(asked, core.state.feed)
         if b"event: reset" in message:
-            self._complain(f"{reader.name} is told by {node.node_id} that its place {asked} is unknown")
+            self._complain(f"{reader.name} learns from {node.node_id} that its place {asked} is unknown")
             return
         reader.place, reader.node, reader.boots = begins, node, node.boots
         self.moves += 1
@@ -89,7 +89,7 @@ class Readers:
     @staticmethod
     def _read(reader: _Reader, feed: EventLog, limit: int = BATCH_EVENTS) -> None:
         batch = feed.after(reader.place, limit)
-        reader.told += batch
+        reader.received += batch
         if batch:
             reader.place = batch[-1][:2]
 
@@ -104,34 +104,34 @@ class Readers:
         for reader in self._readers:
             self._read(reader, feed, len(feed))
             wanted = feed.after(BEGINNING, len(feed))
-            if (told := _forgetting(reader.told, feed)) != (wanted := _forgetting(wanted, feed)):
-                self._complain(f"{reader.name} was told {_departure(told, wanted)}")
-            for index, position, _ in reader.told:
+            if (received := _forgetting(reader.received, feed)) != (wanted := _forgetting(wanted, feed)):
+                self._complain(f"{reader.name} received {_departure(received, wanted)}")
+            for index, position, _ in reader.received:
                 if not committed(index):
-                    self._complain(f"{reader.name} was told {index}.{position}, which is not committed")
+                    self._complain(f"{reader.name} received {index}.{position}, which is not committed")
         if self._complaints:
             for text in self._complaints:
                 self._world.note(text)
             raise ViolationError(f"the feed: {self._complaints[0]}")
 
 
-def _forgetting(told: list[LoggedEvent], feed: EventLog) -> list[LoggedEvent]:
-    """What was told, without those who have been erased since: the feed no longer names them."""
+def _forgetting(received: list[LoggedEvent], feed: EventLog) -> list[LoggedEvent]:
+    """What was received, without those who have been erased since: the feed no longer names them."""
     erased = [
         event.user_id for _, _, event in feed.after(BEGINNING, len(feed)) if isinstance(event, AccountErased)
     ]
-    if not erased or any(one[:2] >= other[:2] for one, other in pairwise(told)):
-        return told
+    if not erased or any(one[:2] >= other[:2] for one, other in pairwise(received)):
+        return received
     kept = EventLog()
-    for row in told:
+    for row in received:
         kept.append(row)
     for user_id in erased:
         kept.forget(user_id)
-    return kept.after(BEGINNING, len(told))
+    return kept.after(BEGINNING, len(received))
 
 
-def _departure(told: list[LoggedEvent], wanted: list[LoggedEvent]) -> str:
-    for one, other in zip(told, wanted, strict=False):
+def _departure(received: list[LoggedEvent], wanted: list[LoggedEvent]) -> str:
+    for one, other in zip(received, wanted, strict=False):
         if one != other:
             return f"{one[0]}.{one[1]} where {other[0]}.{other[1]} stands"
-    return f"{len(told)} events of {len(wanted)}"
+    return f"{len(received)} events of {len(wanted)}"

@@ -1,4 +1,4 @@
-"""A cluster under a steady load, and probes that tell how long people wait: what `scripts.tools.chaos.targets` measures with.
+"""A cluster under steady load, with probes that measure downtime for `scripts.tools.chaos.targets`.
 
 The load is the client library's: people who book and cancel at a fixed rate, whatever happens. A probe is one write or one linearizable
 read of one node, asked again with the same key until it is answered. Load and probes share one process, and the machine with
@@ -209,7 +209,7 @@ async def _load(made: Bench, loaded: bool) -> AsyncIterator[None]:
 
 
 class Answered(NamedTuple):
-    """What a crowd was told. Latencies are of what was answered."""
+    """The responses to a load. Latencies are of what was answered."""
 
     per_second: float
     seconds: list[float]

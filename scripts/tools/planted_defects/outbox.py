@@ -12,7 +12,7 @@ FAULTS = ("crash", "crash", "crash_all", "isolate", "transfer", "pause", "cut", 
 
 
 def hurried() -> Settings:
-    """Leaders die often, and there is much to tell."""
+    """Leaders die often, and there is much to deliver."""
     return Settings(
         faults=FAULTS,
         fault_seconds=12.0,
@@ -34,7 +34,7 @@ def advance_the_cursor_before_delivery(patch: pytest.MonkeyPatch) -> None:
 
 
 def keep_the_cursor_to_oneself(patch: pytest.MonkeyPatch) -> None:
-    """The next leader does not know how far the sinks were told, and goes on from now."""
+    """The next leader does not know the cursors of the sinks, and goes on from now."""
     sound = SinkScheduler._examine
 
     def forgetful(self: SinkScheduler, state: object, *more: object) -> None:

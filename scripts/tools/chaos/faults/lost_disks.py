@@ -1,4 +1,4 @@
-"""Disks of a majority that are lost at one moment, as far as the members can see: nobody may begin anew beside the data that are left."""
+"""A majority loses its disks at once: no new cluster may bootstrap beside the remaining data."""
 
 from __future__ import annotations
 

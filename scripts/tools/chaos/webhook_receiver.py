@@ -1,7 +1,7 @@
-"""A receiver of webhooks as a program of its own: `python -m scripts.tools.chaos.ear HOST:PORT FILE`. Each delivery is in the file before it
+"""A webhook receiver process: `python -m scripts.tools.chaos.webhook_receiver HOST:PORT FILE`. Each delivery is in the file before it
 is answered.
 
-So what is in the file was told, whatever becomes of this process; what was told and not yet answered is told again. Now and then it is
+So what is in the file was delivered, whatever becomes of this process; what was delivered and not yet answered is delivered again. Now and then it is
 slow, and now and then it says that it cannot take anything now, as receivers do.
 """
 
@@ -23,7 +23,7 @@ async def serve(address: str, path: Path) -> None:
     """Until the process is killed."""
     with path.open("a", encoding="utf-8") as out:
 
-        async def hear(request: web.Request) -> web.Response:
+        async def receive(request: web.Request) -> web.Response:
             body = await request.text()
             chance = random.random()
             if chance < AWAY_SHARE:
@@ -35,7 +35,7 @@ async def serve(address: str, path: Path) -> None:
             return web.Response(status=204)
 
         app = web.Application()
-        app.router.add_post("/hook", hear)
+        app.router.add_post("/hook", receive)
         runner = web.AppRunner(app, access_log=None)
         await runner.setup()
         host, _, port = address.rpartition(":")

@@ -1,9 +1,9 @@
-"""Who hears of everything: two readers of the event feed and a receiver of webhooks, all storm long, and what is held against them.
+"""Event consumers of a chaos run, and their checks: two readers of the feed and a webhook receiver.
 
 - A reader through the **library** goes on at another node whenever its node fails. A **wanderer** speaks raw HTTP and moves to another node
-  every few seconds by itself, with the id of the last event it was told. Both must be told the same events: each once, in the order
+  every few seconds by itself, with the id of the last event it received. Both must receive the same events: each once, in the order
   of the log, with none left out, and those that the nodes still keep at the end must be exactly these.
-- The receiver (`scripts.tools.chaos.ear`) is a process that the fault `receiver` kills. Each event must be in its file at least once, those of one
+- The receiver (`webhook_receiver`) is a process that the fault `receiver` kills. Each event must be in its file at least once, those of one
   booking in order, and none that the feed does not have.
 - Every booking and cancellation that was answered has its event, and every event its booking.
 """
@@ -34,13 +34,13 @@ from deskraft.client.errors import DeskraftError
 from deskraft.client.events import Reset
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ProcessCluster
-from scripts.tools.cluster.telling import complaints
+from scripts.tools.cluster.webhook_failover import complaints
 
 TYPES = ("deskraft.booking",)
 STAYS_SECONDS = (1.0, 5.0)  # of the wanderer at one node, whatever that says
 CATCH_UP_SECONDS = 120.0
 PATIENCE_SECONDS = 120.0  # of the reader through the library: longer than any fault
-TOLD_OF = 10  # of each kind of complaint
+MAX_REPORTED = 10  # of each kind of complaint
 
 
 class Event(NamedTuple):
@@ -58,20 +58,20 @@ class Event(NamedTuple):
 
 
 class Receiver:
-    """The process that is told by webhooks, and its file."""
+    """The process that receives webhooks, and its file."""
 
     def __init__(self, host: str, port: int, folder: Path) -> None:
         self.address = f"{host}:{port}"
         self.url = f"http://{self.address}/hook"
-        self._file = folder / "told.jsonl"
-        self._log = folder / "ear.log"
+        self._file = folder / "deliveries.jsonl"
+        self._log = folder / "receiver.log"
         self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
         """Start it, again after it was killed."""
         with self._log.open("ab") as log:
             self._process = subprocess.Popen(
-                [sys.executable, "-m", "scripts.tools.chaos.ear", self.address, str(self._file)],
+                [sys.executable, "-m", "scripts.tools.chaos.webhook_receiver", self.address, str(self._file)],
                 cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             )  # fmt: skip
 
@@ -82,7 +82,7 @@ class Receiver:
             self._process.wait()
             self._process = None
 
-    def told(self) -> list[dict[str, str]]:
+    def deliveries(self) -> list[dict[str, str]]:
         """The events that have arrived, in order; a line that a kill has cut off was never answered."""
         found: list[dict[str, str]] = []
         text = self._file.read_text(encoding="utf-8") if self._file.exists() else ""
@@ -93,8 +93,8 @@ class Receiver:
 
 
 @dataclass
-class Hearing:
-    """All that was heard. Made by `hearing`."""
+class Consumers:
+    """Everything received. Made by `consuming`."""
 
     cluster: ProcessCluster
     client: Client
@@ -104,19 +104,19 @@ class Hearing:
     by_wandering: list[Event] = field(default_factory=list)
     kept: dict[str, list[Event]] = field(default_factory=dict)  # by each node, at the end
     moves: int = 0
-    resets: list[str] = field(default_factory=list)  # and whatever else was not told
-    told: int = 0
+    resets: list[str] = field(default_factory=list)  # and whatever else was missed
+    delivered: int = 0
     repeats: int = 0
 
     async def read(self) -> None:
         """Through the library."""
         stream = self.client.events(after=self.after, types=TYPES, patience_seconds=PATIENCE_SECONDS)
         try:
-            async for told in stream:
-                if isinstance(told, Reset):
-                    self.resets.append(f"the library's reader was told to begin anew: {told.reason}")
+            async for item in stream:
+                if isinstance(item, Reset):
+                    self.resets.append(f"the library's reader was asked to begin anew: {item.reason}")
                 else:
-                    self.by_library.append(Event(told.id, told.type, told.subject))
+                    self.by_library.append(Event(item.id, item.type, item.subject))
         except DeskraftError as error:
             self.resets.append(f"the library's reader gave up: {error}")
 
@@ -134,7 +134,7 @@ class Hearing:
             await asyncio.sleep(0.05)
 
     async def _listen(self, session: aiohttp.ClientSession, url: str, last_id: str) -> MessageReader:
-        """Until the node ends it; what was told is kept at once, so that a move in the middle repeats nothing."""
+        """Until the node ends it; what was received is kept at once, so that a move in the middle repeats nothing."""
         reader = MessageReader(last_id)
         if self.client.session is None:
             raise RuntimeError("the session of the readers has ended")
@@ -153,7 +153,7 @@ class Hearing:
             async for piece in answer.content.iter_any():
                 for message in reader.feed(piece):
                     if message.kind == "reset":
-                        self.resets.append(f"the wanderer was told to begin anew by {url}")
+                        self.resets.append(f"the wanderer was asked to begin anew by {url}")
                     else:
                         event = json.loads(message.data)
                         self.by_wandering.append(Event(message.id, event["type"], event["subject"]))
@@ -169,14 +169,14 @@ class Hearing:
             try:
                 self.kept[node.id] = await _kept_by(node.url)
             except DeskraftError as error:
-                self.resets.append(f"{node.id} does not tell its feed: {error}")
+                self.resets.append(f"{node.id} does not serve its feed: {error}")
         newest = max((events[-1].place for events in self.kept.values() if events), default=(0, 0))
         give_up_at = time.monotonic() + within_seconds
 
         def heard() -> bool:
             readers = all(one and one[-1].place >= newest for one in (self.by_library, self.by_wandering))
             return readers and {event.id for event in self.by_library} <= {
-                each["id"] for each in self.receiver.told()
+                each["id"] for each in self.receiver.deliveries()
             }
 
         while not heard() and time.monotonic() < give_up_at:  # noqa: ASYNC110 - what is waited for happens in other processes
@@ -193,17 +193,17 @@ class Hearing:
                 wrong += _differ(name, since, f"the feed of {node_id}", events)
         wrong += _differ("the library's reader", self.by_library, "the wanderer", self.by_wandering)
         wrong += _against_answers(self.by_library, operations)
-        arrived = self.receiver.told()
-        self.told, self.repeats = len(arrived), len(arrived) - len({each["id"] for each in arrived})
+        arrived = self.receiver.deliveries()
+        self.delivered, self.repeats = len(arrived), len(arrived) - len({each["id"] for each in arrived})
         committed = {event.id: event.subject for event in self.by_library}
-        wrong += [f"webhook: {each}" for each in complaints(committed, arrived)[:TOLD_OF]]
+        wrong += [f"webhook: {each}" for each in complaints(committed, arrived)[:MAX_REPORTED]]
         return wrong
 
     def figures(self) -> dict[str, int]:
         """For the report."""
         return {
             "events": len(self.by_library), "moves_of_the_wanderer": self.moves,
-            "webhook_deliveries": self.told, "webhook_repeats": self.repeats,
+            "webhook_deliveries": self.delivered, "webhook_repeats": self.repeats,
         }  # fmt: skip
 
 
@@ -224,19 +224,19 @@ async def _kept_by(url: str) -> list[Event]:
 def _order(name: str, heard: Sequence[Event]) -> list[str]:
     places = [event.place for event in heard]
     pairs = itertools.pairwise(places)
-    return [f"{name} was told of {later} after {one}" for one, later in pairs if later <= one][:TOLD_OF]
+    return [f"{name} received {later} after {one}" for one, later in pairs if later <= one][:MAX_REPORTED]
 
 
 def _differ(name: str, heard: Sequence[Event], other: str, wanted: Sequence[Event]) -> list[str]:
     """What one has and the other has not."""
     mine, theirs = set(heard), set(wanted)
-    return [f"{name} was not told of {event}, which {other} has" for event in sorted(theirs - mine)[:TOLD_OF]] + [
-        f"{name} was told of {event}, which {other} has not" for event in sorted(mine - theirs)[:TOLD_OF]
+    return [f"{name} did not receive {event}, which {other} has" for event in sorted(theirs - mine)[:MAX_REPORTED]] + [
+        f"{name} received {event}, which {other} has not" for event in sorted(mine - theirs)[:MAX_REPORTED]
     ]  # fmt: skip
 
 
 def _against_answers(heard: Iterable[Event], operations: Sequence[Operation]) -> list[str]:
-    """Every booking and cancellation that was answered has one event, and no event tells of a booking that nobody has."""
+    """Every booking and cancellation that was answered has one event, and no event names a booking that nobody has."""
     counts = Counter((event.type.rpartition(".")[2], event.subject.rpartition("/")[2]) for event in heard)
     wrong, there = [], set()
     for operation in operations:
@@ -248,15 +248,15 @@ def _against_answers(heard: Iterable[Event], operations: Sequence[Operation]) ->
             if counts[what, ask.booking] != 1:
                 wrong.append(f"{counts[what, ask.booking]} events say that {ask.booking} was {what}")
     wrong += [
-        f"an event tells of booking {booking}, which nobody has" for _, booking in counts if booking not in there
+        f"an event names booking {booking}, which nobody has" for _, booking in counts if booking not in there
     ]  # fmt: skip
-    return wrong[:TOLD_OF]
+    return wrong[:MAX_REPORTED]
 
 
 @asynccontextmanager
-async def hearing(
+async def consuming(
     cluster: ProcessCluster, urls: dict[str, str], receiver: Receiver, seed: int
-) -> AsyncIterator[Hearing]:
+) -> AsyncIterator[Consumers]:
     """All three listen while the body runs."""
     receiver.start()
     connector = aiohttp.TCPConnector(limit=0)
@@ -269,7 +269,7 @@ async def hearing(
         page = await client.events_page(limit=1)
         while page.next is not None:
             page = await client.events_page(page.next)
-        made = Hearing(cluster, client, receiver, page.position)
+        made = Consumers(cluster, client, receiver, page.position)
         tasks = [
             asyncio.create_task(made.read()),
             asyncio.create_task(made.wander(session, urls, random.Random(f"{seed} wanderer"))),

@@ -1,4 +1,4 @@
-"""Members that end by themselves because they should.
+"""Expected fail-stops.
 
 A disk that fails and files that are damaged end a member (docs/operating/operations.md, "Messages"): with exit code 1 and one line that says why.
 Anything else that a fault sees (another code, another line, a member that serves from what cannot be trusted) is a violation.

@@ -1,7 +1,7 @@
-"""The two ways in which people under the storm speak.
+"""The two clients of the chaos workload: raw HTTP and the library.
 
 Half of them are programs that speak **raw** HTTP: one request to one node, and what comes is what counts for availability. The outcome
-of a write that was not told is asked for with the same key on other nodes, as docs/integrating/api.md tells clients to. The other half use
+of a write that was not answered is asked for with the same key on other nodes, as docs/integrating/api.md prescribes. The other half use
 the client **library**, with all nodes known and its own deadline: what it raises is a failure that a person would have seen.
 """
 
@@ -154,7 +154,7 @@ class RawPerson(Person):
             return No(said.code, said.index)
         return Made(said.body["id"], *_place(said.body["revision"]))
 
-    async def look(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
+    async def read_availability(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
         said = await self._read("look", f"/api/v1/spaces/{SPACE}/availability?date={day.isoformat()}")
         if said is None:
             return None
@@ -245,7 +245,7 @@ class RawPerson(Person):
         )
         if said is not None and said.status >= 500 and not allowed:
             self.storm.diary.strange.append(f"{node} answered {method} {path} with {said.status} {said.body}")
-        if up and self.storm.up(node):  # who asks a dead node is not told anything, and nobody promised it
+        if up and self.storm.up(node):  # a dead node owes no answer
             status = 0 if said is None else said.status
             final = said is not None and (said.status < 500 or code == "no-room")
             row = Call(began, time.monotonic() - began, kind, node, status, code, final, method == "POST")
@@ -349,7 +349,7 @@ class LibraryPerson(Person):
                 if self.storm.stopping.is_set():
                     return None
             else:
-                return Made(booking.id, 0, 0)  # the library does not tell its place in the log
+                return Made(booking.id, 0, 0)  # the library does not expose the log index
         return None
 
     async def book(self, seat: str, moment: datetime) -> Made | No | None:
@@ -358,7 +358,7 @@ class LibraryPerson(Person):
     async def cancel(self, booking: str) -> Made | No | None:
         return await self._change("cancel", lambda key: self.client.cancel(booking, key=key))
 
-    async def look(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
+    async def read_availability(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
         try:
             with self._counted("look", write=False):
                 seen = await self.client.availability(SPACE, day.isoformat())
@@ -373,4 +373,4 @@ class LibraryPerson(Person):
     async def list(self) -> tuple[int, list[Listed]] | None:
         with suppress(DeskraftError), self._counted("list", write=False):
             await self.client.bookings_page(when="upcoming")
-        return None  # not judged: pages may come from different moments, which the library does not tell
+        return None  # not judged: pages may come from different moments, which the library does not expose

@@ -1,4 +1,4 @@
-"""Leaders die under load while a webhook receiver is told of every booking: the campaign behind `scripts/tools/simulator/outbox_campaign.py`.
+"""Kills leaders under load and checks webhook delivery; run by `scripts/tools/simulator/outbox_campaign.py`.
 
 At the end the feed is the judge: what was received, after repeats are dropped by id, is what was committed, none of it early or made up,
 and of each booking in the order of the log.
@@ -51,7 +51,7 @@ class _Load:
         self.done = 0
 
     async def write(self, client: Client) -> None:
-        """One writer, a person of their own: keys are limited for each. What the client does not learn is the feed's to tell."""
+        """One writer, a person of their own: keys are limited for each. The feed settles unknown outcomes."""
         while self._next < self._wanted:
             if self._next >= self.allowed:
                 await asyncio.sleep(0.02)
@@ -68,7 +68,7 @@ class _Load:
             self.done += 1
 
 
-async def run(folder: Path, kills: int, bookings: int, tell: Callable[[str], None]) -> Verdict:
+async def run(folder: Path, kills: int, bookings: int, report: Callable[[str], None]) -> Verdict:
     """The whole campaign on a cluster of three processes."""
     began = time.monotonic()
     async with receiving() as receiver:
@@ -89,7 +89,7 @@ async def run(folder: Path, kills: int, bookings: int, tell: Callable[[str], Non
                 before, load.allowed = load.allowed, (number + 1) * bookings // (kills + 1)
                 await _progress(load, (before + load.allowed) // 2)
                 await _kill_the_leader(cluster)
-                tell(
+                report(
                     f"{number + 1} of {kills} leaders killed, {load.done} bookings, {len(receiver.received)} deliveries"
                 )
             load.allowed = bookings
@@ -141,20 +141,20 @@ async def _caught_up(admin: Client, receiver: Receiver, hook_id: str) -> dict[st
         end = time.monotonic() + CAUGHT_UP_SECONDS
         while True:
             committed = await _committed(admin)
-            told = {each.headers["webhook-id"] for each in receiver.received}
-            if committed.keys() <= told or time.monotonic() > end:
+            delivered = {each.headers["webhook-id"] for each in receiver.received}
+            if committed.keys() <= delivered or time.monotonic() > end:
                 return committed
             await asyncio.sleep(0.5)
 
 
 def complaints(committed: dict[str, str], arrived: list[dict[str, str]]) -> list[str]:
-    """What is wrong with what a receiver was told, given the subjects of all committed events by id. Repeats are not."""
+    """What is wrong with the deliveries, given the subjects of all committed events by id. Repeats are not."""
     places = {event_id: tuple(map(int, event_id.split("."))) for event_id in committed}
-    found = [f"never told of {event_id}" for event_id in committed.keys() - {each["id"] for each in arrived}]
+    found = [f"never received {event_id}" for event_id in committed.keys() - {each["id"] for each in arrived}]
     latest: dict[str, tuple[int, ...]] = {}
     for event_id in dict.fromkeys(each["id"] for each in arrived):
         if event_id not in committed:
-            found.append(f"told of {event_id}, which was never committed")
+            found.append(f"received {event_id}, which was never committed")
             continue
         subject, place = committed[event_id], places[event_id]
         if place < latest.get(subject, (0, 0)):

@@ -1,4 +1,4 @@
-"""The last release looks on in a world of upgrades, with its own code: it is what members with the old program would be.
+"""Runs the code of the last release as an oracle for members that are not upgraded yet.
 
 Members of the simulated world share the code of the tree, and differ in the versions that they may run. So whether a member of the last release
 would have done the same is judged here: it carries out the committed log up to the entry that it cannot follow, and has to have the members'
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
 
 
-class Elder:
+class LastRelease:
     """See the module."""
 
     def __init__(self, world: World) -> None:

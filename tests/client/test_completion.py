@@ -10,7 +10,7 @@ import pytest
 from deskraft.client.cli.completion import COMPLETE_SECONDS
 from tests.client.fake import BOOKING, SPACE, FakeNode, free_url, ok, problem, tokens
 from tests.client.test_cli import DAY, Shell
-from tests.client.test_sinking import SINK, letter
+from tests.client.test_sinks import SINK, letter
 
 
 class Tab:
