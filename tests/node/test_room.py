@@ -14,7 +14,7 @@ from deskraft.node.storage.disk_space import LAST_SEGMENTS, Measured, Room
 from deskraft.node.storage.snapshot_files import snapshot_name
 from deskraft.statemachine.commands import CancelBooking
 from scripts.tools.members.harness import BIRTH, Table, real_clock_afterwards, register
-from scripts.tools.simulator.disk import SimDisk
+from scripts.tools.simulator.disk import ROOMY_BYTES, SimDisk
 
 __all__ = ["real_clock_afterwards"]
 
@@ -80,8 +80,11 @@ class Desks(Table):
 
     def fill(self, *node_ids: str) -> None:
         """These have less than their reserve, the others have it; everybody hears of it."""
-        for node_id in self.ids:
-            self.core(node_id).reserves.said(node_id, node_id in node_ids, self.now)
+        for node_id, node in self.nodes.items():
+            assert node.pipeline is not None
+            room = node.pipeline.room
+            node.disk.free_for_now_bytes = room.reserve_bytes - 1 if node_id in node_ids else ROOMY_BYTES
+            room.note(room.measure())
         self.run(0.5)
 
 
