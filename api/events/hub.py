@@ -8,7 +8,7 @@ same view. Only committed events are sent.
 They resume from their position. A stream costs at most its buffer and one batch.
 
 **Limits.** MAX_STREAMS in all, half of them for anonymous readers, and MAX_STREAMS_PER_USER; beyond that 429.
-Requests come first: the hub yields during a pass, and then sleeps as long as the pass took.
+Requests come first: the hub yields during a pass, and then sleeps as long as the pass took, up to a limit.
 
 **Authorization** is rechecked after each event about the user, and at least every HEARTBEAT_SECONDS. A stream
 ends with its token, session or role. All streams end when the node loses the cluster.
@@ -37,8 +37,8 @@ BATCH_EVENTS = 32  # written to a stream at once
 RETRY_MS = 1_000  # what a browser waits before it comes back
 LOST_SECONDS = 5.0  # without a leader or hopelessly behind, before readers are sent elsewhere
 TICK_SECONDS = 1.0
-STREAMS_A_TURN = 50
-_REST_SECONDS = 0.5  # at most, between two passes
+STREAMS_A_TURN = 25  # a request needs a dozen turns of the loop, and waits for so many writes in each
+_REST_SECONDS = 0.1  # at most, between two passes: an event may wait for two passes and this
 
 log = logging.getLogger("deskraft.api")
 
@@ -70,7 +70,8 @@ class Stream:
     ) -> None:
         self.transport = transport
         self.view = view
-        self.others_view = structs.replace(view, user_id="")  # what is not about the reader looks so to all
+        # What is not about the reader looks so to all.
+        self.others_view = structs.replace(view, user_id="") if view.user_id else view
         self.place = place
         self.alive = alive
         self.chunked = chunked  # HTTP/1.0 knows no chunks

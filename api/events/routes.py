@@ -11,17 +11,19 @@ from __future__ import annotations
 from urllib.parse import urlencode
 
 from aiohttp import HttpVersion11, web
+from msgspec import Struct
 
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.tokens import Identity
 from deskraft.api.core.endpoint import LIMIT, Endpoint, Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
-from deskraft.api.core.responses import content_answer, raw_json_answer
+from deskraft.api.core.responses import INDEX_HEADER, content_answer, raw_json_answer
 from deskraft.api.events.encoder import EventFilter
 from deskraft.api.events.hub import Stream, first_message
 from deskraft.api.serializers import staff_of
 from deskraft.node.delivery.cloudevents import place_from, place_text
+from deskraft.node.replica import Replica
 from deskraft.statemachine.accounts.factor_checks import must_enrol
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.records import User
@@ -33,6 +35,10 @@ DEFAULT_PAGE_EVENTS = 50
 MAX_EXAMINED_EVENTS = 2_000  # for one page, when a filter or what is not the reader's hides most of them
 MAX_FILTER_WORDS = 20
 MAX_FILTER_CHARACTERS = 1_000
+
+# A stream keeps its response; copies of these share their strings.
+_HEADERS = content_answer(b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no"),)).headers
+_HEADERS["Cache-Control"] = "no-store"
 
 
 async def events(context: RequestContext, _: None) -> web.Response:
@@ -82,6 +88,28 @@ def _rights(state: State, user: User, identity: Identity) -> tuple[bool, tuple[s
     return user.role == "admin", staff_of(state, user.id)
 
 
+class _Permission(Struct):
+    """Called to learn whether a reader may still read. Each stream keeps one; a closure takes several times the memory."""
+
+    replica: Replica
+    identity: Identity | None
+    view: EventFilter
+
+    def __call__(self) -> bool:
+        identity, view = self.identity, self.view
+        if identity is None:
+            return True
+        now_ms, state = self.replica.now_ms(), self.replica.state
+        if now_ms >= identity.expires_ms:
+            return False
+        session = state.session(identity.session_id, now_ms)
+        if session is None or identity.is_replaced(session, now_ms):
+            return False
+        if state.accounts.factor_policy and must_enrol(state, session.user_id):
+            return False
+        return _rights(state, acting_user(state, session), identity) == (view.administrator, view.staff_of)
+
+
 def _stream(
     context: RequestContext,
     state: State,
@@ -91,30 +119,15 @@ def _stream(
 ) -> web.Response:
     services, request = context.services, context.request
     services.streams.admit(view.user_id)
-    answer = content_answer(b"", MEDIA_TYPE, context.index, extra=(("X-Accel-Buffering", "no"),))
-    answer.headers["Cache-Control"] = "no-store"
+    answer = web.Response(body=b"", headers=_HEADERS.copy())
+    answer.headers[INDEX_HEADER] = str(context.index)
     if request.method == "HEAD":
         return answer
     transport = request.transport
     if transport is None:
         raise ConnectionError("the connection is gone")
     begins, first = first_message(place, state.feed)
-
-    def alive() -> bool:
-        replica = services.replica
-        if identity is None:
-            return True
-        now_ms = replica.now_ms()
-        if now_ms >= identity.expires_ms:
-            return False
-        session = replica.state.session(identity.session_id, now_ms)
-        if session is None or identity.is_replaced(session, now_ms):
-            return False
-        state = replica.state
-        if state.accounts.factor_policy and must_enrol(state, session.user_id):
-            return False
-        return _rights(state, acting_user(state, session), identity) == (view.administrator, view.staff_of)
-
+    alive = _Permission(services.replica, identity, view)
     chunked = request.version >= HttpVersion11
     stream = Stream(transport, view, begins, alive, chunked=chunked)
     answer.body = services.streams.body(stream, first)
