@@ -32,7 +32,7 @@ def test_lists_of_names() -> None:
     for known, text, words in (
         (CASES, "bok", "unknown: bok; there is: core, availability"),
         (CASES, ",", "names expected"),
-        (PEERS, "rqlite", "rqlite is not measured by this version; there is: aiohttp"),
+        (PEERS, "mysql", "unknown: mysql; there is: aiohttp"),
     ):
         with pytest.raises(argparse.ArgumentTypeError, match=words):
             list_of(known, text)

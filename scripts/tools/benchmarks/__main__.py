@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import os
+import subprocess
 import sys
 import tempfile
+from argparse import Namespace
+from collections.abc import Callable, Coroutine
 from pathlib import Path
 
 import uvloop
@@ -26,6 +29,7 @@ from scripts.tools.benchmarks import (
 )
 from scripts.tools.benchmarks.catchup import CatchupFigures
 from scripts.tools.benchmarks.core import CoreFigures
+from scripts.tools.benchmarks.goals import failover, links, loads, recorded, state, streams, table
 from scripts.tools.benchmarks.history import costs
 from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.library import LibraryFigures
@@ -34,6 +38,17 @@ from scripts.tools.benchmarks.page_figures import PageFigures
 from scripts.tools.benchmarks.pauses import PauseFigures
 from scripts.tools.benchmarks.people import SetupFailedError
 from scripts.tools.benchmarks.processes import ROOT, disk_sync_ms, python_work_ms
+
+GOAL_CASES: dict[str, Callable[[Path, Namespace], Coroutine[None, None, dict[str, float]]]] = {
+    "state": state.run,
+    "calls": loads.calls,
+    "basket": loads.basket,
+    "logins": loads.logins,
+    "streams": streams.run,
+    "members": loads.members,
+    "links": links.run,
+    "failover": failover.run,
+}
 
 
 def _page(folder: Path) -> list[PageFigures]:
@@ -48,6 +63,16 @@ def _page(folder: Path) -> list[PageFigures]:
 def main() -> int:
     """0: nothing violated; 1: something was, or nothing could be measured."""
     chosen = benchmark.parse(sys.argv[1:])
+    if chosen.draw:
+        recorded.draw()
+        print(f"bench: docs/{recorded.PAGE} is drawn")
+        return 0
+    try:
+        commit = recorded.commit() if chosen.record else ""
+    except (subprocess.CalledProcessError, OSError):
+        print("bench: --record needs a git checkout, to name the commit", file=sys.stderr)
+        return 2
+    figures: dict[str, float] = {}
     load_before, work_before_ms = os.getloadavg()[0], python_work_ms()
     parent = ROOT / "data"  # a disk, as a node's: /tmp may be memory, where a sync costs nothing
     parent.mkdir(exist_ok=True)
@@ -74,13 +99,17 @@ def main() -> int:
             if "core" in chosen.case:
                 (folder / "members").mkdir()
                 core_figures = uvloop.run(core.run(folder / "members", chosen.seconds))
-            if chosen.paired:
+            if chosen.paired and http_cases:
                 series, paired_violations = uvloop.run(paired.run(folder, chosen))
             elif http_cases:
                 (folder / "nodes").mkdir()
                 http_figures = uvloop.run(
                     over_http.run(folder / "nodes", http_cases, "aiohttp" in chosen.peers, chosen.seconds)
                 )
+            for case in (each for each in chosen.case if each in GOAL_CASES):
+                say(f"case {case}")
+                (folder / f"case-{case}").mkdir()
+                figures |= uvloop.run(GOAL_CASES[case](folder / f"case-{case}", chosen))
             if "client" in chosen.case:
                 (folder / "client").mkdir()
                 library_figures = uvloop.run(library.run(folder / "client", chosen.seconds))
@@ -118,6 +147,7 @@ def main() -> int:
                 f"bench: VIOLATED: not measured to the end: {type(error).__name__}: {error}", file=sys.stderr
             )
             return 1
+    figures |= table.figures_of(core_figures, http_figures, series)
     told = report.Report(
         report.machine(sync_ms, load_before, work_before_ms),
         chosen.seconds,
@@ -127,7 +157,7 @@ def main() -> int:
         library_figures,
         page_figures,
         pause_figures,
-        report.targets_of(http_figures, core_figures, page_figures, pause_figures) + report.goals_of(history),
+        report.targets_of(http_figures, figures, page_figures, pause_figures) + report.goals_of(history),
         [
             *(text for run in core_figures for text in run.violations),
             *(text for case in http_figures for text in case.violations),
@@ -143,10 +173,13 @@ def main() -> int:
         idle_percent=idle_percent,
         login=login_figures,
         history=history,
+        figures=figures,
     )
     print(report.tables(told))
     if chosen.json is not None:
         report.write_json(told, chosen.json)
+    if chosen.record and not told.violations:
+        recorded.record(told, commit, benchmark.arguments_of(chosen))
     print(report.conclusion(told), flush=True)
     return 1 if told.violations else 0
 

@@ -1,6 +1,6 @@
 """What the cases over HTTP send.
 
-Places are disjoint: `hq` (20 seats, 08-22 in Moscow, half of a week taken) is looked at, `arena` (20 seats around the clock) is fought
+Places are disjoint: `hq` (50 seats around the clock, an eighth taken) is looked at, `arena` (20 seats around the clock) is fought
 over, and the halls (10 spaces of 40 seats around the clock) are booked, each slot once. So no case spoils another.
 
 Every write carries an Idempotency-Key, as the client library's do.
@@ -11,7 +11,7 @@ from __future__ import annotations
 import random
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from itertools import count
+from itertools import count, islice
 from typing import Any
 
 from scripts.tools.benchmarks.load import Request
@@ -19,8 +19,12 @@ from scripts.tools.benchmarks.people import INSTANT_FORMAT, USERS, Ledger, Slot,
 
 RIVALS = 20  # requests for each slot of `contend`
 HQ_DAYS = 7
-HQ_SEATS = 20
-HQ_HOURS = range(5, 19)  # 08-22 in Moscow, told in UTC
+HQ_SEATS = 50
+HQ_HOURS = range(24)
+HQ_TAKEN_EVERY = 8  # 150 bookings a day, so every user has one there
+HISTORY_ITEMS = 50  # a full page
+ARENA_SEATS = 20
+OFFICE_HOURS = range(5, 19)  # 08-22 in Moscow, in UTC
 HALLS = 10
 HALL_SEATS = 40
 WRITE_SHARE = 0.1
@@ -35,24 +39,21 @@ _ID_AT = 7  # {"id":"…
 _ID_END = _ID_AT + 36
 
 
-def _space(space_id: str, seats: int, opens: str, closes: str) -> dict[str, Any]:
+def space(space_id: str, seats: int) -> dict[str, Any]:
+    """Of cluster.yml; open around the clock."""
     return {
         "id": space_id,
         "name": f"Коворкинг {space_id}",
         "timezone": "Europe/Moscow",
-        "opens": opens,
-        "closes": closes,
+        "opens": "00:00",
+        "closes": "24:00",
         "slot_minutes": 60,
         "seats": [f"S{number:02}" for number in range(1, seats + 1)],
     }
 
 
-HALL_SPACES = [_space(f"hall{number}", HALL_SEATS, "00:00", "24:00") for number in range(HALLS)]
-SPACES = [
-    _space("hq", HQ_SEATS, "08:00", "22:00"),
-    _space("arena", HQ_SEATS, "00:00", "24:00"),
-    *HALL_SPACES,
-]
+HALL_SPACES = [space(f"hall{number}", HALL_SEATS) for number in range(HALLS)]
+SPACES = [space("hq", HQ_SEATS), space("arena", ARENA_SEATS), *HALL_SPACES]
 
 
 def slots_of(space_ids: list[str], seats: int, hours: range, first_day: datetime) -> Iterator[Slot]:
@@ -75,7 +76,7 @@ class World:
         today = datetime.now(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
         self.first_day = today + timedelta(days=2)  # two days on, it has begun in no zone and is open in all
         self.hall_slots = slots_of([f"hall{n}" for n in range(HALLS)], HALL_SEATS, range(24), self.first_day)
-        self.arena_slots = slots_of(["arena"], HQ_SEATS, range(24), self.first_day)
+        self.arena_slots = slots_of(["arena"], ARENA_SEATS, range(24), self.first_day)
         self.hq_dates = [(self.first_day + timedelta(days=n)).date().isoformat() for n in range(HQ_DAYS)]
 
     def post(self, user: int, path: str, body: bytes) -> bytes:
@@ -160,12 +161,12 @@ class History(Case):
 
 
 class Prepare(Case):
-    """Every other slot of `hq`, for a week."""
+    """Slots of `hq`: a full page of history for each user."""
 
     def __init__(self, world: World) -> None:
         super().__init__(world)
         slots = slots_of(["hq"], HQ_SEATS, HQ_HOURS, world.first_day)
-        self.slots = [next(slots) for _ in range(HQ_SEATS * len(HQ_HOURS) * HQ_DAYS)][::2]
+        self.slots = list(islice(slots, 0, USERS * HISTORY_ITEMS * HQ_TAKEN_EVERY, HQ_TAKEN_EVERY))
 
 
 class Book(Case):

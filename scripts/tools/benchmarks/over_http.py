@@ -239,18 +239,18 @@ async def run(folder: Path, names: list[str], with_constant: bool, seconds: floa
 
 
 async def prepare(addresses: list[tuple[str, int]], world: cases.World) -> None:
-    """Take every other slot of `hq`, so that the pages show something and the histories are not empty."""
+    """Take slots of `hq`, so that every user has a booking on each day that is read, and a full page of history."""
     script = cases.Prepare(world)
     say(f"booking {len(script.slots)} slots to look at")
 
     async def some(first: int) -> None:
-        asker = Asker(addresses[first])
-        for number in range(first, len(script.slots), len(addresses)):
+        asker = Asker(addresses[first % len(addresses)])
+        for number in range(first, len(script.slots), USERS):
             user, slot = number % USERS, script.slots[number]
-            status, body = await asker.raw(world.booking(user, slot).data)
+            status, body = await asker.patiently(world.booking(user, slot).data)
             wrong = world.ledger.booked(user, slot, cases.booking_id(body) or "") if status == 201 else status
             if wrong is not None:
                 raise SetupFailedError(f"{slot} cannot be booked: {wrong} {body!r}")
         asker.close()
 
-    await asyncio.gather(*map(some, range(len(addresses))))
+    await asyncio.gather(*map(some, range(USERS)))

@@ -20,7 +20,7 @@ from msgspec import Struct
 from deskraft.demo import say
 from scripts.tools.benchmarks import cases, over_http, people
 from scripts.tools.benchmarks.load import Load
-from scripts.tools.benchmarks.people import USERS, Asker, SetupFailedError, User
+from scripts.tools.benchmarks.people import USERS, Asker, SetupFailedError
 from scripts.tools.benchmarks.processes import ROOT, Constants, Nodes, Servers
 
 OURS = "this tree"
@@ -37,17 +37,24 @@ class Series(Struct):
     cpu_ms: list[float] = []  # for one request, of all server processes
 
 
-class _System(NamedTuple):
+class System(NamedTuple):
+    """What is measured, and its users."""
+
     name: str
     servers: Nodes | Servers
     world: cases.World
+
+
+def ratios(these: list[float], those: list[float]) -> list[float]:
+    """Round by round."""
+    return [a / b for a, b in zip(these, those, strict=True) if b]
 
 
 def rows(measured: list[Series]) -> list[tuple[str, ...]]:
     """A table, its heads first: medians, and each system's ratios to this tree with their range over the rounds."""
 
     def ratio(theirs: list[float], ours: list[float]) -> str:
-        each = [a / b for a, b in zip(theirs, ours, strict=True) if b]
+        each = ratios(theirs, ours)
         return (
             "-" if theirs is ours or not each else f"{median(each):.2f} ({min(each):.2f} to {max(each):.2f})"
         )
@@ -80,30 +87,30 @@ async def run(folder: Path, chosen: argparse.Namespace) -> tuple[list[Series], l
             await _start(stack, name, Path(tempfile.mkdtemp(dir=folder)), is_peer=name in chosen.peers)
             for name in names
         ]
-        constant = _System(CONSTANT, stack.enter_context(Constants()), systems[0].world)
-        for case in chosen.case:
-            measured += await _rounds(case, [*systems, constant], chosen.rounds, chosen.seconds, wrong)
+        constant = System(CONSTANT, stack.enter_context(Constants()), systems[0].world)
+        for case in (name for name in chosen.case if name in cases.CASES):
+            measured += await in_turns(case, [*systems, constant], chosen.rounds, chosen.seconds, wrong)
         for system in systems:
             say(f"auditing {system.name}: {system.world.ledger.total():,} bookings")
-            wrong += [f"{system.name}: {text}" for text in await _audit(system)]
+            wrong += [f"{system.name}: {text}" for text in await audit(system)]
     return measured, wrong
 
 
-async def _start(stack: ExitStack, name: str, folder: Path, *, is_peer: bool) -> _System:
+async def _start(stack: ExitStack, name: str, folder: Path, *, is_peer: bool) -> System:
     say(f"starting {name}")
     servers: Nodes | Servers
     if is_peer:
         from scripts.tools.benchmarks.peers import clusters  # with asyncpg, which comes with the tests
 
-        servers = stack.enter_context({"postgres": clusters.postgres, "etcd": clusters.etcd}[name](folder))
-        users = [User(f"u{number}", "", b"Authorization: Bearer u%d\r\n" % number) for number in range(USERS)]
+        servers = stack.enter_context(clusters.PEERS[name](folder))
+        users = people.unchecked_users()
     else:
         source = None if name == OURS else export(name, folder / "source")
         servers = stack.enter_context(Nodes(folder, cases.SPACES, source))
         users = await people.sign_in(servers.addresses)
     world = cases.World(users)
     await over_http.prepare(servers.addresses, world)
-    return _System(name, servers, world)
+    return System(name, servers, world)
 
 
 def export(commit: str, folder: Path) -> Path:
@@ -120,10 +127,11 @@ def export(commit: str, folder: Path) -> Path:
     return folder
 
 
-async def _rounds(
-    case: str, systems: list[_System], rounds: int, seconds: float, wrong: list[str]
+async def in_turns(
+    case: str, systems: list[System], rounds: int, seconds: float, wrong: list[str]
 ) -> list[Series]:
-    turns: list[tuple[_System, cases.Case, Series]] = []
+    """One case on each system, for `seconds` in all. Violations are added to `wrong`."""
+    turns: list[tuple[System, cases.Case, Series]] = []
     for system in systems:
         await _renew(system)
         if system.name == CONSTANT:
@@ -132,6 +140,7 @@ async def _rounds(
             continue  # the peers offer no alternatives, which is most of its cost
         else:
             script = cases.CASES[case](system.world)
+        script.may_fail = system.name == "rqlite"  # its leader steps down when the machine is slow
         turns.append((system, script, Series(case, system.name)))
     for number in range(rounds):
         say(f"case {case}, round {number + 1} of {rounds}")
@@ -147,12 +156,12 @@ async def _rounds(
     return [series for _, _, series in turns]
 
 
-async def _renew(system: _System) -> None:
+async def _renew(system: System) -> None:
     if isinstance(system.servers, Nodes):
         system.world.users[:] = await people.renew(system.servers.addresses, system.world.users)
 
 
-async def _audit(system: _System) -> list[str]:
+async def audit(system: System) -> list[str]:
     """A race for one slot has one winner, and every booking reads back as it was confirmed."""
     await _renew(system)
     world, addresses = system.world, system.servers.addresses
@@ -160,7 +169,7 @@ async def _audit(system: _System) -> list[str]:
 
     async def race(user: int) -> int:
         asker = Asker(addresses[user % len(addresses)])
-        status, body = await asker.raw(world.booking(user, slot).data)
+        status, body = await asker.patiently(world.booking(user, slot).data)
         asker.close()
         if status == 201:
             world.ledger.booked(user, slot, cases.booking_id(body) or "")

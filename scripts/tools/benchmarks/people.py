@@ -48,13 +48,19 @@ class Asker:
     ) -> tuple[int, dict[str, Any]]:
         """One request and its answer; "not now" is asked again."""
         data = b"" if body is None else json.dumps(body).encode()
-        request = compose(method, path, data, header)
+        status, answer = await self.patiently(compose(method, path, data, header))
+        return status, json.loads(answer)
+
+    async def patiently(self, request: bytes) -> tuple[int, bytes]:
+        """As `raw`, until the answer is another than "not now"."""
         for _ in range(ATTEMPTS):
             status, answer = await self.raw(request)
             if status not in NOT_NOW:
-                return status, json.loads(answer)
+                return status, answer
             await asyncio.sleep(RETRY_SECONDS)
-        raise SetupFailedError(f"{method} {path}: still {status} after {ATTEMPTS} attempts: {answer!r}")
+        raise SetupFailedError(
+            f"{request.splitlines()[0]!r}: still {status} after {ATTEMPTS} attempts: {answer!r}"
+        )
 
     async def raw(self, request: bytes) -> tuple[int, bytes]:
         """One attempt with the bytes of a request; status and body. Raises OSError and EOFError."""
@@ -89,15 +95,25 @@ def _user(login: str, answer: dict[str, Any]) -> User:
     return User(login, answer["refresh_token"], header)
 
 
-async def sign_in(addresses: list[tuple[str, int]]) -> list[User]:
+def credentials(number: int) -> dict[str, str]:
+    """What a user registers and logs in with."""
+    return {"login": f"bench-{number:03}", "password": f"a long pass phrase {number:03}"}
+
+
+def unchecked_users() -> list[User]:
+    """For the peers, where the token is the user's name."""
+    return [User(f"u{number}", "", b"Authorization: Bearer u%d\r\n" % number) for number in range(USERS)]
+
+
+async def sign_in(addresses: list[tuple[str, int]], count: int = USERS) -> list[User]:
     """Register and log in all users. That is two argon2 hashes each, the slow part of the preparation."""
     room = asyncio.Semaphore(AT_ONCE)
 
     async def one(number: int) -> User:
         async with room:
             asker = Asker(addresses[number % len(addresses)])
-            login, password = f"bench-{number:03}", f"a long pass phrase {number:03}"
-            body = {"login": login, "password": password}
+            body = credentials(number)
+            login = body["login"]
             status, answer = await asker.ask("POST", "/api/v1/auth/register", body)
             if status not in (201, 409):  # taken: an earlier attempt was carried out and not answered in time
                 raise SetupFailedError(f"{login} cannot register: {status} {answer}")
@@ -107,7 +123,7 @@ async def sign_in(addresses: list[tuple[str, int]]) -> list[User]:
             asker.close()
             return _user(login, answer)
 
-    return list(await asyncio.gather(*map(one, range(USERS))))
+    return list(await asyncio.gather(*map(one, range(count))))
 
 
 async def renew(addresses: list[tuple[str, int]], users: list[User]) -> list[User]:

@@ -13,6 +13,7 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 from types import TracebackType
 from typing import IO, Any, Self
@@ -20,6 +21,7 @@ from typing import IO, Any, Self
 import yaml
 
 from deskraft import demo as launch
+from deskraft.client._async_client import Client
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
 
@@ -29,6 +31,8 @@ PASSWORD_ENV = "DESKRAFT_BENCH_ADMIN_PASSWORD"
 REFERENCE_TURNS = 500
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 _UTIME_FIELD = 11  # of /proc/<pid>/stat, counted behind the name, which may hold anything
+
+Edit = Callable[[dict[str, Any]], None]  # changes cluster.yml before it is written
 
 
 def cpu_seconds(pid: int) -> float:
@@ -61,19 +65,23 @@ def free_ports(count: int) -> list[int]:
             probe.close()
 
 
-def write_cluster(folder: Path, spaces: list[dict[str, Any]]) -> Path:
-    """cluster.yml of three nodes on free ports, and their secret; the path of the file."""
-    ports = free_ports(6)
+def write_cluster(
+    folder: Path, spaces: list[dict[str, Any]], voters: int = 3, edit: Edit | None = None
+) -> Path:
+    """cluster.yml of nodes on free ports, and their secret; the path of the file."""
+    ports = free_ports(2 * voters)
     document = {
         "cluster": "bench",
         "nodes": {
             f"n{i + 1}": {"raft": f"127.0.0.1:{ports[2 * i]}", "api": f"127.0.0.1:{ports[2 * i + 1]}"}
-            for i in range(3)
+            for i in range(voters)
         },
         "data_dir": "data",
         "secret_file": "secret",
         "bootstrap": {"admin": {"login": "admin", "password_env": PASSWORD_ENV}, "spaces": spaces},
     }
+    if edit is not None:
+        edit(document)
     path = folder / "cluster.yml"
     path.write_text(yaml.safe_dump(document, allow_unicode=True), encoding="utf-8")
     Keyring.create(folder / "secret")
@@ -81,11 +89,19 @@ def write_cluster(folder: Path, spaces: list[dict[str, Any]]) -> Path:
 
 
 class Nodes:
-    """Three members as processes, run from the files in `source` when that is given."""
+    """Members as processes, run from the files in `source` when that is given."""
 
-    def __init__(self, folder: Path, spaces: list[dict[str, Any]], source: Path | None = None) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        spaces: list[dict[str, Any]],
+        source: Path | None = None,
+        *,
+        voters: int = 3,
+        edit: Edit | None = None,
+    ) -> None:
         self._folder = folder
-        self._path = write_cluster(folder, spaces)
+        self._path = write_cluster(folder, spaces, voters, edit)
         self.config = load_config(self._path)
         self.addresses = [(node.api_host, node.api_port) for node in self.config.nodes.values()]
         self.admin_password = secrets.token_urlsafe(12)
@@ -111,8 +127,23 @@ class Nodes:
         if not launch.wait_until_ready(self._children, self.config.nodes, self._signals):
             raise KeyboardInterrupt
 
-    def _start(self, node_id: str) -> launch.Child:
-        return launch.start(node_id, self._path, self._folder / f"{node_id}.log", self._environment)
+    def _start(self, node_id: str, *options: str) -> launch.Child:
+        return launch.start(node_id, self._path, self._folder / f"{node_id}.log", self._environment, *options)
+
+    async def add_learner(self) -> tuple[str, int]:
+        """Start a member that never votes; its address. It is not waited for."""
+        node_id, ports = f"n{len(self._children) + 1}", free_ports(2)
+        raft, api = (f"127.0.0.1:{port}" for port in ports)
+        url = "http://{}:{}".format(*self.addresses[0])
+        async with Client([url]) as admin:
+            await admin.login("admin", self.admin_password)
+            await admin.add_member(node_id, raft, api)
+        options = (
+            f"--join {url} --learner --raft {raft} --api {api} --data-dir data/{node_id} --secret-file secret"
+        )
+        self._children.append(self._start(node_id, *options.split()))
+        self.addresses.append(("127.0.0.1", ports[1]))
+        return self.addresses[-1]
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None

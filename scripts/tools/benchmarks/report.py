@@ -11,10 +11,12 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
+from scripts.benchmark import GOAL_CASES
 from scripts.tools.benchmarks import backlog, paired
 from scripts.tools.benchmarks.backup import BackupFigures
 from scripts.tools.benchmarks.catchup import CatchupFigures
 from scripts.tools.benchmarks.core import CoreFigures
+from scripts.tools.benchmarks.goals.table import GOALS, case_of, shown
 from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.library import LibraryFigures
 from scripts.tools.benchmarks.login import LoginFigures
@@ -23,13 +25,9 @@ from scripts.tools.benchmarks.page_figures import PageFigures
 from scripts.tools.benchmarks.pauses import LATE_BOUNDS_SECONDS, PauseFigures
 from scripts.tools.benchmarks.processes import python_work_ms
 
-BOOKING_RATIO, READ_RATIO = 9.0, 4.5
 P99_MS = 200.0
-CORE_PER_SECOND, CORE_OUTSTANDING = 30_000.0, 100
-CORE_MEDIAN_MS = 2.0
 RENDER_MS, CHANGE_MS = 100.0, 16.0  # the second: no frame of sixty in a second is missed
 PAUSE_MS = 20.0  # of the garbage collector
-WRITES, READS = ("book",), ("availability", "history")
 
 
 class Target(Struct):
@@ -75,6 +73,7 @@ class Report(Struct):
     idle_percent: list[float] = []
     login: list[LoginFigures] = []
     history: list[Figure] = []
+    figures: dict[str, float] = {}  # by the keys of `GOALS`
 
 
 def machine(sync_ms: list[float], load_before: float, work_before_ms: float) -> Machine:
@@ -94,31 +93,19 @@ def machine(sync_ms: list[float], load_before: float, work_before_ms: float) -> 
 
 
 def targets_of(
-    http: list[Figures], core: list[CoreFigures], page: list[PageFigures], pauses: list[PauseFigures]
+    http: list[Figures], measured: dict[str, float], page: list[PageFigures], pauses: list[PauseFigures]
 ) -> list[Target]:
     """The targets that the cases which ran can speak of."""
-    found = []
+    found = [
+        Target(f"{case_of(key)}: {goal.title}", goal.wanted, shown(measured[key]), goal.met(measured[key]))
+        for key, goal in GOALS.items()
+        if key in measured and goal.wanted
+    ]
     for figures in http:
-        limit = BOOKING_RATIO if figures.name in WRITES else READ_RATIO if figures.name in READS else None
-        if limit is not None and figures.ratio is not None:
-            name = f"{figures.name}: CPU, as a multiple of the constant's"
-            found.append(Target(name, f"≤ {limit:g}", f"{figures.ratio:.1f}", figures.ratio <= limit))
         if figures.name == "failure":
             name = "failure: p99 while a follower is killed and returns"
             found.append(
                 Target(name, f"< {P99_MS:g} ms", f"{figures.p99_ms:.0f} ms", figures.p99_ms < P99_MS)
-            )
-    for run in core:
-        if (run.what, run.where) != ("book", "leader"):
-            continue
-        if run.outstanding == CORE_OUTSTANDING:
-            met = run.per_second >= CORE_PER_SECOND
-            name = f"core: commands/s with {CORE_OUTSTANDING} outstanding"
-            found.append(Target(name, f"≥ {CORE_PER_SECOND:,.0f}", f"{run.per_second:,.0f}", met))
-        if run.outstanding == 1:
-            met = run.p50_ms <= CORE_MEDIAN_MS
-            found.append(
-                Target("core: median with 1", f"≤ {CORE_MEDIAN_MS:g} ms", f"{run.p50_ms:.2f} ms", met)
             )
     if page:
         for what, ms, limit_ms in (
@@ -157,6 +144,13 @@ def tables(report: Report) -> str:
     if report.series:
         heads, *rows = paired.rows(report.series)
         lines += ["", *_columns(heads, rows)]
+    rows = [
+        (f"{case_of(key)}: {GOALS[key].title}", shown(value))
+        for key, value in report.figures.items()
+        if not GOALS[key].wanted
+    ]
+    if rows:
+        lines += ["", *_columns(("without a goal", "measured"), rows)]
     if report.history:
         lines += [
             "",
@@ -319,6 +313,7 @@ def conclusion(report: Report) -> str:
         + bool(report.pauses)
         + bool(report.history)
         + bool(report.page)
+        + len(set(map(case_of, report.figures)) & set(GOAL_CASES))
     )
     if report.violations:
         lines.append(f"bench: VIOLATED: {len(report.violations)} violations in {ran} runs{speed}")

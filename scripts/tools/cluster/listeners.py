@@ -7,6 +7,7 @@ import re
 import resource
 import time
 from collections.abc import Callable
+from typing import cast
 
 OPEN_AT_ONCE = 100
 _PLACE = re.compile(rb"^id: ([0-9]+)\.([0-9]+)\ndata: ", re.MULTILINE)
@@ -24,16 +25,19 @@ class Listener(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Ask for the stream."""
-        assert isinstance(transport, asyncio.Transport)
-        self.transport = transport
-        transport.write(self._request)
+        self.transport = cast(asyncio.Transport, transport)  # uvloop's are no subclasses of it
+        self.transport.write(self._request)
 
     def data_received(self, data: bytes) -> None:
         """Note the events; what is cut in two waits for its rest."""
         if not self.opened.done():
             self.opened.set_result(data.split(b"\r\n", 1)[0])
         whole, _, self._rest = (self._rest + data).rpartition(b"\n\n")
-        found = [(int(index), int(position)) for index, position in _PLACE.findall(whole)]
+        self.note(whole)
+
+    def note(self, messages: bytes) -> None:
+        """Whole messages have come."""
+        found = [(int(index), int(position)) for index, position in _PLACE.findall(messages)]
         if found:
             self.places += found
             self.last_at = time.perf_counter()
@@ -45,7 +49,11 @@ class Listener(asyncio.Protocol):
 
 
 async def open_streams(
-    address: str, count: int, token_of: Callable[[int], str], query_of: Callable[[int], str] = lambda _: ""
+    address: str,
+    count: int,
+    token_of: Callable[[int], str],
+    query_of: Callable[[int], str] = lambda _: "",
+    make: Callable[[bytes], Listener] = Listener,
 ) -> list[Listener | bytes]:
     """All of them, some at a time, at one `host:port`; for each a listener, or the first line of what was answered instead of a stream.
 
@@ -61,9 +69,7 @@ async def open_streams(
         request = head + (f"Authorization: Bearer {token}\r\n" if token else "") + "\r\n"
         async with gate:
             try:
-                _, listener = await loop.create_connection(
-                    lambda: Listener(request.encode()), host, int(port)
-                )
+                _, listener = await loop.create_connection(lambda: make(request.encode()), host, int(port))
             except OSError as error:
                 return str(error).encode()
             line = await listener.opened

@@ -28,7 +28,10 @@ from scripts.tools.benchmarks.processes import ROOT, Nodes
 LIVE = 50_000  # beside the archived ones
 SHORT_PAST = 10_000
 REST_SECONDS = 2.0  # before memory is read: the index is open by then
-SPACES = [{**cases.SPACES[0], "id": name, "seats": chain.SEAT_IDS} for name in chain.SPACE_IDS]
+SPACES = [
+    {**cases.space(name, 0), "opens": "08:00", "closes": "22:00", "seats": chain.SEAT_IDS}
+    for name in chain.SPACE_IDS
+]
 
 
 class Start(NamedTuple):

@@ -79,7 +79,7 @@ async def figures(nodes: Nodes, past: Past, seconds: float) -> AsyncIterator[Fig
     world = cases.World(users)
     world.hall_slots = (
         (chain.SPACE_IDS[0], seat, begins)
-        for _, _, begins in cases.slots_of([""], 1, cases.HQ_HOURS, world.first_day + AFTER_THE_LIVE)
+        for _, _, begins in cases.slots_of([""], 1, cases.OFFICE_HOURS, world.first_day + AFTER_THE_LIVE)
         for seat in chain.SEAT_IDS
     )
     _fill_page_cache(_directory(nodes, leader))

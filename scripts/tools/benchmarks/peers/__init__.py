@@ -1,1 +1,1 @@
-"""What people would build instead: the same four calls by aiohttp, on PostgreSQL or on etcd."""
+"""What people would build instead: the same four calls by aiohttp, on PostgreSQL, etcd or rqlite."""

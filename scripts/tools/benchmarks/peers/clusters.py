@@ -1,53 +1,91 @@
-"""The peers' processes. Both acknowledge a write when two copies of it are synced, as three nodes do."""
+"""The peers' processes. All acknowledge a write when two copies of it are synced, as three nodes do."""
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import signal
 import subprocess
 import tempfile
 import time
+import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from scripts.benchmark import postgres_programs
-from scripts.tools.benchmarks.peers.stores import SCHEMA
+from scripts.benchmark import postgres_programs, rqlite_program
+from scripts.tools.benchmarks.peers.stores import SCHEMA, SQLITE_SCHEMA
 from scripts.tools.benchmarks.people import SetupFailedError
 from scripts.tools.benchmarks.processes import Servers, cpu_seconds, free_ports
 
 START_SECONDS = 60.0
 
 
+class Daemon:
+    """A process of a store."""
+
+    def __init__(self, stack: ExitStack, command: list[str], log: Path, user: str | None = None) -> None:
+        self._stack, self._command, self._log, self._user = stack, command, log, user
+        self.start()
+
+    def start(self) -> None:
+        """It ends with the stack."""
+        with self._log.open("ab") as output:
+            self.process = subprocess.Popen(
+                self._command, stdout=output, stderr=output, user=self._user, cwd="/"
+            )
+        self._stack.enter_context(self.process)
+        self._stack.callback(self.process.send_signal, signal.SIGQUIT)  # all stores end at once on it
+
+    def kill(self) -> None:
+        """SIGKILL."""
+        self.process.kill()
+        self.process.wait()
+
+
 class Peer(Servers):
     """Three HTTP servers, and the processes of the store behind them."""
 
-    def __init__(self, kind: str, ports: list[int], store_pids: list[int]) -> None:
+    def __init__(self, kind: str, ports: list[int], daemons: list[Daemon]) -> None:
         super().__init__([["scripts.tools.benchmarks.peers.server", kind, str(port)] for port in ports])
-        self._store_pids = store_pids
+        self._kind, self._ports, self.daemons = kind, ports, daemons
+
+    def leader(self) -> int:
+        """Which member of etcd or rqlite leads. Raises SetupFailedError."""
+        for number, port in enumerate(self._ports):
+            if self._kind == "etcd":
+                status = json.loads(_ask(port, "/v3/maintenance/status", {}))
+                if status.get("leader") == status["header"]["member_id"]:
+                    return number
+            elif json.loads(_ask(port, "/status"))["store"]["raft"]["state"] == "Leader":
+                return number
+        raise SetupFailedError(f"{self._kind} has no leader")
 
     def cpu_seconds(self) -> float:
         """CPU of all of them, and of the processes that the store has started."""
-        total = super().cpu_seconds()
+        total, own = super().cpu_seconds(), [daemon.process.pid for daemon in self.daemons]
         for stat in Path("/proc").glob("[0-9]*/stat"):
             with suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
                 pid, parent = int(stat.parent.name), int(stat.read_text().rpartition(")")[2].split()[1])
-                if pid in self._store_pids or parent in self._store_pids:
+                if pid in own or parent in own:
                     total += cpu_seconds(pid)
         return total
 
 
-@contextmanager
-def _daemon(command: list[str], log: Path, user: str | None = None) -> Iterator[int]:
-    with (
-        log.open("ab") as output,
-        subprocess.Popen(command, stdout=output, stderr=output, user=user, cwd="/") as process,
-    ):
+def _ask(port: int, path: str, body: object = None) -> bytes:
+    """Asks again while the store is starting."""
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    data = None if body is None else json.dumps(body).encode()
+    give_up_at = time.monotonic() + START_SECONDS
+    while True:
         try:
-            yield process.pid
-        finally:
-            process.send_signal(signal.SIGQUIT)  # both stores end at once on it
+            with direct.open(f"http://127.0.0.1:{port}{path}", data, START_SECONDS) as answer:
+                return bytes(answer.read())
+        except OSError:
+            if time.monotonic() > give_up_at:
+                raise
+        time.sleep(0.1)
 
 
 def _wait_for(text: str, log: Path) -> None:
@@ -66,17 +104,17 @@ def etcd(folder: Path) -> Iterator[Peer]:
     cluster = ",".join(f"e{number}={urls[3 + number]}" for number in range(3))
     logs = [folder / f"etcd{number}.log" for number in range(3)]
     with ExitStack() as stack:
-        pids = []
+        daemons = []
         for number, log in enumerate(logs):
             command = [
                 "etcd", f"--name=e{number}", f"--data-dir={folder / str(number)}", f"--initial-cluster={cluster}",
                 f"--listen-client-urls={urls[number]}", f"--advertise-client-urls={urls[number]}",
                 f"--listen-peer-urls={urls[3 + number]}", f"--initial-advertise-peer-urls={urls[3 + number]}",
             ]  # fmt: skip
-            pids.append(stack.enter_context(_daemon(command, log)))
+            daemons.append(Daemon(stack, command, log))
         for log in logs:
             _wait_for("ready to serve client requests", log)
-        yield stack.enter_context(Peer("etcd", ports[:3], pids))
+        yield stack.enter_context(Peer("etcd", ports[:3], daemons))
 
 
 @contextmanager
@@ -95,7 +133,7 @@ def postgres(folder: Path) -> Iterator[Peer]:
         if done.returncode:
             raise SetupFailedError(f"{program}: {done.stderr}")
 
-    def start(name: str, port: int, *words: str) -> int:
+    def start(name: str, port: int, *words: str) -> Daemon:
         command = [
             str(programs / "postgres"),
             "-D",
@@ -107,16 +145,41 @@ def postgres(folder: Path) -> Iterator[Peer]:
             "-h",
             "127.0.0.1",
         ]
-        pid = stack.enter_context(_daemon([*command, *words], folder / f"{name}.log", user))
+        daemon = Daemon(stack, [*command, *words], folder / f"{name}.log", user)
         _wait_for("ready to accept", folder / f"{name}.log")
-        return pid
+        return daemon
 
     with tempfile.TemporaryDirectory(dir="/var/tmp" if user else folder) as data, ExitStack() as stack:
         if user:
             shutil.chown(data, user)
         run("initdb", "-D", f"{data}/primary", "-U", "bench", "--auth=trust", "--locale=C", "--no-sync")
-        pids = [start("primary", primary, "-c", "synchronous_standby_names=*")]
+        daemons = [start("primary", primary, "-c", "synchronous_standby_names=*")]
         run("pg_basebackup", *client, "-D", f"{data}/standby", "-R", "--checkpoint=fast")
-        pids.append(start("standby", standby))
+        daemons.append(start("standby", standby))
         run("psql", *client, "-c", SCHEMA, "postgres")
-        yield stack.enter_context(Peer("postgres", [primary] * 3, pids))
+        yield stack.enter_context(Peer("postgres", [primary] * 3, daemons))
+
+
+@contextmanager
+def rqlite(folder: Path) -> Iterator[Peer]:
+    """Three members with default settings, an HTTP server on each. Raises SetupFailedError and OSError."""
+    if (program := rqlite_program()) is None:
+        raise SetupFailedError("rqlite is missing: put rqlited on the PATH, or leave it out of --peers")
+    ports = free_ports(6)
+    addresses = [f"127.0.0.1:{port}" for port in ports]
+    with ExitStack() as stack:
+        daemons = []
+        for number in range(3):
+            command = [
+                program, f"-node-id=r{number}", f"-http-addr={addresses[number]}", f"-raft-addr={addresses[3 + number]}",
+                "-bootstrap-expect=3", f"-join={','.join(addresses[3:])}", str(folder / f"rqlite{number}"),
+            ]  # fmt: skip
+            daemons.append(Daemon(stack, command, folder / f"rqlite{number}.log"))
+        for port in ports[:3]:
+            _ask(port, "/readyz")
+        if b'"error"' in (said := _ask(ports[0], "/db/execute", SQLITE_SCHEMA.split(";")[:-1])):
+            raise SetupFailedError(f"rqlite: {said!r}")
+        yield stack.enter_context(Peer("rqlite", ports[:3], daemons))
+
+
+PEERS = {"postgres": postgres, "etcd": etcd, "rqlite": rqlite}

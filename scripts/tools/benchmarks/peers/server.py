@@ -1,4 +1,4 @@
-"""The measured calls in front of a store: `python -m … postgres|etcd PORT`.
+"""The measured calls in front of a store: `python -m … postgres|etcd|rqlite PORT`.
 
 It does less than a node: the bearer token is the user's name and is not checked, there are no opening hours, limits or events, and answers
 have fewer fields. It keeps no cache, since a cache would need invalidation between the three servers.
@@ -10,11 +10,12 @@ import sys
 
 import msgspec
 import uvloop
-from aiohttp import web
+from aiohttp import ClientError, web
+from aiohttp.typedefs import Handler
 
 from scripts.tools.benchmarks.cases import HQ_HOURS, HQ_SEATS
 from scripts.tools.benchmarks.constant import serve
-from scripts.tools.benchmarks.peers.stores import Booking, Etcd, Postgres, Store, new_id
+from scripts.tools.benchmarks.peers.stores import Booking, Etcd, Rqlite, Sql, Store, new_id, postgres
 
 PAGE_ITEMS = 50
 SEATS = [f"S{number:02}" for number in range(1, HQ_SEATS + 1)]
@@ -47,9 +48,8 @@ async def _cancel(request: web.Request) -> web.Response:
 async def _availability(request: web.Request) -> web.Response:
     space_id, date, user_id = request.match_info["id"], request.query["date"], _user(request)
     slots = {seat: ["free"] * len(HQ_HOURS) for seat in SEATS}
-    for booking in await request.app[STORE].day(space_id, date):
-        slot = int(booking.starts_at[11:13]) - HQ_HOURS[0]
-        slots[booking.seat_id][slot] = "mine" if booking.user_id == user_id else "taken"
+    for seat_id, starts_at, holder in await request.app[STORE].day(space_id, date):
+        slots[seat_id][int(starts_at[11:13])] = "mine" if holder == user_id else "taken"
     return _json(
         {"space_id": space_id, "date": date, "seats": [{"id": seat, "slots": slots[seat]} for seat in SEATS]}
     )
@@ -62,9 +62,20 @@ async def _history(request: web.Request) -> web.Response:
     return _json({"items": await request.app[STORE].history(_user(request), limit), "next": None})
 
 
+@web.middleware
+async def _unavailable(request: web.Request, handler: Handler) -> web.StreamResponse:
+    """While etcd or rqlite has no leader."""
+    try:
+        return await handler(request)
+    except ClientError as error:
+        return _json({"title": str(error)}, 503)
+
+
 async def _main(kind: str, port: int) -> None:
-    app = web.Application()
-    app[STORE] = await Postgres.connect(port) if kind == "postgres" else Etcd(port)
+    app = web.Application(middlewares=[] if kind == "postgres" else [_unavailable])
+    app[STORE] = (
+        await postgres(port) if kind == "postgres" else Etcd(port) if kind == "etcd" else Sql(Rqlite(port))
+    )
     app.add_routes(routes)
     await serve(app)
 

@@ -1,10 +1,11 @@
-"""Bookings in PostgreSQL and in etcd. Each write is one atomic request, with its idempotency key."""
+"""Bookings in PostgreSQL, etcd and rqlite. Each write is one atomic request, with its idempotency key."""
 
 from __future__ import annotations
 
 import secrets
 import time
 from base64 import b64decode
+from collections.abc import Iterable, Sequence
 from typing import Any, Protocol
 
 import aiohttp
@@ -16,11 +17,13 @@ CREATE TABLE bookings (
     id text PRIMARY KEY, space_id text, seat_id text, user_id text, starts_at text, status text,
     key text, number bigserial, UNIQUE (user_id, key)
 );
-CREATE UNIQUE INDEX ON bookings (space_id, starts_at, seat_id) WHERE status = 'confirmed';
-CREATE INDEX ON bookings (user_id, number);
+CREATE UNIQUE INDEX slots ON bookings (space_id, starts_at, seat_id) WHERE status = 'confirmed';
+CREATE INDEX histories ON bookings (user_id, number);
 """
+SQLITE_SCHEMA = SCHEMA.replace("PRIMARY KEY", "UNIQUE").replace("bigserial", "integer PRIMARY KEY")
 POOL_CONNECTIONS = 10  # of each of the three HTTP servers
 _COLUMNS = "id, space_id, seat_id, user_id, starts_at, status"
+_ALL = 1 << 30  # SQLite knows no LIMIT NULL
 _AFTER = "~"  # sorts behind every character of a key or a time
 
 
@@ -36,7 +39,7 @@ class Booking(msgspec.Struct):
 
 
 class Store(Protocol):
-    """What the HTTP server needs. Reads are linearizable."""
+    """What the HTTP server needs. Reads are linearizable, except in rqlite."""
 
     async def book(self, booking: Booking, key: str) -> Booking | None:
         """The booking, or the earlier one under the same key; None when the slot is taken."""
@@ -44,33 +47,25 @@ class Store(Protocol):
     async def cancel(self, user_id: str, booking_id: str) -> Booking:
         """The booking, cancelled."""
 
-    async def day(self, space_id: str, date: str) -> list[Booking]:
-        """The confirmed bookings of a UTC day."""
+    async def day(self, space_id: str, date: str) -> Iterable[Sequence[str]]:
+        """Seat, start and user of the confirmed bookings of a UTC day."""
 
     async def history(self, user_id: str, limit: int | None) -> list[Booking]:
         """A user's bookings, newest first."""
 
 
-class Postgres:
-    """A `Store` on the primary. A partial unique index decides races."""
+class Sql:
+    """A `Store` on whatever can `fetch` rows. A partial unique index decides races."""
 
     def __init__(self, pool: Any) -> None:
         self._pool = pool
-
-    @classmethod
-    async def connect(cls, port: int) -> Postgres:
-        async def keep(_connection: object) -> None:
-            """The default resets each session after use, which would double the round trips."""
-
-        url, size = f"postgresql://bench@127.0.0.1:{port}/postgres", POOL_CONNECTIONS
-        return cls(await asyncpg.create_pool(url, min_size=size, max_size=size, reset=keep))
 
     async def _rows(self, query: str, *values: object) -> list[Booking]:
         return [Booking(*row) for row in await self._pool.fetch(query, *values)]
 
     async def book(self, booking: Booking, key: str) -> Booking | None:
-        insert = "INSERT INTO bookings VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING RETURNING 1"
-        if await self._pool.fetchval(insert, *msgspec.structs.astuple(booking), key):
+        insert = f"INSERT INTO bookings ({_COLUMNS}, key) VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING RETURNING 1"
+        if await self._pool.fetch(insert, *msgspec.structs.astuple(booking), key):
             return booking
         query = f"SELECT {_COLUMNS} FROM bookings WHERE user_id = $1 AND key = $2"
         return next(iter(await self._rows(query, booking.user_id, key)), None)
@@ -81,15 +76,40 @@ class Postgres:
         )
         return (await self._rows(query, booking_id, user_id))[0]
 
-    async def day(self, space_id: str, date: str) -> list[Booking]:
+    async def day(self, space_id: str, date: str) -> Iterable[Sequence[str]]:
         where = "space_id = $1 AND starts_at BETWEEN $2 AND $3 AND status = 'confirmed'"
-        return await self._rows(
-            f"SELECT {_COLUMNS} FROM bookings WHERE {where}", space_id, date, date + _AFTER
-        )
+        query = f"SELECT seat_id, starts_at, user_id FROM bookings WHERE {where}"
+        return list(await self._pool.fetch(query, space_id, date, date + _AFTER))
 
     async def history(self, user_id: str, limit: int | None) -> list[Booking]:
         query = f"SELECT {_COLUMNS} FROM bookings WHERE user_id = $1 ORDER BY number DESC LIMIT $2"
-        return await self._rows(query, user_id, limit)
+        return await self._rows(query, user_id, limit or _ALL)
+
+
+async def postgres(port: int) -> Sql:
+    """On the primary."""
+
+    async def keep(_connection: object) -> None:
+        """The default resets each session after use, which would double the round trips."""
+
+    url, size = f"postgresql://bench@127.0.0.1:{port}/postgres", POOL_CONNECTIONS
+    return Sql(await asyncpg.create_pool(url, min_size=size, max_size=size, reset=keep))
+
+
+class Rqlite:
+    """Rows for `Sql` through one member. Reads are `weak`, the default: the leader answers without asking a quorum."""
+
+    def __init__(self, port: int) -> None:
+        self._session = aiohttp.ClientSession(f"http://127.0.0.1:{port}")
+
+    async def fetch(self, query: str, *values: object) -> Any:
+        path = "/db/query" if query.startswith("SELECT") else "/db/request"
+        data = msgspec.json.encode([[query.replace("$", "?"), *values]])
+        async with self._session.post(path, data=data, raise_for_status=True) as answer:
+            whole = msgspec.json.decode(await answer.read())
+        if error := whole.get("error") or whole["results"][0].get("error"):
+            raise aiohttp.ClientError(error)
+        return whole["results"][0].get("values", [])
 
 
 def new_id() -> str:
@@ -145,8 +165,9 @@ class Etcd:
         )
         return cancelled
 
-    async def day(self, space_id: str, date: str) -> list[Booking]:
-        return await self._range(f"slot/{space_id}/{date}")
+    async def day(self, space_id: str, date: str) -> Iterable[Sequence[str]]:
+        found = await self._range(f"slot/{space_id}/{date}")
+        return [(each.seat_id, each.starts_at, each.user_id) for each in found]
 
     async def history(self, user_id: str, limit: int | None) -> list[Booking]:
         return await self._range(f"user/{user_id}/", limit)

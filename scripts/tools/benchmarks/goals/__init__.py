@@ -1,0 +1,1 @@
+"""The performance goals: the cases that only they need, the kept results, and the page that is drawn from them."""

@@ -1,0 +1,87 @@
+"""What the cases of this folder share. A violation ends a case with RuntimeError."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from deskraft.statemachine.versions import VERSION
+from scripts.tools.benchmarks import cases, people
+from scripts.tools.benchmarks.load import Request
+from scripts.tools.benchmarks.people import USERS, Asker
+from scripts.tools.benchmarks.processes import Nodes
+
+WAIT_SECONDS = 30.0
+POLL_SECONDS = 0.05
+
+
+def refuse(violations: list[str]) -> None:
+    """Raise RuntimeError when there are any."""
+    if violations:
+        raise RuntimeError("; ".join(violations[:5]))
+
+
+async def leader_of(nodes: Nodes) -> int:
+    """Wait until all follow one leader by the newest rules; its number. Raises TimeoutError."""
+    async with asyncio.timeout(WAIT_SECONDS):
+        while True:
+            seen = set()
+            for asker in map(Asker, nodes.addresses):
+                _, status = await asker.ask("GET", "/api/v1/cluster")
+                asker.close()
+                seen.add(status["leader_id"] if status["version"] == VERSION else None)
+            if len(seen) == 1 and (leader_id := seen.pop()):
+                return list(nodes.config.nodes).index(leader_id)
+            await asyncio.sleep(POLL_SECONDS)
+
+
+async def world_on(nodes: Nodes, users: int = USERS) -> cases.World:
+    """Users who are logged in."""
+    await leader_of(nodes)
+    return cases.World(await people.sign_in(nodes.addresses, users))
+
+
+async def audit(nodes: Nodes, world: cases.World) -> None:
+    """All nodes live and agree, and every booking reads back as it was confirmed."""
+    refuse(nodes.dead() or await people.audit(nodes.addresses, world.users, world.ledger))
+
+
+class Answer(NamedTuple):
+    """`due` is by `time.monotonic`, which all processes share. `seconds` count from then."""
+
+    due: float
+    seconds: float
+    status: int
+    body: bytes
+
+
+async def paced(address: tuple[str, int], requests: Sequence[Request], per_second: float) -> list[Answer]:
+    """An open loop: each request is sent when it is due, whether or not the earlier ones are answered."""
+    idle: list[Asker] = []
+
+    async def one(request: Request, due: float) -> Answer:
+        asker = idle.pop() if idle else Asker(address)
+        status, body = await asyncio.wait_for(asker.raw(request.data), WAIT_SECONDS)
+        idle.append(asker)
+        return Answer(due, time.monotonic() - due, status, body)
+
+    began, tasks = time.monotonic(), []
+    for number, request in enumerate(requests):
+        due = began + number / per_second
+        await asyncio.sleep(due - time.monotonic())
+        tasks.append(asyncio.create_task(one(request, due)))
+    answers = await asyncio.gather(*tasks)
+    for asker in idle:
+        asker.close()
+    return answers
+
+
+def judge(world: cases.World, requests: Sequence[Request], answers: Sequence[Answer]) -> None:
+    """Check the answers to users who took turns, and enter their bookings in the ledger."""
+    for number, (request, (_, _, status, body)) in enumerate(zip(requests, answers, strict=True)):
+        if status not in request.expected:
+            raise RuntimeError(f"status {status}: {body[:200]!r}")
+        if wrong := cases.Case(world).done(number % len(world.users), request, status, body):
+            raise RuntimeError(wrong)

@@ -1,0 +1,103 @@
+"""The case `links`: a proxy delays everything between three nodes; clients are next to their node.
+
+Requests come at a fixed rate, so that most arrive while a round or an entry is under way.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from argparse import Namespace
+from contextlib import ExitStack, suppress
+from functools import partial
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+from scripts.tools.benchmarks import cases
+from scripts.tools.benchmarks.goals import common
+from scripts.tools.benchmarks.goals.table import DELAYS_MS
+from scripts.tools.benchmarks.processes import Nodes, free_ports
+
+PER_SECOND = 47  # no multiple of a round trip or a heartbeat
+PIECE_BYTES = 1 << 16
+MAX_PIECES = 1_000
+
+
+class DelayLine:
+    """A TCP proxy. Unlike a wire of `scripts.tools.chaos`, it reads on while bytes wait, so delays do not add up."""
+
+    def __init__(self) -> None:
+        self.seconds = 0.0  # each way
+
+    async def accept(
+        self, target: tuple[str, int], reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
+        """Carry one connection."""
+        try:
+            with suppress(OSError):  # the node does not listen yet, and its peer dials again
+                far_reader, far_writer = await asyncio.open_connection(*target)
+                await asyncio.gather(self._carry(reader, far_writer), self._carry(far_reader, writer))
+        finally:
+            writer.close()
+
+    async def _carry(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
+        pieces: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(MAX_PIECES)
+
+        async def deliver() -> None:
+            while True:
+                due, data = await pieces.get()
+                await asyncio.sleep(due - time.monotonic())
+                if not sink.is_closing():
+                    sink.write(data)
+
+        delivering = asyncio.create_task(deliver())
+        try:
+            while data := await source.read(PIECE_BYTES):
+                await pieces.put((time.monotonic() + self.seconds, data))
+        finally:
+            delivering.cancel()
+            sink.close()
+
+
+def _behind_proxies(document: dict[str, Any]) -> None:
+    ports = iter(free_ports(3 * len(document["nodes"])))
+    for node in document["nodes"].values():
+        raft, api, bound = (f"127.0.0.1:{next(ports)}" for _ in range(3))
+        node.update(raft=raft, api=api, bind={"raft": bound})
+
+
+async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
+    """Median latencies, in round trips."""
+    found: dict[str, float] = {}
+    line, nodes = DelayLine(), Nodes(folder, cases.SPACES, edit=_behind_proxies)
+    turns = range(int(chosen.seconds / len(DELAYS_MS) * PER_SECOND))
+    with ExitStack() as stack:
+        for node in nodes.config.nodes.values():
+            proxy = await asyncio.start_server(
+                partial(line.accept, node.listens_raft), node.raft_host, node.raft_port
+            )
+            stack.callback(proxy.close)
+        await asyncio.to_thread(lambda: stack.enter_context(nodes))  # the proxies have to run meanwhile
+        world = await common.world_on(nodes, 1)
+        for delay_ms in DELAYS_MS:
+            line.seconds = delay_ms / 1000
+            leader = await common.leader_of(nodes)
+            for where, address in (
+                ("leader", nodes.addresses[leader]),
+                ("follower", nodes.addresses[leader - 1]),
+            ):
+                for what, requests in (
+                    ("read", [world.page(0, turn) for turn in turns]),
+                    ("write", [cases.Book(world).next(0) for _ in turns]),
+                ):
+                    answers = await common.paced(address, requests, PER_SECOND)
+                    common.judge(world, requests, answers)
+                    took = median(answer.seconds for answer in answers)
+                    found[f"links.{delay_ms}.{what}.{where}"] = took / (2 * line.seconds)
+            if await common.leader_of(nodes) != leader:
+                raise RuntimeError(f"the leader has changed on links of {delay_ms} ms")
+        line.seconds = 0.0
+        await common.audit(nodes, world)
+    await asyncio.sleep(common.POLL_SECONDS)  # the proxies see their connections end
+    return found

@@ -1,0 +1,171 @@
+"""Kept results, one line for each run, and the tables and the chart that are drawn from them alone."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime
+from html import escape
+from pathlib import Path
+from statistics import median
+
+import msgspec
+
+from scripts.benchmark import STORES
+from scripts.tools.benchmarks import paired
+from scripts.tools.benchmarks.goals.table import GOALS, case_of, shown
+from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
+from scripts.tools.benchmarks.processes import ROOT
+from scripts.tools.benchmarks.report import Machine, Report
+
+DOCS = ROOT / "docs"
+RESULTS, CHART, PAGE = "results/performance.jsonl", "results/performance.svg", "operating/performance.md"
+CASES = ("book", "availability", "history", "mix")
+NOTHING = "Not measured yet."
+_BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+
+
+class Run(msgspec.Struct):
+    """One line of the results."""
+
+    date: str
+    commit: str
+    arguments: str
+    machine: Machine
+    figures: dict[str, float]
+    series: list[Series]
+
+
+def commit() -> str:
+    """What is checked out, with `+` when more than documents differ from it. Raises CalledProcessError and OSError."""
+
+    def git(*words: str) -> str:
+        return subprocess.check_output(["git", *words], cwd=ROOT, text=True).strip()
+
+    changed = git("status", "--porcelain", "--untracked-files=no", "--", ":!docs", ":!*.md")
+    return git("rev-parse", "--short", "HEAD") + ("+" if changed else "")
+
+
+def record(report: Report, of_commit: str, arguments: str, docs: Path = DOCS) -> None:
+    """Add a run to the results, and draw."""
+    today = datetime.now(UTC).date().isoformat()
+    run = Run(today, of_commit, arguments, report.machine, report.figures, report.series)
+    with (docs / RESULTS).open("ab") as file:
+        file.write(msgspec.json.encode(run) + b"\n")
+    draw(docs)
+
+
+def draw(docs: Path = DOCS) -> None:
+    """Write the page and the chart."""
+    for path, text in drawn(docs).items():
+        path.write_text(text, encoding="utf-8")
+
+
+def drawn(docs: Path = DOCS) -> dict[Path, str]:
+    """What the page and the chart have to hold."""
+    runs = msgspec.json.Decoder(Run).decode_lines((docs / RESULTS).read_bytes())[::-1]
+    newest = next((run for run in runs if any(each.system in STORES for each in run.series)), None)
+    picture = f"![Requests a second of each system; the table has the figures](../{CHART})"
+    blocks = {
+        "goals": _goals(runs),
+        "peers": f"{picture}\n\n{_side_by_side(runs)}" if newest else _side_by_side(runs),
+        "commits": _commits(runs),
+        "runs": _runs(runs),
+    }
+    page = (docs / PAGE).read_text(encoding="utf-8")
+    page = _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]}\n{found[3]}", page)
+    return {docs / PAGE: page} | ({docs / CHART: _chart(newest)} if newest else {})
+
+
+def _table(heads: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [f"| {' | '.join(row)} |" for row in rows]
+    return "\n".join([f"| {' | '.join(heads)} |", "|---" * len(heads) + "|", *lines]) if lines else NOTHING
+
+
+def _name(system: str, run: Run) -> str:
+    if system in (*STORES, CONSTANT):
+        return "the constant" if system == CONSTANT else system
+    return f"Deskraft {run.commit if system == OURS else system}"
+
+
+def _goals(runs: list[Run]) -> str:
+    rows = []
+    for key, goal in GOALS.items():
+        cells = ["not measured", "", "", ""]
+        if known := [(run.figures[key], run.commit) for run in runs if key in run.figures]:
+            (value, at), *older = known
+            verdict = goal.wanted and ("met" if goal.met(value) else "**missed**")
+            cells = [shown(value), verdict, at, ", ".join(f"{shown(was)} ({then})" for was, then in older)]
+        rows.append((f"`{case_of(key)}`", goal.title, goal.wanted, *cells))
+    return _table(("Case", "Figure", "Goal", "Measured", "Result", "Commit", "Earlier runs"), rows)
+
+
+def _side_by_side(runs: list[Run]) -> str:
+    rows = []
+    for age, run in enumerate(runs):
+        by_name = {(each.system, each.case): each for each in run.series}
+        for system in dict.fromkeys(each.system for each in run.series):
+            row = [str(len(runs) - age), _name(system, run)]
+            for case in CASES:
+                if (series := by_name.get((system, case))) is None:
+                    row.append("")
+                    continue
+                cpu = median(paired.ratios(series.cpu_ms, by_name[CONSTANT, case].cpu_ms))
+                row.append(f"**{median(series.per_second):,.0f}** / {median(series.p99_ms):.0f} / {cpu:.1f}")
+            rows.append(row)
+    return _table(("Run", "System", *(f"`{case}`" for case in CASES)), rows)
+
+
+def _commits(runs: list[Run]) -> str:
+    rows = [
+        (str(len(runs) - age), f"`{case}`", f"{system} / {run.commit}", rate, cpu)
+        for age, run in enumerate(runs)
+        for case, system, *_, rate, cpu in paired.rows(run.series)[1:]
+        if system not in (OURS, CONSTANT, *STORES)
+    ]
+    return _table(("Run", "Case", "Commits", "Ratio of rates", "Ratio of CPU"), rows)
+
+
+def _runs(runs: list[Run]) -> str:
+    rows = [
+        (
+            str(len(runs) - age), run.date, run.commit, f"`{run.arguments}`", str(run.machine.cores), run.machine.python,
+            f"{run.machine.sync_p50_ms:.2f}", f"{run.machine.work_before_ms:.0f}, {run.machine.work_after_ms:.0f}",
+        )
+        for age, run in enumerate(runs)
+    ]  # fmt: skip
+    return _table(
+        ("Run", "Date", "Commit", "Arguments", "Cores", "Python", "Sync, ms", "Reference, ms"), rows
+    )
+
+
+def _chart(run: Run) -> str:
+    """Bars on one scale, with a mark at each goal. Plain text, so that a test can compare it."""
+    left, width, step = 150, 480, 20
+    bars = [each for each in run.series if each.system != CONSTANT]
+    goals = {case: GOALS[f"{case}.rate"].least or 0 for case in CASES}
+    scale = width / max(*goals.values(), *(median(each.per_second) for each in bars))
+    parts, y = [], 0
+    for case, goal in goals.items():
+        y += step + 10
+        at = round(left + goal * scale)
+        parts.append(f'<text x="10" y="{y}" font-weight="bold">{case}, requests/s</text>')
+        parts.append(f'<path d="M{at} {y + 5}l-5 -10h10z"/><text x="{at + 9}" y="{y}">goal {goal:,}</text>')
+        for series in (each for each in bars if each.case == case):
+            y += step
+            rate, colour = median(series.per_second), "#1f6feb" if series.system == OURS else "#8c959f"
+            parts.append(
+                f'<text x="{left - 8}" y="{y}" text-anchor="end">{escape(_name(series.system, run))}</text>'
+                f'<rect x="{left}" y="{y - 12}" width="{rate * scale:.0f}" height="15" fill="{colour}"/>'
+                f'<text x="{left + rate * scale + 6:.0f}" y="{y}">{rate:,.0f}</text>'
+            )
+    return "\n".join(
+        [
+            f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 730 {y + step}" font-family="sans-serif" font-size="13">',
+            f"<title>Requests a second, {run.date}</title>",
+            '<rect width="100%" height="100%" fill="#fff"/>',
+            *parts,
+            "</svg>\n",
+        ]
+    )

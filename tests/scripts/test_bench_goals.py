@@ -1,0 +1,81 @@
+"""The performance page says what the kept results say, and the cases behind it measure what they claim."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from scripts import benchmark
+from scripts.tools.benchmarks.goals import recorded, table
+from scripts.tools.benchmarks.goals.streams import Tracker
+from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
+from scripts.tools.benchmarks.report import Machine, Report
+
+
+def test_the_page_and_the_chart_are_drawn_from_the_results() -> None:
+    for path, text in recorded.drawn().items():
+        assert path.read_text(encoding="utf-8") == text, "run ./scripts/bench --draw"
+
+
+def test_every_goal_has_a_case() -> None:
+    assert set(benchmark.GOAL_CASES) <= set(map(table.case_of, table.GOALS)) <= set(benchmark.CASES)
+
+
+def test_the_newest_run_is_judged_and_older_ones_are_kept(tmp_path: Path) -> None:
+    for name in (recorded.PAGE, recorded.RESULTS):
+        (tmp_path / name).parent.mkdir()
+    shutil.copy(recorded.DOCS / recorded.PAGE, tmp_path / recorded.PAGE)
+    machine = Machine(2, "3.11", "Linux", "3", 1, 1, 0, 0, 1, 1)
+    for commit, rate in (("older", 7000), ("newer", 6000)):
+        series = [
+            Series("book", OURS, [rate], [20], [0.4]),
+            Series("book", "postgres", [2000], [90], [1]),
+            Series("book", "etcd", [1000], [90], [2]),
+            Series("book", "v1", [3000], [40], [0.8]),
+            Series("book", CONSTANT, [20_000], [5], [0.1]),
+        ]
+        report = Report(
+            machine, 1, [], [], [], [], [], [], [], [], series, figures=table.figures_of([], [], series)
+        )
+        recorded.record(report, commit, "--case book", tmp_path)
+    page = (tmp_path / recorded.PAGE).read_text(encoding="utf-8")
+    for row in (
+        "| ≥ 6,800 | 6,000 | **missed** | newer | 7,000 (older) |",
+        "the constant's | ≤ 4.5 | 4 | met |",
+        "the best peer's | ≥ 4 | 3 | **missed** |",
+        "| ≥ 20,000 | not measured |",
+        "| 1 | Deskraft older | **7,000** / 20 / 4.0 |",
+        "| v1 / newer | 0.50 (0.50 to 0.50) | 2.00 (2.00 to 2.00) |",
+    ):
+        assert row in page
+    assert {"Deskraft newer", "6,000"} <= set(
+        ElementTree.parse(tmp_path / recorded.CHART).getroot().itertext()
+    )
+
+
+@pytest.mark.parametrize("second", [(9, 10), (9,), (10, 9), (9, 9, 10)])
+async def test_a_stream_that_loses_repeats_or_reorders_is_found(second: tuple[int, ...]) -> None:
+    tracker = Tracker()
+    for indexes in ((9, 10), second):
+        reader = tracker.reader(b"")
+        for index in indexes:
+            reader.data_received(b"id: %d.0\nda" % index)
+            reader.data_received(b"ta: {}\n\n")
+    assert tracker.complete(2) == (second == (9, 10))
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+def test_nothing_crosses_a_delayed_link_in_less_than_a_round_trip(tmp_path: Path) -> None:
+    """A faster answer would have bypassed either the proxy or the majority."""
+    words = ["--case", "links", "--seconds", "1", "--json", str(tmp_path / "figures")]
+    subprocess.run([sys.executable, "-m", "scripts.tools.benchmarks", *words], check=True)
+    figures = json.loads((tmp_path / "figures").read_bytes())["figures"]
+    assert set(figures) == {key for key in table.GOALS if table.case_of(key) == "links"}
+    assert min(figures.values()) > 0.95  # timers count whole milliseconds
