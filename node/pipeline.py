@@ -65,6 +65,9 @@ SNAPSHOT_JOURNAL_BYTES = 64 << 20
 # The first one is due at bootstrap: from then on a directory that has lost its journal is not taken for a new one.
 FIRST_SNAPSHOT_ENTRIES = 1
 SNAPSHOT_PAUSE_SECONDS = 0.002  # between two pieces, so that writing one never holds up the loop
+FULL_PIECE_BYTES = 64 << 10
+FULL_PIECE_PAUSE_SECONDS = 0.004  # so that a snapshot takes about a quarter of the loop's time
+LARGE_SNAPSHOT_BYTES = 1 << 20  # removing one takes milliseconds, for which the journal must not wait
 
 
 P = ParamSpec("P")
@@ -463,7 +466,9 @@ class Pipeline:
         while (piece := writer.next_piece()) is not None:
             if piece:
                 yield OnThread(partial(writer.write, piece))
-            yield Pause(SNAPSHOT_PAUSE_SECONDS)
+            yield Pause(
+                FULL_PIECE_PAUSE_SECONDS if len(piece) >= FULL_PIECE_BYTES else SNAPSHOT_PAUSE_SECONDS
+            )
             if self.halted:
                 writer.abandon()  # a newer one is about to be installed
                 return
@@ -474,6 +479,8 @@ class Pipeline:
         self.snapshots_written += 1
         # A peer that is fetching a snapshot with erased data restarts with this one.
         held = self._held = set() if forget else self.sender.held_indexes(core, self._monotonic())
+        if self.room.snapshot_bytes >= LARGE_SNAPSHOT_BYTES and not forget:
+            yield OnThread(lambda: data_directory.drop_old_snapshots(self._disk, held))
         yield OnJournal((lambda: self._forget(forgets_ms)) if forget else (lambda: self._drop_old(held)))
         # A cluster at rest forgets by another snapshot of the same index, which needs the entry before it.
         core.trim(min([index - 1 if self.forgetting.is_pending(core.state) else index, *held]))

@@ -18,6 +18,7 @@ from typing import Protocol
 from deskraft.node.errors import StorageError
 
 ZERO_BLOCK_BYTES = 512 << 10
+WRITEBACK_BYTES = 128 << 10
 UNREPORTED_BYTES = 1 << 60  # free on a file system that does not tell its size
 
 
@@ -98,6 +99,10 @@ class RealFile:
 
     def write(self, data: bytes, offset_bytes: int) -> None:
         self._write(data, offset_bytes, 0)
+        first, end = (at - at % WRITEBACK_BYTES for at in (offset_bytes, offset_bytes + len(data)))
+        if first < end:
+            # This starts the writeback of dirty pages. Else the journal would wait behind all of a snapshot when that is synced.
+            os.posix_fadvise(self._descriptor, first, end - first, os.POSIX_FADV_DONTNEED)
 
     def _write(self, data: bytes, offset_bytes: int, flags: int) -> None:
         view = memoryview(data)

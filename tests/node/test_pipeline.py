@@ -539,3 +539,16 @@ def test_a_single_voter_shows_what_is_on_its_disk_alone() -> None:
     bench.sync()
     assert core.applied_index == core.journal.last_index
     assert core.state.born
+
+
+def test_large_snapshots_are_not_removed_on_the_thread_of_the_journal(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("deskraft.node.pipeline.LARGE_SNAPSHOT_BYTES", 0)
+    bench, seen = Bench(), list[tuple[Work, int]]()
+    for first in (2, 5, 8):
+        bench.append(first, first + 2, commit_index=first + 2)
+        bench.sync()
+        bench.pipeline.snapshot()
+        bench.carry_out(lambda work: seen.append((work, len(snapshot_files.published(bench.disk)))))
+    assert {type(work) for work, files in seen if files > snapshot_files.KEPT} == {OnThread}
