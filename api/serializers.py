@@ -323,9 +323,8 @@ def _clock(minutes: int) -> str:
 
 def _label(state: State, space: Space | None, seat_id: str) -> str:
     if space is not None:
-        for seat in space.seats:
-            if seat.id == seat_id:
-                return seat.label
+        if (label := state.spaces.labels_of(space).get(seat_id)) is not None:
+            return label
         details = state.spaces.details_of(space.id, seat_id)
         if details is not None:  # a retired seat
             return details.label

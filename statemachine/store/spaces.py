@@ -24,11 +24,19 @@ class SpaceStore:
         ] = {}  # by space and floor; no space has an empty one
         # Derived: the spaces whose people sit in no other one meanwhile.
         self.exclusive: set[str] = set()
+        self._labels: dict[str, tuple[Space, dict[str, str]]] = {}  # derived when asked for
 
     def put(self, space: Space) -> None:
         """Add a space, or replace the record under the same id."""
         self._changes.note(SPACES)
         self.by_id[space.id] = space
+
+    def labels_of(self, space: Space) -> dict[str, str]:
+        """The labels of its listed seats, by id."""
+        known = self._labels.get(space.id)
+        if known is None or known[0] is not space:
+            known = self._labels[space.id] = space, {seat.id: seat.label for seat in space.seats}
+        return known[1]
 
     def put_details(self, details: SeatDetails) -> None:
         """Set what is known of a seat."""
