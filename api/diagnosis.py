@@ -51,6 +51,10 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         backup_trouble=backups.trouble if backups else "",
         stalls=services.loop_lag.recent_stalls(),
         bookings=len(replica.state.bookings.by_id),
+        archive_rows=statistics.archive_rows,
+        archive_indexed_rows=statistics.archive_indexed_rows,
+        archive_damaged_segments=statistics.archive_damaged_segments,
+        archive_blocks_snapshots=statistics.archive_blocks_snapshots,
     )
     return json_answer(view, replica.applied_index)
 

@@ -104,6 +104,8 @@ def render(
         ("archive_pending_rows", "gauge", "Those not written yet.", statistics.archive_pending_rows),
         ("archive_indexed_rows", "gauge", "Those that can be searched.", statistics.archive_indexed_rows),
         ("archive_damaged_segments", "gauge", "Files to be repaired.", statistics.archive_damaged_segments),
+        ("archive_blocks_snapshots", "gauge", "By a damaged file.", int(statistics.archive_blocks_snapshots)),
+        ("archive_missing_rows", "gauge", "Rows still to be fetched.", statistics.archive_missing_rows),
         ("archive_fetched_segments_total", "counter", "Files fetched.", statistics.archive_fetched_segments),
         ("disk_free_bytes", "gauge", "Room left on the disk of data_dir.", statistics.disk_free_bytes),
         ("disk_reserve_bytes", "gauge", "Room that should be left.", statistics.disk_reserve_bytes),

@@ -23,6 +23,7 @@ CLOCK_WARNING_SECONDS, CLOCK_FAULT_SECONDS = 1.0, 5.0  # from then on a node doe
 CERTIFICATE_DAYS = 14
 SLOW_SYNC_SECONDS = 0.02
 LAG_ENTRIES = 1_000
+UNINDEXED_ROWS = 100_000  # fewer are indexed within seconds
 STALLS = 30  # in five minutes; the alert DeskraftHeldUp begins there, too
 FEW_FILES = 4_096  # each open page takes one
 IDLE_BYTES, BOOKING_BYTES = 86 << 20, 1_400  # of memory, as measured for the table of sizes
@@ -93,6 +94,7 @@ def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
     for member_id, node in nodes.items():
         if node.diagnosis is not None:
             found += _machine(member_id, node.diagnosis, now)
+            found += _archive(member_id, node.diagnosis)
     if examined.stream_fails_because:
         found.append(
             Finding(
@@ -245,6 +247,19 @@ def _machine(member_id: str, reported: Diagnosis, now: datetime) -> Iterator[Fin
     if reported.unknown_timezones:
         text = f"its time zone database lacks {', '.join(reported.unknown_timezones)}: it cannot serve these spaces"
         yield finding("fault", "time zones", text, "Update the package tzdata and restart the node")
+
+
+def _archive(member_id: str, reported: Diagnosis) -> Iterator[Finding]:
+    if reported.archive_damaged_segments:
+        text = f"damaged files in its archive: {reported.archive_damaged_segments}"
+        if reported.archive_blocks_snapshots:
+            text += "; it writes no snapshot, so its journal grows"
+        fix = "It asks the other members for copies. If this lasts: docs/operating/operations.md#no-member-has-a-sound-segment"
+        yield Finding("fault", member_id, "archive", text, fix)
+    if reported.archive_rows - reported.archive_indexed_rows > UNINDEXED_ROWS:
+        text = f"it has indexed {reported.archive_indexed_rows} of {reported.archive_rows} archived rows, and cannot serve them yet"
+        fix = "Wait before you replace another member. If the number does not grow, its log says why"
+        yield Finding("warning", member_id, "archive", text, fix)
 
 
 def _mib(size_bytes: int) -> int:

@@ -1,10 +1,14 @@
-"""Errors of a member. All but `UnavailableError` end it."""
+"""Errors of a member. All but `UnavailableError` and its subclass end it."""
 
 from __future__ import annotations
 
 
 class UnavailableError(Exception):
     """Nothing was executed: no leader, no quorum, not caught up, or the node is stopping. Retry elsewhere or later."""
+
+
+class ArchiveUnavailableError(UnavailableError):
+    """This member cannot read its archive, perhaps for minutes, though it is ready. Another one may."""
 
 
 class FailStopError(Exception):

@@ -436,6 +436,8 @@ class Member:
             return "this node is stopping"
         if self._driver.pipeline.halted:
             return "this node is installing a snapshot"
+        if self._driver.pipeline.fetcher.ready and (missing := self._driver.pipeline.archive.missing_rows):
+            return f"this node is fetching the archive: {missing} rows are left"
         if self._driver.pipeline.silent_seconds > SILENT_SECONDS:
             return DISK_IS_SILENT
         if core.alarm:
@@ -506,6 +508,8 @@ class Member:
             archive_pending_rows=core.state.archive.pending_rows,
             archive_indexed_rows=self.archive.indexed_rows,
             archive_damaged_segments=len(self._driver.pipeline.archive.damaged),
+            archive_missing_rows=self._driver.pipeline.archive.missing_rows,
+            archive_blocks_snapshots=self._driver.pipeline.archive.blocks_snapshots,
             archive_fetched_segments=self._driver.pipeline.archive.fetched,
         )
 

@@ -90,6 +90,8 @@ class Statistics(Struct, frozen=True):
     archive_pending_rows: int = 0
     archive_indexed_rows: int = 0
     archive_damaged_segments: int = 0
+    archive_missing_rows: int = 0
+    archive_blocks_snapshots: bool = False
     archive_fetched_segments: int = 0
 
 

@@ -36,6 +36,7 @@ from deskraft.api.core.responses import (
     problem_answer,
 )
 from deskraft.api.services import Services
+from deskraft.node.errors import ArchiveUnavailableError
 from deskraft.node.replica import (
     NoRoomError,
     NotYetError,
@@ -152,9 +153,12 @@ class Dispatcher:
                 return answer
         except Exception as error:  # noqa: BLE001 - every failure becomes an answer; unknown ones are logged
             # Never a name of this frame: the traceback of a refusal holds the frame, and a cycle is left to the collector.
-            return problem_answer(
+            answer = problem_answer(
                 self._refusal(error, context), context.index or services.replica.applied_index
             )
+            if isinstance(error, ArchiveUnavailableError):
+                answer.force_close()  # so that a TCP load balancer can give the retry to another node
+            return answer
         finally:
             if context.side_write is not None:  # so that the cluster is at rest once it has answered
                 await asyncio.wait(

@@ -37,6 +37,7 @@ class Listing(Generic[T]):
     positions: Positions
     opened: Callable[[Row], T | None]
     detached: Callable[[T], T]
+    read_ahead: Callable[[], Mapping[int, Row]] = dict  # archived rows in memory, by position
 
     def _position(self, at: int) -> int:
         return self.positions.pinned.get(self.ids[at], at + self.positions.archived(self.user_id))
@@ -84,8 +85,27 @@ class Listing(Generic[T]):
         floor = (self._position(at), ids[at]) if at or len(found) == limit else (0, "")
         if before - floor[0] == begin - at:
             return list(found.values()), _cursor(*floor)
-        placed = [(self._position(each), self.detached(item)) for each, item in found.items()]
+        in_state = {self._position(each): found.get(each) for each in range(at, begin)}
+        items, last = self._from_memory(in_state, range(before - 1, floor[0] - 1, -1), limit, fits)
+        if len(items) == limit:
+            return items, _cursor(last, items[-1].id)
+        if last == floor[0]:
+            return items, _cursor(*floor)
+        placed = [(position, self.detached(item)) for position, item in in_state.items() if item is not None]
         return await self._merged(placed, floor, before, limit, wanted, fits)
+
+    def _from_memory(
+        self, in_state: Mapping[int, T | None], positions: range, limit: int, fits: Callable[[T], bool]
+    ) -> tuple[list[T], int]:
+        """Those that fit, up to `limit` or a position that is not in memory; and the last position that was."""
+        rows, items = self.read_ahead(), list[T]()
+        for position in positions:
+            if len(items) == limit or not (position in rows or position in in_state):
+                return items, position + 1
+            item = in_state[position] if position in in_state else self.opened(rows[position])
+            if item is not None and fits(item):
+                items.append(item)
+        return items, positions.stop + 1
 
     async def _merged(
         self,
@@ -133,6 +153,7 @@ def bookings_of_user(replica: Replica, user_id: str) -> Listing[Booking]:
         state.booking_positions,
         booking_of,
         state.bookings.full,
+        lambda: replica.archive.newest.of(state, user_id),
     )
 
 

@@ -43,7 +43,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} gets no sound copy of a file of its archive"
-          runbook: "#the-archive"
+          runbook: "#no-member-has-a-sound-segment"
+      - alert: DeskraftSnapshotsBlocked
+        expr: deskraft_archive_blocks_snapshots == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} writes no snapshots: the last file of its archive is damaged"
+          runbook: "#no-member-has-a-sound-segment"
       - alert: DeskraftDiskFullSoon
         expr: predict_linear(deskraft_disk_free_bytes[6h], 7 * 86400) < deskraft_disk_reserve_bytes
         for: 1h

@@ -42,6 +42,7 @@ tests:
       - {series: 'deskraft_no_room{job="deskraft", instance="n1"}', values: "1x400"}
       - {series: 'deskraft_disk_low{job="deskraft", instance="n1"}', values: "1x400"}
       - {series: 'deskraft_archive_damaged_segments{job="deskraft", instance="n1"}', values: "1x400"}
+      - {series: 'deskraft_archive_blocks_snapshots{job="deskraft", instance="n1"}', values: "1x400"}
       - {series: 'deskraft_clock_skew_seconds{job="deskraft", instance="n1"}', values: "-3x400"}
       - {series: 'deskraft_commit_index{job="deskraft", instance="n1"}', values: "0+100x400"}
       - {series: 'deskraft_applied_index{job="deskraft", instance="n1"}', values: "0x400"}
@@ -66,6 +67,7 @@ tests:
           - {labels: '{alertname="DeskraftNoRoom"}', value: 1}
           - {labels: '{alertname="DeskraftDiskLow"}', value: 1}
           - {labels: '{alertname="DeskraftArchiveDamaged"}', value: 1}
+          - {labels: '{alertname="DeskraftSnapshotsBlocked"}', value: 1}
           - {labels: '{alertname="DeskraftClockOff"}', value: 1}
           - {labels: '{alertname="DeskraftLagsBehind"}', value: 1}
           - {labels: '{alertname="DeskraftLeaderChangesOften"}', value: 1}

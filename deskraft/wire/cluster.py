@@ -183,7 +183,7 @@ class DiagnosisView(Struct, frozen=True):
     the lines of the secret file, the one that signs first; the names reveal nothing about the secrets. `backup_keys` counts who can open
     backups. Backups are made every `backup_every_minutes`; 0: no schedule. `last_backup_at` is when the newest was made that this node
     sees, `backup_trouble` why its own last attempt failed. `stalls`: how often the process stalled for more than 0.2 s in the last five
-    minutes. `bookings`: how many it holds in memory.
+    minutes. `bookings`: how many it holds in memory. The fields `archive_…` are the metrics of the same names.
     """
 
     node_id: str
@@ -206,6 +206,10 @@ class DiagnosisView(Struct, frozen=True):
     backup_trouble: str = ""
     stalls: int = 0
     bookings: int = 0
+    archive_rows: int = 0
+    archive_indexed_rows: int = 0
+    archive_damaged_segments: int = 0
+    archive_blocks_snapshots: bool = False
 
 
 class SightingView(Struct, frozen=True):

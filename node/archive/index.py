@@ -20,13 +20,14 @@ from typing import TYPE_CHECKING, Any
 from msgspec import json, msgpack
 
 from deskraft.node.archive import columns, segments
+from deskraft.node.archive.pacing import paced
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, decode_facts, decode_personal
 from deskraft.statemachine.records import CELLS_PER_DAY, ERASED
 
 if TYPE_CHECKING:
     from deskraft.node.archive.wanted import Wanted
 
-FORMAT = 2
+FORMAT = 3
 PERIOD_CELLS = 8 * CELLS_PER_DAY  # of one row of `taken`
 CACHE_KIB = 32 << 10  # while it is written
 _PERIOD_BYTES = PERIOD_CELLS // 8
@@ -103,12 +104,12 @@ class Index:
 
     # Writing.
 
-    def add(self, view: ArchiveView, first: int, rows: list[Row], *, check: bool = False) -> None:
+    def add(self, first: int, rows: list[Row], *, check: bool = False) -> None:
         """Enter redacted rows of a segment, from number `first` on. Readers see them after `commit`. `check`: only see that they are there."""
         ids, owned, days = [], [], set()
         taken: dict[tuple[str, int], dict[str, int]] = defaultdict(lambda: defaultdict(int))
-        base = segments.block_start(view, first)
-        for number, row in enumerate(rows, first):
+        base = segments.block_start(first)
+        for number, row in enumerate(paced(rows), first):
             facts = decode_facts(row.facts)
             space_id, start, cells = facts.space_id, facts.start_cell, facts.end_cell - facts.start_cell
             ids.append((id_key(facts.id), number))
@@ -145,7 +146,7 @@ class Index:
             "INSERT INTO batches VALUES (NULL, ?, ?, ?, ?, ?)",
             (
                 (batch.space_id, batch.starts[-1], batch.starts[0], segment, columns.pack(batch))
-                for batch in columns.batches_of((decode_facts(row.facts), row.owner) for row in rows)
+                for batch in columns.batches_of((decode_facts(row.facts), row.owner) for row in paced(rows))
             ),
         )
 
@@ -176,7 +177,7 @@ class Index:
             ):
                 raise sqlite3.DatabaseError("taken cells are missing")
             return
-        for seat_id, bits in more.items():
+        for seat_id, bits in paced(more.items()):
             seats[seat_id] = (bits | int.from_bytes(seats.get(seat_id, b""), "little")).to_bytes(
                 _PERIOD_BYTES, "little"
             )
@@ -294,7 +295,7 @@ class Index:
         erased = frozenset(map(columns.person_key, redaction.users))
         return [each.redacted(erased, redaction.cutoffs.get(each.space_id, 0)) for each in found]
 
-    def taken(self, space_id: str, seat_ids: Iterable[str], first_cell: int, end_cell: int) -> dict[str, int]:
+    def taken(self, space_id: str, seat_ids: list[str], first_cell: int, end_cell: int) -> dict[str, int]:
         """By seat, the taken cells of `[first_cell, end_cell)`; bit 0 is the first."""
         first, last = first_cell // PERIOD_CELLS, (end_cell - 1) // PERIOD_CELLS
         with self._lock:
@@ -304,17 +305,20 @@ class Index:
                     (space_id, first, last),
                 )
             )
-        periods = [_seats(found[period]) if period in found else {} for period in range(first, last + 1)]
+        periods = [
+            _seats(found[period]) if period in found else {} for period in paced(range(first, last + 1))
+        ]
         empty, mask, shift = (
             bytes(_PERIOD_BYTES),
             (1 << (end_cell - first_cell)) - 1,
             first_cell % PERIOD_CELLS,
         )
+        # Popped, because freeing all of it in one go would hold the interpreter lock for milliseconds.
         return {
-            seat_id: int.from_bytes(b"".join([seats.get(seat_id, empty) for seats in periods]), "little")
+            seat_id: int.from_bytes(b"".join([seats.pop(seat_id, empty) for seats in periods]), "little")
             >> shift
             & mask
-            for seat_id in seat_ids
+            for seat_id in paced(seat_ids)
         }
 
 

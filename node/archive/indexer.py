@@ -72,6 +72,8 @@ class Indexer:
             self._prove(index, view)
         if index.rows < view.rows:
             self._extend(index, view)
+            if index.rows < view.rows:
+                log.info("%s has %d of %d rows", INDEX_NAME, index.rows, view.rows)
         self.rows = index.rows if self._proved else view.rows
         self.redactions = index.redactions
 
@@ -97,7 +99,7 @@ class Indexer:
                     index.add_batches(
                         segment, rows if done == span.start else self._rows_from(view, span.start)
                     )
-                index.add(view, done, rows)
+                index.add(done, rows)
                 done, rolling_hash = span.stop, view.hashes[segment + 1]
         except (StorageError, OSError):
             index.commit(done, rolling_hash, min(index.redactions, view.redaction.serial))
@@ -119,7 +121,7 @@ class Indexer:
         if index is None or index.rows < view.rows or index.redactions > view.redaction.serial:
             return
         try:
-            index.add(view, view.span(segment).start, segments.load(self._disk, view, segment), check=True)
+            index.add(view.span(segment).start, segments.load(self._disk, view, segment), check=True)
         except sqlite3.Error as error:
             if not self._stopping:
                 log.warning("%s is damaged: %s", INDEX_NAME, error)

@@ -15,6 +15,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from deskraft.node.archive import segments
+from deskraft.node.archive.pacing import run_paced
 from deskraft.node.archive.segments import DamagedSegmentError
 from deskraft.node.archive.transfer import POLL_SECONDS, SegmentFetcher, SegmentSender, Send
 from deskraft.node.raft.core import Core
@@ -27,6 +28,7 @@ from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 PATROL_SECONDS = 60.0  # between the checks of two segments
 RETRY_SECONDS = 1.0  # after no member could give a segment; doubled each time
 MAX_RETRY_SECONDS = 60.0
+ALARM_RETRY_SECONDS = 16.0  # from then on each failed attempt that blocks snapshots is an alarm
 ROW_BYTES = 250  # to judge whether rows fit on the disk
 
 Outcome = Generator[Work, Any, bool]
@@ -79,6 +81,16 @@ class ArchiveKeeper:
     def stored(self) -> int:
         """How many rows are durable."""
         return self._files.rows
+
+    @property
+    def missing_rows(self) -> int:
+        """How many are still to be fetched for a leader's snapshot."""
+        return max(0, self._goal.rows - self.stored)
+
+    @property
+    def blocks_snapshots(self) -> bool:
+        """Whether rows wait that belong in a damaged file."""
+        return self._core().state.archive.mark.rows > self.stored and segment_of(self.stored) in self.damaged
 
     def tick(self, forgotten_ms: int) -> None:
         """Start what is due. Called in each turn, with the time through which the disk has forgotten."""
@@ -157,7 +169,8 @@ class ArchiveKeeper:
             )
             segments.write(self._disk, segment, data)
 
-        yield from self._alone(task)
+        is_paced = self.fetcher.sender_is_busy if fetched else bool(view.pending)
+        yield from self._alone(partial(run_paced, task, lambda: is_paced))
         if view.span(segment).stop > self.stored:
             self._files = view.stored_through(segment)
         if self.damaged.pop(segment, None):
@@ -209,7 +222,8 @@ class ArchiveKeeper:
                 self.report(DamagedSegmentError(segment, "is missing"))
         self._patrolled = (self._patrolled - 1) % len(view.segments)
         try:
-            is_redacted = yield OnThread(partial(segments.is_redacted, self._disk, view, self._patrolled))
+            check = partial(segments.is_redacted, self._disk, view, self._patrolled)
+            is_redacted = yield OnThread(partial(run_paced, check))
             if is_forgotten and not is_redacted and not self._room.low:
                 yield from self._turn()
                 yield from self._alone(
@@ -227,6 +241,11 @@ class ArchiveKeeper:
     def _fetch_missing(self) -> Sequence:
         for segment in sorted(self.damaged, reverse=True):
             yield from self._fetch(self._files, segment)
+        if self.blocks_snapshots and self._retry_seconds >= ALARM_RETRY_SECONDS:
+            self._host.alarm(
+                f"{self.obstacle()}, and no member gives a sound copy. No snapshot is written, so the journal grows: "
+                "see docs/operating/operations.md#no-member-has-a-sound-segment"
+            )
         while self.stored < self._goal.rows:
             segment = segment_of(self.stored)
             if not (yield from self._fetch(self._goal, segment)):

@@ -16,11 +16,13 @@ from typing import TYPE_CHECKING, TypeVar
 
 from deskraft.node.archive import segments
 from deskraft.node.archive.columns import Batch
+from deskraft.node.archive.newest import NEWEST_ROWS, NewestRows
+from deskraft.node.archive.pacing import run_paced
 from deskraft.node.archive.segments import DamagedSegmentError
 from deskraft.node.archive.turns import Turns
 from deskraft.node.archive.wanted import ANY_TIME as ANY_TIME
 from deskraft.node.archive.wanted import Wanted as Wanted
-from deskraft.node.errors import StorageError, UnavailableError
+from deskraft.node.errors import ArchiveUnavailableError, StorageError, UnavailableError
 from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts, segment_of
 from deskraft.statemachine.records import Booking
@@ -32,12 +34,14 @@ if TYPE_CHECKING:
 
 READ_THREADS = 2
 MAX_CACHED_ROWS = 16_384
-BLOCKS_A_TURN = 32
+BLOCKS_A_TURN = 64
 BATCHES_A_TURN = 32
 SCANNED_A_TURN = 512
 WAIT_SECONDS = 2.0  # for the index to catch up
 WAIT_ROWS = 100_000  # further behind, waiting is of no use
 POLL_SECONDS = 1.0
+READ_AHEAD_PAUSE_SECONDS = 0.02  # between two users
+BUSY_ENTRIES_PER_SECOND = 10  # from then on indexing is paced
 REDACT_EVERY_MS = 10 * 60_000  # at most: it rewrites the index
 CHECK_EVERY_MS = 10 * 60_000  # the index is compared with one segment
 
@@ -58,6 +62,9 @@ class ArchiveReader:
         self._step: asyncio.Task[None] | None = None
         self._turns = Turns()
         self._cached: dict[int, Row] = {}  # by number; redacted after they are taken from here
+        self._files = segments.BlockReader(disk)
+        self.newest = NewestRows()
+        self._is_busy = False  # the log
         self._closed = False
         self.trouble = ""  # why the last step of indexing failed
 
@@ -78,14 +85,14 @@ class ArchiveReader:
         return not serial or self._indexer.redactions >= serial
 
     async def keep_up(self, state: Callable[[], State], now_ms: Callable[[], int]) -> None:
-        """Index, redact and check in the background, until cancelled."""
+        """Index, redact, check and read ahead in the background, until cancelled."""
         redact_at_ms, checked = 0, now_ms() // CHECK_EVERY_MS
         while True:
             if state().archive.mark.rows:
                 view = state().archive.view()
                 redact = not self.has_redacted(state()) and now_ms() >= redact_at_ms
                 if redact or not self._indexer.covers(view):
-                    await asyncio.shield(self._advance(view, redact))
+                    await self._watch_load(self._advance(view, redact), state)
                     if redact and self._indexer.redactions >= view.redaction.serial:
                         self._cached = {}
                         redact_at_ms = min(now_ms(), state().archive.mark.redacted_at_ms) + REDACT_EVERY_MS
@@ -94,11 +101,38 @@ class ArchiveReader:
                 elif checked != (period := now_ms() // CHECK_EVERY_MS):
                     checked = period
                     await self._check(view, period % len(view.segments))
+                if self._indexer.covers(view) and await self.read_ahead(state()):
+                    await asyncio.sleep(READ_AHEAD_PAUSE_SECONDS)
+                    continue
             await asyncio.sleep(POLL_SECONDS)
+
+    async def _watch_load(self, step: asyncio.Task[None], state: Callable[[], State]) -> None:
+        """Wait for a step of indexing, and pace it while the log is busy."""
+        while True:
+            before = state().index
+            await asyncio.wait([step], timeout=POLL_SECONDS)
+            if step.done():
+                return step.result()
+            self._is_busy = state().index - before >= BUSY_ENTRIES_PER_SECOND * POLL_SECONDS
+
+    async def read_ahead(self, state: State) -> bool:
+        """Fill `newest` for one user. False when nobody waits, or it has failed."""
+        user_id = self.newest.next_user(state)
+        if user_id is None:
+            return False
+        view, archived = state.archive.view(), state.booking_positions.archived(user_id)
+        positions = range(archived + len(state.user_bookings(user_id)))
+        try:
+            found = await self.owned(view, user_id, Wanted(), positions, NEWEST_ROWS, lambda row: row)
+        except UnavailableError as error:
+            log.debug("not read ahead: %s", error)  # damage has been reported
+            return False
+        self.newest.keep(user_id, archived, found)
+        return True
 
     async def _check(self, view: ArchiveView, segment: int) -> None:
         try:
-            await self._on(self._writer, partial(self._indexer.check, view, segment))
+            await self._on(self._writer, partial(run_paced, partial(self._indexer.check, view, segment)))
         except UnavailableError as error:
             log.warning("%s", error)
 
@@ -107,7 +141,10 @@ class ArchiveReader:
 
         async def step(indexer: Indexer) -> None:
             try:
-                await self._on(self._writer, lambda: indexer.step(view, redact))
+                await self._on(
+                    self._writer,
+                    lambda: run_paced(partial(indexer.step, view, redact), lambda: self._is_busy),
+                )
                 self.trouble = ""
             except UnavailableError as error:
                 if str(error) != self.trouble:
@@ -127,7 +164,7 @@ class ArchiveReader:
             if isinstance(error, DamagedSegmentError):
                 self._report(error)
             why = error.strerror if isinstance(error, OSError) else error
-            raise UnavailableError(f"this node cannot read its archive now: {why}") from None
+            raise ArchiveUnavailableError(f"this node cannot read its archive now: {why}") from None
 
     async def _read(self, task: Callable[[], T]) -> T:
         """For a request. Indexing and backups have one task at a time anyway, and must not be refused because of requests."""
@@ -138,21 +175,21 @@ class ArchiveReader:
         while not indexer.covers(view):
             step = self._advance(view, False)
             if view.rows - indexer.rows > WAIT_ROWS or time.monotonic() >= give_up_at:
-                raise UnavailableError(
+                raise ArchiveUnavailableError(
                     f"this node has indexed {indexer.rows} of the {view.rows} rows of its archive"
                 )
             await asyncio.wait([step], timeout=give_up_at - time.monotonic())
             if step.done() and self.trouble:
-                raise UnavailableError(self.trouble)
+                raise ArchiveUnavailableError(self.trouble)
         return await self._read(lambda: indexer.search(view, query))
 
     def _rows(self, view: ArchiveView, numbers: list[int]) -> list[Row]:
         if len(self._cached) >= MAX_CACHED_ROWS:
             self._cached = {}
-        cached, block = self._cached, cache(partial(segments.load_block, self._disk, view))
+        cached, block = self._cached, cache(partial(self._files.block, view))
         for number in numbers:
             if number not in cached:
-                first = segments.block_start(view, number)
+                first = segments.block_start(number)
                 cached[number] = block(first)[number - first]
         return view.redaction.applied([cached[number] for number in numbers])
 
@@ -235,7 +272,9 @@ class ArchiveReader:
         """By seat, the cells that archived bookings took; bit 0 is `first_cell`. May include bookings that settled after the view."""
         if not view.rows:
             return dict.fromkeys(seat_ids, 0)
-        return await self._search(view, lambda index: index.taken(space_id, seat_ids, first_cell, end_cell))
+        return await self._search(
+            view, lambda index: run_paced(partial(index.taken, space_id, seat_ids, first_cell, end_cell))
+        )
 
     async def segment(self, view: ArchiveView, segment: int) -> bytes:
         """A checked and redacted file, for a backup."""
@@ -247,7 +286,7 @@ class ArchiveReader:
         if self._step is not None and not self._closed:
             self._indexer.stop()
             closed = self._writer.submit(self._indexer.close)
-        self._closed = True
+        self._closed, self._is_busy = True, False
         self._writer.shutdown(wait=False)
         self._readers.shutdown(wait=False)
         return closed

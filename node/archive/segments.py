@@ -1,6 +1,6 @@
 """The files of the archive. Everything here blocks.
 
-    archive-<segment>.arc: "DKRARCH1" | number of blocks u32 | offset u32 of each block and of the end | blocks
+    archive-<segment>.arc: "DKRARCH2" | number of blocks u32 | offset u32 of each block and of the end | blocks
     block: CRC-32 u32 | zlib of a msgpack array of up to BLOCK_ROWS rows
 
 The CRC is seeded with the rolling hash before the segment and the block's number, so a block that is read by itself is known to belong there.
@@ -13,17 +13,21 @@ import errno
 import struct
 import zlib
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import accumulate, groupby, pairwise
 
 from msgspec import msgpack
 
+from deskraft.node.archive.pacing import paced
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.archive.rows import ArchiveView, Row, chained, segment_of
+from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 
-MAGIC = b"DKRARCH1"
-BLOCK_ROWS = 16  # what is read and inflated for one row
+MAGIC = b"DKRARCH2"
+BLOCK_ROWS = 8  # what is read and inflated for one row
 MAX_BLOCK_BYTES = 4 << 20  # a damaged offset must not allocate gigabytes
+MAX_KEPT_TABLES = 1_024  # of offsets, 8 KiB each
 _HEAD_BYTES = len(MAGIC) + 4
 _PREFIX, _SUFFIX, _PART = "archive-", ".arc", "archive.part"
 # The last two are how file systems report a bad checksum and a damaged inode.
@@ -49,10 +53,16 @@ def _crc(view: ArchiveView, segment: int, block: int, body: bytes) -> bytes:
     return zlib.crc32(body, zlib.crc32(view.hashes[segment], block)).to_bytes(4, "little")
 
 
+def _deflate(data: bytes) -> bytes:
+    """With fixed Huffman codes: a sixth larger, and read in half the time."""
+    deflater = zlib.compressobj(1, memLevel=5, strategy=zlib.Z_FIXED)
+    return deflater.compress(data) + deflater.flush()
+
+
 def pack(view: ArchiveView, segment: int, rows: list[Row]) -> bytes:
     """The content of a file."""
     bodies = (
-        zlib.compress(msgpack.encode(rows[at : at + BLOCK_ROWS]), 1) for at in range(0, len(rows), BLOCK_ROWS)
+        _deflate(msgpack.encode(rows[at : at + BLOCK_ROWS])) for at in paced(range(0, len(rows), BLOCK_ROWS))
     )
     blocks = [_crc(view, segment, number, body) + body for number, body in enumerate(bodies)]
     offsets = accumulate(map(len, blocks), initial=_HEAD_BYTES + 4 * (len(blocks) + 1))
@@ -73,8 +83,9 @@ def unpack(view: ArchiveView, segment: int, data: bytes) -> list[Row]:
     blocks = int.from_bytes(data[len(MAGIC) : _HEAD_BYTES], "little")
     if not data.startswith(MAGIC) or len(data) < _HEAD_BYTES + 4 * (blocks + 1):
         raise DamagedSegmentError(segment, "is damaged: it does not begin like a segment")
+    offsets = struct.unpack_from(f"<{blocks + 1}I", data, _HEAD_BYTES)
     rows: list[Row] = []
-    for block, (first, end) in enumerate(pairwise(struct.unpack_from(f"<{blocks + 1}I", data, _HEAD_BYTES))):
+    for block, (first, end) in enumerate(pairwise(paced(offsets))):
         rows += _unpack_block(view, segment, block, data[first:end])
     return rows
 
@@ -87,7 +98,7 @@ def proved(view: ArchiveView, segment: int, found: list[Row]) -> list[Row]:
     if len(found) < stored:
         raise DamagedSegmentError(segment, f"is an older copy: it has {len(found)} of {stored} rows")
     rows = [*found[:stored], *pending]
-    if chained(view.hashes[segment], rows) != view.hashes[segment + 1]:
+    if chained(view.hashes[segment], paced(rows)) != view.hashes[segment + 1]:
         raise DamagedSegmentError(segment, "has other rows than the cluster has archived")
     return view.redaction.applied(rows)
 
@@ -127,9 +138,9 @@ def contents(disk: Disk, view: ArchiveView) -> Iterator[bytes]:
     return (content(disk, view, segment) for segment in view.segments)
 
 
-def block_start(view: ArchiveView, row_number: int) -> int:
+def block_start(row_number: int) -> int:
     """The number of the first row in a row's block."""
-    return row_number - (row_number - view.span(segment_of(row_number)).start) % BLOCK_ROWS
+    return row_number - row_number % ARCHIVE_SEGMENT_ROWS % BLOCK_ROWS
 
 
 def load_block(disk: Disk, view: ArchiveView, first: int, count: int = 1) -> list[Row]:
@@ -168,6 +179,36 @@ def _read_blocks(disk: Disk, view: ArchiveView, segment: int, block: int, count:
     except (DamagedSegmentError, struct.error):
         return []
     return rows
+
+
+class BlockReader:
+    """Reads scattered blocks with one read each, on any thread. It keeps the files' offsets: with stale ones a block fails its CRC."""
+
+    def __init__(self, disk: Disk) -> None:
+        self._disk = disk
+        self._tables: dict[int, bytes] = {}  # by segment
+
+    def block(self, view: ArchiveView, first: int) -> list[Row]:
+        """As `load_block`."""
+        if first + BLOCK_ROWS <= view.stored:
+            segment, within = divmod(first, ARCHIVE_SEGMENT_ROWS)
+            block = within // BLOCK_ROWS
+            with suppress(DamagedSegmentError, struct.error):
+                start, end = struct.unpack_from(
+                    "<2I", self._tables.get(segment) or self._table(segment), 4 * block
+                )
+                data = read(self._disk, segment, start, min(abs(end - start), MAX_BLOCK_BYTES))
+                if len(rows := _unpack_block(view, segment, block, data)) == BLOCK_ROWS:
+                    return rows
+            self._tables.pop(segment, None)  # the file was replaced, or is damaged
+        return load_block(self._disk, view, first)
+
+    def _table(self, segment: int) -> bytes:
+        if len(self._tables) >= MAX_KEPT_TABLES:
+            self._tables.clear()
+        table = read(self._disk, segment, _HEAD_BYTES, 4 * (ARCHIVE_SEGMENT_ROWS // BLOCK_ROWS + 2))
+        self._tables[segment] = table
+        return table
 
 
 def write(disk: Disk, segment: int, data: bytes) -> None:

@@ -23,9 +23,10 @@ ROUND_TRIP_SECONDS = 0.25  # aimed at: longer chunks would hold up heartbeats
 ASK_AGAIN_SECONDS = 1.0
 ATTEMPTS = 3  # without an answer; then another member is asked
 POLL_SECONDS = 0.01
-BUSY_BYTES_PER_SECOND = 8_000_000
+BUSY_BYTES_PER_SECOND = 4_000_000
 BUSY_CHUNK_BYTES = 64 << 10
 BUSY_ENTRIES = 2  # applied since the last segment was asked for
+STILL_BUSY_ENTRIES = 6  # the same after a paced segment, which takes longer
 
 Send = Callable[[str, Message], None]
 
@@ -54,7 +55,8 @@ class SegmentSender:
                 self._loading.add(peer_id)
                 self._run(self._answer_later(peer_id, want))
         elif peer_id not in self._loading:
-            self._is_busy, self._index = index - self._index >= BUSY_ENTRIES, index
+            least = STILL_BUSY_ENTRIES if self._is_busy else BUSY_ENTRIES
+            self._is_busy, self._index = index - self._index >= least, index
             self._loading.add(peer_id)
             self._run(self._load(peer_id, want, view))
 
@@ -106,6 +108,7 @@ class SegmentFetcher:
         self._chunk_bytes = MIN_ARCHIVE_CHUNK_BYTES
         self._asked_at = 0.0
         self._unanswered = 0
+        self.sender_is_busy = False  # it sends less than it is asked for
 
     def fetch(self, peer_id: str, segment: int) -> Generator[Work, Any, bytes]:
         """The peer's file, unchecked; empty when it has none or does not answer. What has arrived is kept for the next call."""
@@ -137,6 +140,8 @@ class SegmentFetcher:
             self._data.clear()  # another file than the one that was begun
         else:
             self._data += chunk.data
+        if len(self._data) < chunk.total_bytes:
+            self.sender_is_busy = len(chunk.data) == BUSY_CHUNK_BYTES < self._chunk_bytes
         is_fast = self._unanswered == 1 and self._monotonic() - self._asked_at < ROUND_TRIP_SECONDS
         wanted_bytes = self._chunk_bytes * 2 if is_fast else self._chunk_bytes // 2
         self._chunk_bytes = min(max(wanted_bytes, MIN_ARCHIVE_CHUNK_BYTES), MAX_ARCHIVE_CHUNK_BYTES)

@@ -13,11 +13,14 @@ from deskraft.api.booking import bookings
 from deskraft.api.core.content import KeptAnswers
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.serializers import BookingTexts, booking_view
-from deskraft.node.archive import reader, segments
+from deskraft.client._async_client import Client
+from deskraft.node.archive import newest, reader, segments
 from deskraft.node.delivery.monthly_report import report_of
+from deskraft.statemachine.archive.settling import erase_archived
 from deskraft.statemachine.commands import encode_batch
 from scripts.tools.small_limits import limited
-from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.conftest import PASSWORD, Node, expect_problem, serving
+from tests.api.fake_replica import FakeReplica
 from tests.api.test_front_desk import BOOKINGS, PLACE, booked
 
 NEVER = {"deskraft.statemachine.archive.settling.ARCHIVE_VERSION": 99}
@@ -302,3 +305,55 @@ async def test_a_token_for_one_space_reads_what_is_archived_of_it(past: Past) ->
     await past.read(f"{BOOKINGS}/{past.ids[0]}", token)
     await past.read(f"/api/v1/series/{past.series[1]}", token)
     await expect_problem(await past.node.get(f"{BOOKINGS}/{past.ids[10]}", token), 403, "not-in-scope")
+
+
+async def read_ahead(past: Past) -> None:
+    past.settle()
+    replica = past.node.replica
+    while await replica.archive.read_ahead(replica.state):
+        pass
+
+
+async def test_the_first_page_is_read_ahead(past: Past, monkeypatch: pytest.MonkeyPatch) -> None:
+    before = await past.pages("/history?limit=4")
+    await read_ahead(past)
+    monkeypatch.delattr(reader.ArchiveReader, "owned")
+    assert await past.pages("/history?limit=4") == before
+
+
+async def test_what_is_read_ahead_is_limited_redacted_and_dropped(
+    past: Past, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(newest, "MAX_USER_BYTES", 1_000)
+    await read_ahead(past)
+    state, kept = past.node.replica.state, past.node.replica.archive.newest
+    alice, bob = (state.accounts.users_by_login[each] for each in ("alice", "bob"))
+    assert 0 < len(kept.of(state, alice)) < state.booking_positions.archived(alice)
+    erase_archived(state, alice)
+    assert not kept.of(state, alice) and kept.of(state, bob)
+    monkeypatch.setattr(newest, "MAX_READ_AHEAD_SESSIONS", 1)
+    await past.node.user("carol")
+    await read_ahead(past)
+    assert not kept.of(state, bob)
+
+
+async def test_a_member_that_is_indexing_sends_clients_elsewhere(
+    past: Past, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    past.settle()
+    ids = [each["id"] for each in await past.pages("/history?limit=50")]
+    monkeypatch.setattr(reader, "WAIT_ROWS", 0)
+    async with (
+        serving(FakeReplica(), 30.0) as new,
+        Client([str(past.node.client.make_url(""))]) as first,
+    ):
+        await first.login("alice", PASSWORD)
+        new.replica.state = past.node.replica.state
+        new.replica.set_clock("2026-12-21T12:00:00+03:00")
+        monkeypatch.setattr(new.replica.archive._indexer, "step", lambda *_: None)
+        answer = await new.get("/history", past.alice)
+        assert "has indexed 0 of the 14" in (await expect_problem(answer, 503, "unavailable"))["detail"]
+        assert answer.headers["Connection"] == "close"
+        urls = [str(each.client.make_url("")) for each in (new, past.node)]
+        async with Client(urls, session=first.session) as client:
+            assert [each.id async for each in client.history()] == ids

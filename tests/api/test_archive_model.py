@@ -171,6 +171,8 @@ class Pair:
         for _ in range(1 + turn.steps):
             replica.state.apply(replica.state.index + 1, encode_batch(replica.now_ms(), []))
             replica.receipts.note(replica.state.index, replica.state.digest)
+            with patch("deskraft.node.archive.reader.NEWEST_ROWS", 3):
+                await replica.archive.read_ahead(replica.state)  # of one user: others' rows get out of date
         if turn.then != "nothing":
             replica.store_archive()
         if turn.then == "restart":

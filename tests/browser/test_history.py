@@ -146,3 +146,24 @@ async def test_the_calendars_address_is_served_until_it_is_revoked(
     await page.get_by_role("dialog").get_by_role("button", name="Delete address").click()
     await expect(page.locator("[data-calendar]")).to_have_count(1)
     assert [(await node.get(urlsplit(each).path)).status for each in (second, of_seat)] == [404, 200]
+
+
+async def test_a_node_that_is_indexing_does_not_fail_the_history(
+    node: Node, open_page: OpenPage, alice: str
+) -> None:
+    """Behind one address, as with a load balancer: the first attempt gets 503."""
+    booking = await booked(node, alice, "A1", MONDAY, 10)
+    page = await own_screen(node, open_page, "history")
+    shown = page.locator(f'[data-booking="{booking["id"]}"]')
+    await expect(shown).to_be_visible()
+    problem = {"type": "urn:deskraft:problem:unavailable", "title": "Unavailable", "status": 503}
+    refused = asyncio.Event()
+    await page.route(
+        lambda url: "limit=25" in url,
+        lambda route: route.continue_() if refused.is_set() else route.fulfill(status=503, json=problem),
+    )
+    async with page.expect_response(lambda answer: answer.status == 503):
+        await page.reload(wait_until="commit")
+    refused.set()
+    await expect(shown).to_be_visible()
+    await page.unroute_all(behavior="ignoreErrors")

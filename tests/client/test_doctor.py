@@ -74,6 +74,13 @@ def test_nothing_is_found_where_nothing_is() -> None:
         ({"secrets": ["bb"]}, "fault", "secret", "n1 has aa; n2 has bb"),
         ({"bookings": 2_000_000}, "warning", "memory", "2000000 bookings call for 5512"),
         ({"stalls": 40}, "warning", "speed", "40 times in five minutes"),
+        ({"archive_rows": 900_000, "archive_indexed_rows": 7}, "warning", "archive", "7 of 900000"),
+        (
+            {"archive_damaged_segments": 1, "archive_blocks_snapshots": True},
+            "fault",
+            "archive",
+            "no snapshot",
+        ),
         ({"backup_keys": 0}, "warning", "secret", "cannot make backups"),
         ({"backup_trouble": "No such file"}, "fault", "backup", "failed: No such file"),
         ({"backup_every_minutes": 60}, "warning", "backup", "no backup has been made yet"),

@@ -142,7 +142,7 @@ def test_nothing_is_fetched_until_there_is_room() -> None:
     member.disk.full = True
     member.keeper.want(peer.archive.view(), "peer")
     member.wait()
-    assert not member.received
+    assert (member.received, member.keeper.missing_rows) == ([], 6)
     member.disk.full = False
     member.wait()
     assert member.disk.image() == peer.disk.image()
@@ -198,6 +198,8 @@ def test_a_damaged_last_file_holds_up_snapshots_until_it_is_repaired() -> None:
     member.archive.append(row, decode_facts(row.facts))
     member.disk.remove(LAST)
     assert (member.store().keeper.stored, member.keeper.obstacle()) == (6, f"{LAST} is missing")
+    member.wait()
+    assert member.keeper.blocks_snapshots and "No snapshot is written" in member.lines[-1]
     member.peers["peer"] = Member()  # which has these rows in memory only
     member.wait()
     assert (member.keeper.obstacle(), member.store().keeper.stored) == ("", 7)

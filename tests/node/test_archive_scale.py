@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
+import os
 import sqlite3
 from array import array
 from contextlib import closing, suppress
+from itertools import count
+from unittest.mock import Mock
 
 import pytest
 
-from deskraft.node.archive import columns, segments, transfer
+from deskraft.node.archive import columns, pacing, reader, segments, transfer
 from deskraft.node.archive.indexer import INDEX_NAME, Indexer
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.messages import ArchiveChunk, ArchiveWant, Message
 from deskraft.node.sequences import Pause, Sequence
-from deskraft.node.storage.disk import RealDisk
+from deskraft.node.storage.disk import WRITEBACK_BYTES, RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction
 from tests.node.test_archive import archive, disk
 
@@ -87,3 +91,60 @@ def test_only_a_busy_member_limits_its_rate(disk: RealDisk) -> None:
             sender.on_want("n2", ArchiveWant(0, len(got), 1 << 20), view, index)
         assert got == data
         assert sum(pauses) == pytest.approx(seconds, rel=0.05)
+
+
+@pytest.mark.parametrize("most", [transfer.BUSY_CHUNK_BYTES, transfer.MAX_ARCHIVE_CHUNK_BYTES])
+def test_a_receiver_notices_a_busy_sender(most: int) -> None:
+    data, send = bytes(1 << 20), Mock()
+    fetcher = transfer.SegmentFetcher(send, lambda: 0.0)
+    for _ in fetcher.fetch("n1", 0):
+        want = send.call_args.args[1]
+        piece = data[want.offset_bytes :][: min(most, want.size_bytes)]
+        fetcher.on_chunk("n1", ArchiveChunk(0, want.offset_bytes, len(data), 0, piece))
+    assert fetcher.sender_is_busy == (most == transfer.BUSY_CHUNK_BYTES)
+
+
+@pytest.mark.parametrize("entries", [0, 100])
+async def test_indexing_rests_only_under_load(
+    disk: RealDisk, monkeypatch: pytest.MonkeyPatch, entries: int
+) -> None:
+    monkeypatch.setattr(pacing, "FEW_ITEMS", 0)
+    monkeypatch.setattr(pacing, "SLICE_SECONDS", 0)
+    monkeypatch.setattr(pacing, "sleep", rest := Mock())
+    monkeypatch.setattr(reader, "POLL_SECONDS", 0.001)
+    view, samples, sampled = archive(disk), count(), asyncio.Event()
+
+    def state() -> Mock:
+        if number := next(samples):
+            sampled.set()
+        return Mock(index=number * entries)
+
+    async def step() -> None:
+        await sampled.wait()
+        await indexed._advance(view, False)
+
+    with closing(reader.ArchiveReader(disk, disk.path, Mock())) as indexed:
+        await indexed._watch_load(asyncio.create_task(step()), state)
+        assert (indexed.indexed_rows, rest.called) == (view.rows, bool(entries))
+
+
+def test_a_large_file_goes_to_the_disk_before_its_sync(
+    disk: RealDisk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(os, "posix_fadvise", advise := Mock())
+    with closing(disk.create("large")) as file:
+        for at in range(0, 2 * WRITEBACK_BYTES, 50_000):
+            file.write(bytes(50_000), at)
+    assert [call.args[1:3] for call in advise.call_args_list] == [
+        (0, WRITEBACK_BYTES),
+        (WRITEBACK_BYTES,) * 2,
+    ]
+
+
+def test_a_block_takes_one_read_and_survives_a_rewritten_file(disk: RealDisk) -> None:
+    view, counted = archive(disk), Mock(wraps=disk)
+    blocks = segments.BlockReader(counted)
+    assert blocks.block(view, 0) == blocks.block(view, 0) == segments.load(disk, view, 0)[:3]
+    assert counted.read.call_count == 3  # one for the offsets
+    segments.redact(disk, view._replace(redaction=Redaction(1, frozenset({"ann"}), {})), 0)
+    assert [row.owner for row in blocks.block(view, 0)] == ["", "bob", ""]

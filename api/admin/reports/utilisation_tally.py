@@ -25,7 +25,7 @@ from deskraft.statemachine.records import CELL_MINUTES, CELL_SECONDS, CELLS_PER_
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import SeatDays
 
-SLICE_SECONDS = 0.001  # a timer may wait for two of them
+SLICE_SECONDS = 0.0003  # a timer may wait for several
 HOURS = 24
 MAX_REMEMBERED_DAYS = 2048
 
@@ -132,7 +132,7 @@ async def tally_of(
     listed = {seat.id for seat in space.seats}
     taken, free_to_take = _Sums([]), _Sums([])
     async for seat_id in _sliced(seat_ids):
-        bits = held[seat_id] | archived.get(seat_id, 0)
+        bits = held.pop(seat_id) | archived.pop(seat_id, 0)  # megabytes, freed slice by slice
         open_bits = (
             opened & ~state.occupancy.out_cells(space.id, seat_id, start, end) if seat_id in listed else 0
         )
