@@ -49,6 +49,8 @@ async def _ask(
         status, answer = await asker.ask(
             "GET" if body is None else "POST", f"/api/v1/{path}", body, header + key
         )
+    if status == 503 and "still being written" in answer["detail"]:  # a snapshot outlasts the request
+        return await _ask(nodes, number, path, body, header)
     if status >= 300:
         raise RuntimeError(f"{path}: {status} {answer}")
     return answer
@@ -87,7 +89,7 @@ async def figures(nodes: Nodes, past: Past, seconds: float) -> AsyncIterator[Fig
         for part in (
             _pages(asker, users, past),
             _reports(asker, admin, past),
-            _snapshots(nodes, leader, admin, world),
+            _snapshots(nodes, leader, admin, world, seconds),
             _new_member(nodes, leader, admin, world, seconds),
         ):
             async for figure in part:
@@ -185,10 +187,14 @@ def _disturbance(what: str, load: PacedBookings, during: Spans, between: Spans) 
     yield Figure(f"p99 of bookings during {what}", load.phase("", during).p99_ms / usual_ms, "×", 1.3)
 
 
-async def _snapshots(nodes: Nodes, leader: int, admin: User, world: cases.World) -> AsyncIterator[Figure]:
-    during, between = [], []
+async def _snapshots(
+    nodes: Nodes, leader: int, admin: User, world: cases.World, seconds: float
+) -> AsyncIterator[Figure]:
+    """For `seconds` in all, and as long between them: a p99 needs thousands of bookings."""
+    during: Spans = []
+    between: Spans = []
     async with _booking(world, nodes.addresses) as load:
-        for _ in range(ROUNDS):
+        while len(during) < ROUNDS or sum(end - began for began, end in during) < seconds:
             began = now()
             await _ask(nodes, leader, "cluster/snapshot", {}, admin.header)
             during.append((began, now()))
@@ -246,3 +252,23 @@ async def _new_member(
     await fetches(whole)
     await until_ready(address, WAIT_SECONDS)
     yield Figure("a new member without load, until it is ready", now() - began, "s", 90)
+    async for figure in _indexing(nodes, new, world, seconds):
+        yield figure
+
+
+async def _indexing(nodes: Nodes, new: int, world: cases.World, seconds: float) -> AsyncIterator[Figure]:
+    """Bookings at the others while the new member indexes, and while it is down. No figures if it is done too soon."""
+    address = nodes.addresses[new]
+    async with _booking(world, [each for each in nodes.addresses if each != address]) as load:
+        await asyncio.sleep(1.0)  # it samples the load once a second
+        during = await _span(seconds)
+        with closing(Asker(address)) as asker:
+            seen = await _metrics(asker)
+        if seen["archive_indexed_rows"] >= seen["archive_rows"]:
+            return
+        nodes.kill(new)
+        between = await _span(seconds)
+    nodes.restart(new)
+    await until_ready(address, WAIT_SECONDS)
+    for figure in _disturbance("its indexing", load, [during], [between]):
+        yield Figure(figure.name, figure.value, figure.unit)
