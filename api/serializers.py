@@ -35,7 +35,7 @@ from deskraft.wire.spaces import (
 
 Status = Literal["confirmed", "cancelled", "completed", "released", "requested", "declined"]
 
-MAX_REMEMBERED_TEXTS = 20_000
+MAX_REMEMBERED_TEXTS = 6_000
 
 _TextKey = tuple[str, str, str, str, bool]
 

@@ -251,6 +251,7 @@ class Driver:
         self.spawn(self._carry_out(sequence))
 
     async def _carry_out(self, sequence: Sequence) -> None:
+        snapshot_index = self.pipeline.snapshot_index
         work = self.pipeline.advance(sequence)
         while work is not None:
             try:
@@ -259,6 +260,8 @@ class Driver:
                 work = self.pipeline.advance(sequence, error=error)
             else:
                 work = self.pipeline.advance(sequence, result)
+        if self.pipeline.snapshot_index != snapshot_index:
+            trim_heap()  # the log was cut
 
     async def _do(self, work: Work) -> object:
         match work:

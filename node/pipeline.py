@@ -392,7 +392,7 @@ class Pipeline:
         if (
             (core.state.born and not self.snapshot_index and entries >= FIRST_SNAPSHOT_ENTRIES)
             or entries >= self._snapshot_every_entries
-            or (entries > 1 and journal_bytes >= SNAPSHOT_JOURNAL_BYTES)
+            or (entries > 1 and (journal_bytes >= SNAPSHOT_JOURNAL_BYTES or core.log_is_over_budget()))
         ):
             self.snapshot()
         elif not self._writing and self.forgetting.is_due(core):
@@ -452,6 +452,7 @@ class Pipeline:
         if not self.log.takes(repeating):
             return  # very much is under way; soon there is less
         frozen = core.state.freeze()
+        covered_bytes = core.bytes_since_snapshot
         if forget:
             self._submit_frames(core)  # the frame repeats what they say
             last_index = journal.last_index
@@ -477,6 +478,7 @@ class Pipeline:
         yield OnThread(writer.publish)
         self.snapshot_index = index
         self.snapshots_written += 1
+        core.bytes_since_snapshot -= covered_bytes
         # A peer that is fetching a snapshot with erased data restarts with this one.
         held = self._held = set() if forget else self.sender.held_indexes(core, self._monotonic())
         if self.room.snapshot_bytes >= LARGE_SNAPSHOT_BYTES and not forget:

@@ -13,7 +13,7 @@ from collections import OrderedDict
 from collections.abc import Hashable
 from typing import NamedTuple
 
-MAX_KEPT_BYTES = 32 << 20  # of one node
+MAX_KEPT_BYTES = 12 << 20  # of one node
 TAG_BYTES = 12
 GZIP_LEVEL = 1  # of a day it leaves a twentieth; the best level leaves little less, for ten times the work
 

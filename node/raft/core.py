@@ -73,6 +73,8 @@ SUCCESSOR_SECONDS = CAMPAIGN_SECONDS[1]  # by then a campaign is won or lost
 # Kept in memory behind a snapshot, so that a short absence needs no snapshot: so many entries, and no more than that many bytes of them.
 TRIM_BEHIND_ENTRIES = 2_000
 TRIM_BEHIND_BYTES = 32 << 20
+MIN_LOG_BUDGET_BYTES = 16 << 20  # see `Core.log_budget_bytes`
+ROW_BYTES = 192  # of a booking, an outcome or an event in a snapshot, roughly
 
 
 _ROLES: tuple[Role, Role, Role] = ("follower", "candidate", "leader")  # by PySyncObj's numbers
@@ -167,6 +169,7 @@ class Core:
         self.reserves = Reserves()  # of the members' disks
         self.entries_applied = 0
         self.commands_applied = 0
+        self.bytes_since_snapshot = 0  # of applied entries
 
     def _digest_check(self) -> DigestCheck:
         return DigestCheck(
@@ -666,6 +669,7 @@ class Core:
             self.applied_index = index
             self.receipts.note(index, self.state.digest)
             self.entries_applied += 1
+            self.bytes_since_snapshot += len(command)
             if index % CHECKPOINT_EVERY == 0:
                 self.digests.reached(index, self.state.digest)
             self.consistency.applied(index)
@@ -709,9 +713,21 @@ class Core:
         self.guard.engine.acknowledge(peer_id, index + 1, reset=True, success=False)
         self.elections.sync_visible_peers()
 
+    def log_budget_bytes(self) -> int:
+        """How much applied log is worth its memory: about the size of a snapshot that would replace it (Ongaro's thesis, 5.1.2)."""
+        state = self.state
+        rows = len(state.bookings.by_id) + len(state.idempotency.outcomes) + len(state.feed)
+        return max(MIN_LOG_BUDGET_BYTES, (rows + len(state.accounts.users)) * ROW_BYTES)
+
+    def log_is_over_budget(self) -> bool:
+        """Whether a snapshot is due to free memory."""
+        size_bytes = self.bytes_since_snapshot
+        return size_bytes >= MIN_LOG_BUDGET_BYTES and size_bytes >= self.log_budget_bytes()
+
     def trim(self, index: int) -> None:
         """A durable snapshot covers everything through `index`."""
-        self.journal.trim_behind(index, TRIM_BEHIND_ENTRIES, TRIM_BEHIND_BYTES)
+        max_bytes = min(TRIM_BEHIND_BYTES, self.log_budget_bytes() // 4)
+        self.journal.trim_behind(index, TRIM_BEHIND_ENTRIES, max_bytes)
 
     def inherit(self, old: Core) -> None:
         """Take over the pending work of a core that an installed snapshot replaces."""

@@ -7,15 +7,20 @@ as it was during its longest backlog. Other C libraries lack these calls, and no
 from __future__ import annotations
 
 import asyncio
+import resource
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING
 
+from deskraft.node.runtime.timers import until_next
+
 if TYPE_CHECKING:
     from ctypes import CDLL
 
-TRIM_SECONDS = 15.0
+CHECK_SECONDS = 2.0
+TRIM_EVERY_CHECKS = 8
+GROWN_BYTES = 8 << 20  # since the last trim: the next one does not wait, as after a password's hash or a backlog
 KEPT_BYTES = 4 << 20  # at the end of the heap, for the next requests
 _M_ARENA_MAX = -8  # malloc.h
 
@@ -38,21 +43,28 @@ def trim_heap() -> None:
         libc.malloc_trim(KEPT_BYTES)
 
 
+def _touched_bytes() -> int:
+    """Memory that the process has ever begun to use, by its page faults."""
+    return resource.getrusage(resource.RUSAGE_SELF).ru_minflt * resource.getpagesize()
+
+
 @contextmanager
-def trimmed_heap(every_seconds: float = TRIM_SECONDS) -> Iterator[None]:
-    """Trim regularly on the running loop. To be entered before threads are started."""
+def trimmed_heap(every_seconds: float = CHECK_SECONDS) -> Iterator[None]:
+    """Trim regularly, and soon after growth, on the running loop. To be entered before threads are started."""
     if libc := _glibc():
         # Only the first arena can be trimmed at its end. Threads that share the interpreter lock gain little from more.
         libc.mallopt(_M_ARENA_MAX, 1)
     loop = asyncio.get_running_loop()
     timer: asyncio.TimerHandle
 
-    def trim() -> None:
+    def check(skipped: int, touched_bytes: int) -> None:
         nonlocal timer
-        trim_heap()
-        timer = loop.call_later(every_seconds, trim)
+        if skipped >= TRIM_EVERY_CHECKS or _touched_bytes() - touched_bytes >= GROWN_BYTES:
+            trim_heap()
+            skipped, touched_bytes = 0, _touched_bytes()
+        timer = loop.call_later(until_next(every_seconds), check, skipped + 1, touched_bytes)
 
-    timer = loop.call_later(every_seconds, trim)
+    timer = loop.call_later(every_seconds, check, 1, _touched_bytes())
     try:
         yield
     finally:

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from msgspec import Raw
 from msgspec.msgpack import Decoder
-from msgspec.structs import replace
+from msgspec.structs import force_setattr, replace
 
 from deskraft.statemachine.archive.store import ArchiveMark
 from deskraft.statemachine.event_log import FeedRow
@@ -331,7 +331,19 @@ def _load_event(tables: Tables, row: FeedRow) -> None:
         event = replace(event, booking=known)
     elif booking is not None:  # changed or archived since
         intern_fields(booking)
+    if event is not None and booking is not None:
+        _share_values(event)
     require(tables.feed.load((index, position, event)), "a feed out of order")
+
+
+def _share_values(event: Any) -> None:
+    """Let an event about a booking use the booking's objects for its time and actor, as it did when it was applied."""
+    booking = event.booking
+    at_ms = booking.cancelled_at_ms or booking.created_at_ms
+    if event.at_ms == at_ms:
+        force_setattr(event, "at_ms", at_ms)
+    if getattr(event, "by_user_id", None) == booking.user_id:
+        force_setattr(event, "by_user_id", booking.user_id)
 
 
 @_table("sinks", Sink, lambda tables, _: listed(tables.outbox.sinks.values()))

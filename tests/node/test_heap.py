@@ -16,7 +16,7 @@ def resident_mib():
     return int(open("/proc/self/statm").read().split()[1]) * mmap.PAGESIZE >> 20
 
 async def main():
-    with trimmed_heap(0):
+    with trimmed_heap(1e-6):
         log = [b"x" * (60_000 + number) for number in range(1_000)]
         del log[:-1]  # the newest entry keeps the heap from shrinking by itself
         before = resident_mib()
