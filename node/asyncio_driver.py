@@ -52,6 +52,8 @@ log = logging.getLogger("deskraft.member")
 TICK_SECONDS = 0.01
 # Also the time between the heartbeats of an idle leader: a quarter of the shortest election timeout.
 IDLE_TICK_SECONDS = 0.1
+# An idle follower takes a turn at each of these heartbeats, and ticks only when one is missing.
+FOLLOWER_TICK_SECONDS = 0.125
 REDIAL_AFTER_SECONDS = 3.0
 WARN_MISSING_SECONDS = 3.0
 CLOSE_SECONDS = 1.5  # for writes in progress at shutdown; none was acknowledged
@@ -121,6 +123,7 @@ class Driver:
         self._leader_seen: tuple[str | None, int] = (None, 0)
         self.leader_changes = 0
         self._idle_timer: asyncio.TimerHandle | None = None
+        self._postponed_at = 0.0  # that timer
         self._unreachable_since: dict[str, float] = {}
         self._warn_missing_at: float | None = time.monotonic() + WARN_MISSING_SECONDS
         if warning:
@@ -284,10 +287,8 @@ class Driver:
         """See `Port`; also checks for leader changes and dead links."""
         self._tend_links()
         core = self.core
-        if self._idle_timer is not None and not core.is_idle():
-            self._idle_timer.cancel()
-            self._idle_timer = None
-            self._loop.call_later(TICK_SECONDS, self._tick)
+        if self._idle_timer is not None:
+            self._reschedule(self._idle_timer, core)
         leader = (core.leader_id, core.guard.term)
         self.sightings.leader(*leader)
         if leader[0] is not None and leader != self._leader_seen:
@@ -297,6 +298,19 @@ class Driver:
         self._check_peers(core)
         self._warn_of_missing_peers(core)
         self._owner.turned(applied)
+
+    def _reschedule(self, idle_timer: asyncio.TimerHandle, core: Core) -> None:
+        """After a turn between two idle ticks: the next one is needed sooner, or later."""
+        if not core.is_idle():
+            idle_timer.cancel()
+            self._idle_timer = None
+            self._loop.call_later(TICK_SECONDS, self._tick)
+        elif (
+            not core.guard.leading and (now := time.monotonic()) > self._postponed_at + IDLE_TICK_SECONDS / 2
+        ):
+            idle_timer.cancel()
+            self._postponed_at = now
+            self._idle_timer = self._loop.call_later(FOLLOWER_TICK_SECONDS, self._tick)
 
     def _warn_of_missing_peers(self, core: Core) -> None:
         """Once, some time after the start: a cluster is not born without all of its nodes."""

@@ -11,6 +11,7 @@ from deskraft.node.asyncio_driver import Driver
 from deskraft.node.config.cluster_file import Bootstrap
 from deskraft.node.delivery.runner import OutboxHost
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
+from deskraft.node.runtime.timers import until_next
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.records.backups import SeedBackups
 from deskraft.statemachine.records.cluster_flags import BACKUPS_CHOSEN, PEER_TLS, RequirePeerTls
@@ -37,9 +38,9 @@ async def run(
             log.info("%s outcome=%s", line, outcome.code)
 
     while not driver.failed.done():
-        with suppress(TimeoutError):
-            async with asyncio.timeout(every_seconds):
-                await wake.wait()
+        timer = asyncio.get_running_loop().call_later(until_next(every_seconds), wake.set)
+        await wake.wait()
+        timer.cancel()
         wake.clear()
         if not member.is_active_leader:
             continue

@@ -79,6 +79,7 @@ class Member:
         self._asked_at: dict[int, float] = {}  # by the same token
         self._open_read = 0  # the token that who comes now may share; 0: none
         self._next_token = 0
+        self._watching = False  # for what is late: only while something waits
         self._applied_waiters: list[tuple[int, asyncio.Future[None]]] = []
         self.chores_due = asyncio.Event()
         self._read_works_at = float("-inf")
@@ -105,7 +106,6 @@ class Member:
         member._operations = AdminRequests(member._driver)
         member._driver.start()
         member._driver.spawn(member._probe())
-        member._driver.spawn(member._end_the_late())
         member._driver.spawn(member.archive.keep_up(lambda: member.state, member.now_ms))
         member._driver.spawn(
             leader_chores.run(member, member._driver, config.bootstrap, PROBE_SECONDS, member.chores_due)
@@ -171,15 +171,23 @@ class Member:
         self._futures.clear()
         self._readers.clear()
 
-    async def _end_the_late(self) -> None:
+    def _watch(self) -> None:
+        self._watching = True
+        self._loop.call_later(
+            until_next(IDLE_TICK_SECONDS), self._driver.pipeline.fail_stop, self._end_the_late
+        )
+
+    def _end_the_late(self) -> None:
         """End what has waited for too long: the core stands still, or the effect is stuck behind a disk that does not answer."""
-        while not self.failed.done():
-            await asyncio.sleep(until_next(IDLE_TICK_SECONDS))
-            now = time.monotonic()
-            for request_id in [request_id for request_id, at in self._give_up_at.items() if at <= now]:
-                self.perform(Fail(request_id, self._driver.core.requests.give_up(request_id)))
-            for token in list(self._readers):
-                self._end_late_readers(token, now)
+        self._watching = False
+        if not (self._give_up_at or self._readers) or self.failed.done():
+            return
+        self._watch()
+        now = time.monotonic()
+        for request_id in [request_id for request_id, at in self._give_up_at.items() if at <= now]:
+            self.perform(Fail(request_id, self._driver.core.requests.give_up(request_id)))
+        for token in list(self._readers):
+            self._end_late_readers(token, now)
 
     def _end_late_readers(self, token: int, now: float) -> None:
         readers = self._readers[token]
@@ -267,6 +275,8 @@ class Member:
         if not self._driver.core.execute(request_id, envelope, timeout_seconds):
             raise OverloadedError("too many commands are pending on this node")
         future: asyncio.Future[Outcome] = self._loop.create_future()
+        if not self._watching:
+            self._watch()
         self._futures[request_id] = future
         self._give_up_at[request_id] = time.monotonic() + timeout_seconds + LATE_SECONDS
         self._driver.pipeline.wake()
@@ -281,6 +291,8 @@ class Member:
         """See `Replica.read_index`."""
         self._refuse_what_cannot_be()
         if not self._open_read:
+            if not self._watching:
+                self._watch()
             self._next_token += 1
             self._open_read = self._next_token
             self._readers[self._open_read] = []

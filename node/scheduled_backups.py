@@ -24,6 +24,7 @@ from deskraft.node.config.backups import S3Config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import StorageError
 from deskraft.node.replica import UnavailableError
+from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.loading import on_daemon_thread
@@ -110,7 +111,7 @@ class ScheduledBackups:
             except Exception as error:
                 self._failed(f"this node failed: {type(error).__name__}")
                 log.exception("a scheduled backup failed: this is a defect of the program")
-            await asyncio.sleep(POLL_SECONDS)
+            await asyncio.sleep(until_next(POLL_SECONDS))
 
     async def turn(self) -> None:
         """Make a backup if one is due and this member leads."""

@@ -30,6 +30,7 @@ from deskraft.api.core.client_address import is_loopback
 from deskraft.api.core.problems import MEDIA_TYPE, Refusal
 from deskraft.api.core.responses import INDEX_HEADER, problem_answer
 from deskraft.node.replica import Replica
+from deskraft.node.runtime.timers import until_next
 from deskraft.node.runtime.uncaught_exceptions import raise_from_task
 from deskraft.node.transport.certificates import Certificate
 from deskraft.node.transport.tls_server import TlsServer
@@ -276,7 +277,7 @@ class TlsSite(web.BaseSite):
 
 async def _sweep(server: _Server) -> None:
     while True:
-        await asyncio.sleep(SWEEP_SECONDS)
+        await asyncio.sleep(until_next(SWEEP_SECONDS))
         server.sweep(asyncio.get_running_loop().time())
 
 

@@ -19,7 +19,7 @@ from typing import NoReturn
 
 from deskraft.node.runtime.timers import until_next
 
-POLL_SECONDS = 0.25
+POLL_SECONDS = 0.5
 LOOP_SECONDS = 10.0  # without a sign of the loop
 STOP_SECONDS = 9.5  # from the stop request or fatal error
 JOIN_SECONDS = 0.5  # for threads, once the node has stopped

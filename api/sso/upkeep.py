@@ -10,6 +10,7 @@ from deskraft.api.keys.upkeep import maintain_keys
 from deskraft.api.services import Services
 from deskraft.node.config.sealing import is_current, seal, unseal
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
+from deskraft.node.runtime.timers import until_next
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.records.sso import ResealSecret, SeedProviders
 from deskraft.statemachine.state import State
@@ -28,7 +29,7 @@ async def keep_up(services: Services) -> None:
             await _propose(services, SeedProviders(services.provider_seeds))
         await reseal(services)
         await maintain_keys(services)
-        await asyncio.sleep(SEED_POLL_SECONDS if is_seeding(services) else UPKEEP_SECONDS)
+        await asyncio.sleep(SEED_POLL_SECONDS if is_seeding(services) else until_next(UPKEEP_SECONDS))
 
 
 async def seeded_state(context: RequestContext) -> State:

@@ -23,6 +23,7 @@ from deskraft.node.archive.turns import Turns
 from deskraft.node.archive.wanted import ANY_TIME as ANY_TIME
 from deskraft.node.archive.wanted import Wanted as Wanted
 from deskraft.node.errors import ArchiveUnavailableError, StorageError, UnavailableError
+from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts, segment_of
 from deskraft.statemachine.records import Booking
@@ -104,7 +105,7 @@ class ArchiveReader:
                 if self._indexer.covers(view) and await self.read_ahead(state()):
                     await asyncio.sleep(READ_AHEAD_PAUSE_SECONDS)
                     continue
-            await asyncio.sleep(POLL_SECONDS)
+            await asyncio.sleep(until_next(POLL_SECONDS))
 
     async def _watch_load(self, step: asyncio.Task[None], state: Callable[[], State]) -> None:
         """Wait for a step of indexing, and pace it while the log is busy."""

@@ -123,10 +123,15 @@ class OutboxRunner:
                     self._defect = None
                     self.outbox = self._new_outbox()
                     await asyncio.sleep(BEGIN_ANEW_SECONDS)
-                delivers = self.outbox.leading and self._host.state.outbox.sinks
-                await asyncio.sleep(until_next(POLL_SECONDS if delivers else 4 * POLL_SECONDS))
+                await asyncio.sleep(until_next(self._poll_seconds()))
         finally:
             await self._let_go()
+
+    def _poll_seconds(self) -> float:
+        if self._host.state.outbox.sinks:
+            return POLL_SECONDS if self.outbox.leading else 4 * POLL_SECONDS
+        # A sink of cluster.yml misses the events before it is opened. A webhook has its place from its creation.
+        return 20 * POLL_SECONDS if self._transports.keys() <= {"webhook"} else 4 * POLL_SECONDS
 
     async def _turn(self) -> None:
         if self._defect is not None:
