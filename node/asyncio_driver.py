@@ -36,6 +36,7 @@ from deskraft.node.raft.messages import Message
 from deskraft.node.raft.program import OTHER_RULES, Program
 from deskraft.node.runtime.garbage_collector import settle
 from deskraft.node.runtime.heap import trim_heap
+from deskraft.node.runtime.keepalive import Keepalive
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.loading import Loaded, Progress, load, on_daemon_thread
 from deskraft.node.storage.snapshot_files import SnapshotHead
@@ -52,7 +53,7 @@ log = logging.getLogger("deskraft.member")
 TICK_SECONDS = 0.01
 # Also the time between the heartbeats of an idle leader: a quarter of the shortest election timeout.
 IDLE_TICK_SECONDS = 0.1
-# An idle follower takes a turn at each of these heartbeats, and ticks only when one is missing.
+# An idle follower is woken by each of these heartbeats, and ticks only when one is missing.
 FOLLOWER_TICK_SECONDS = 0.125
 REDIAL_AFTER_SECONDS = 3.0
 WARN_MISSING_SECONDS = 3.0
@@ -130,6 +131,7 @@ class Driver:
             log.warning("%s", warning)
         self.measurements = Measurements()
         self.pipeline = Pipeline(self, self._disk, opened, config.snapshot_every_entries, time.monotonic)
+        self._keepalive = Keepalive(self.pipeline)
         self.archive = ArchiveReader(self._disk, self._disk.path, self.pipeline.archive.report)
         self.sightings = ObservedEvents(node_id, lambda: self.core.now_ms())
         self.writer = JournalWriter(opened.log, self.pipeline.synced, self.pipeline.fail)
@@ -141,7 +143,7 @@ class Driver:
             secret=secret,
             introduce=lambda: self.core.introduction(),
             judge=lambda introduction: self.core.judge(introduction),
-            on_frame=self.pipeline.receive,
+            on_frame=self._on_frame,
             on_up=self._on_link_up,
             on_down=self._on_link_down,
             on_accepted=self._on_accepted,
@@ -207,11 +209,28 @@ class Driver:
         if self.failed.done():
             return
         self._idle_timer = None
-        self.pipeline.turn()
-        if self.core.is_idle():
-            self._idle_timer = self._loop.call_later(until_next(IDLE_TICK_SECONDS), self._tick)
+        if self._keepalive.is_due(time.monotonic()):
+            for peer_id in self.core.guard.engine.shown():
+                self._mesh.send(peer_id, self._keepalive.payload)
+            self._mesh.flush()
         else:
-            self._loop.call_later(TICK_SECONDS, self._tick)
+            self.pipeline.turn()
+            if not self.core.is_idle():
+                self._tick_soon()
+                return
+            self._keepalive.turned_idle(time.monotonic())
+        self._idle_timer = self._loop.call_later(until_next(IDLE_TICK_SECONDS), self._tick)
+
+    def _tick_soon(self) -> None:
+        self._keepalive.turned_busy()
+        self._idle_timer = None
+        self._loop.call_later(TICK_SECONDS, self._tick)
+
+    def _postpone_tick(self, now: float) -> None:
+        if self._idle_timer is not None and now > self._postponed_at + IDLE_TICK_SECONDS / 2:
+            self._idle_timer.cancel()
+            self._postponed_at = now
+            self._idle_timer = self._loop.call_later(FOLLOWER_TICK_SECONDS, self._tick)
 
     # What the pipeline asks for: see `node.pipeline.Port`.
 
@@ -303,14 +322,11 @@ class Driver:
         """After a turn between two idle ticks: the next one is needed sooner, or later."""
         if not core.is_idle():
             idle_timer.cancel()
-            self._idle_timer = None
-            self._loop.call_later(TICK_SECONDS, self._tick)
-        elif (
-            not core.guard.leading and (now := time.monotonic()) > self._postponed_at + IDLE_TICK_SECONDS / 2
-        ):
-            idle_timer.cancel()
-            self._postponed_at = now
-            self._idle_timer = self._loop.call_later(FOLLOWER_TICK_SECONDS, self._tick)
+            self._tick_soon()
+            return
+        self._keepalive.turned_idle(now := time.monotonic())
+        if not core.guard.leading:
+            self._postpone_tick(now)
 
     def _warn_of_missing_peers(self, core: Core) -> None:
         """Once, some time after the start: a cluster is not born without all of its nodes."""
@@ -388,6 +404,12 @@ class Driver:
                 core.addresses(),
             )
             self._mesh.rejudge()
+
+    def _on_frame(self, peer_id: str, payload: bytes) -> None:
+        if payload == self._keepalive.payload and self._keepalive.heard(peer_id, now := time.monotonic()):
+            self._postpone_tick(now)
+        else:
+            self.pipeline.receive(peer_id, payload)
 
     def _on_accepted(self, peer_id: str, introduction: Introduction) -> None:
         self._feed_core(self.core.introduced, peer_id, introduction)

@@ -191,6 +191,13 @@ class Pipeline:
         except Exception as error:  # noqa: BLE001 - see `fail_stop`
             self.fail(error)
 
+    def skip_turn(self, now: float) -> bool:
+        """Let time pass without a turn. False when one is needed: something came in, waits for the disk, or the disk is to be probed."""
+        if self._turn_due or self.halted or self._synced != self._submitted:
+            return False
+        self.fail_stop(self._watch.tick, now)
+        return not (self.stopped or (self.core.guard.leading and self._watch.idle_seconds >= PROBE_SECONDS))
+
     def _take_turn(self, core: Core) -> None:
         applied_before = core.applied_index
         core.step()

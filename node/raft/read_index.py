@@ -80,6 +80,11 @@ class LeaderReads:
         """Whether reads wait for their round to begin."""
         return bool(self._waiting)
 
+    @property
+    def is_under_way(self) -> bool:
+        """Whether a round waits for proofs."""
+        return bool(self._under_way)
+
     def forget(self, peer_id: str) -> None:
         """The member has another disk now, for which the proofs of the last one do not hold."""
         self._proved.pop(peer_id, None)
@@ -192,6 +197,11 @@ class PendingReads:
         return bool(self._waiting) or (
             bool(self._asking) and self._ask_again_at < self._asked_at + RESEND_SECONDS
         )
+
+    @property
+    def is_under_way(self) -> bool:
+        """Whether a question waits for its answer."""
+        return bool(self._asking)
 
     def _unanswered(self) -> list[int]:
         return [token for tokens in self._asking.values() for token in tokens] + self._waiting
