@@ -155,6 +155,7 @@ class Pipeline:
         self.archive = ArchiveKeeper(port, disk, self.room, lambda: self.core, self._send_now, monotonic)
         self._installing: SnapshotReceiver | None = None
         self.stopped = False
+        self.rests = False  # nothing was written lately: see `node.runtime.keepalive`
         self.halted = False  # a snapshot is being installed: the core stands still
         self._gate: deque[tuple[int, list[Effect]]] = deque()
         self._submitted = self._synced = 0  # numbers of frames
@@ -422,7 +423,7 @@ class Pipeline:
     def _check_disk_space(self, core: Core) -> None:
         """Check the free disk space, and report to peers whether the reserve is intact."""
         now = self._monotonic()
-        if now >= self._space_checked_at + MEASURE_SECONDS:
+        if now >= self._space_checked_at + MEASURE_SECONDS * (4 if self.rests else 1):
             self._space_checked_at = float("inf")
             self._port.run(self._measure_room())
         core.reserves.said(core.node_id, self.room.low, now, self.room.free_bytes >> 20)

@@ -14,7 +14,7 @@ from collections import deque
 from deskraft.node.runtime.timers import until_next
 
 EVERY_SECONDS = 0.01
-IDLE_SECONDS = 0.2
+IDLE_SECONDS = 0.5
 IDLE_CPU_SHARE = 0.05
 # 20 ms is what a collection may take, 50 ms a leader's heartbeat, and after 400 ms without one followers elect another leader.
 BUCKETS_SECONDS = (0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.4, 1.0)

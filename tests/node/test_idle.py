@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.node.asyncio_driver import IDLE_TICK_SECONDS
+from deskraft.node.asyncio_driver import FOLLOWER_TICK_SECONDS, IDLE_TICK_SECONDS
 from deskraft.node.raft import engine
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.election import ELECTION_SECONDS, STALL_SECONDS
-from deskraft.node.storage.disk_watch import HEARD_SECONDS
-from scripts.tools.members.harness import Table, real_clock_afterwards
+from deskraft.node.raft.membership import ConfigurationAt, birth
+from deskraft.node.runtime import keepalive
+from deskraft.node.runtime.keepalive import REST_AFTER_SECONDS, SKIP_SECONDS, Keepalive
+from deskraft.node.storage.disk_watch import HEARD_SECONDS, PROBE_SECONDS
+from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from tests.node.test_member import Trio, trio, until
+from tests.node.test_pipeline import LEADER, Bench
 
-__all__ = ["real_clock_afterwards"]
+__all__ = ["real_clock_afterwards", "trio"]
 
 
 @pytest.mark.parametrize("members", [1, 2, 3, 5])
@@ -48,6 +53,72 @@ def test_a_follower_is_not_idle_when_an_election_is_near() -> None:
 
 
 def test_the_idle_tick_fits_the_other_timers() -> None:
-    assert IDLE_TICK_SECONDS < STALL_SECONDS, "it would be taken for a pause"
+    assert IDLE_TICK_SECONDS < FOLLOWER_TICK_SECONDS < STALL_SECONDS, "it would be taken for a pause"
     assert IDLE_TICK_SECONDS <= HEARD_SECONDS, "a hung disk would be noticed late"
     assert ELECTION_SECONDS[0] / 2 > IDLE_TICK_SECONDS + engine.HEARTBEAT_SECONDS
+    assert ELECTION_SECONDS[0] / 2 > FOLLOWER_TICK_SECONDS, "an election would begin late"
+    assert SKIP_SECONDS + IDLE_TICK_SECONDS < engine.LEADER_FALLBACK_SECONDS / 2
+
+
+def resting(bench: Bench) -> Keepalive:
+    rest = Keepalive(bench.pipeline)
+    rest.turned_idle(bench.now - REST_AFTER_SECONDS - 1)
+    assert not rest.payload
+    rest.turned_idle(bench.now)
+    return rest
+
+
+def test_a_keepalive_counts_only_from_the_leader_and_between_turns() -> None:
+    bench = Bench()
+    core = bench.pipeline.core
+    core.link_up(LEADER)
+    bench.append(2, 4, commit_index=4)
+    bench.sync()
+    rest, soon = resting(bench), bench.now + 0.24
+    assert m.decode(rest.payload) == m.AppendEntries(1, 0, 4, 4, 1, [])
+    assert not rest.is_due(soon)
+    assert not rest.heard("n3", soon)
+    assert not core.elections.hears_leader(soon)
+    assert rest.heard(LEADER, soon)
+    assert core.elections.hears_leader(soon)
+    assert not rest.heard(LEADER, bench.now + SKIP_SECONDS)
+    bench.pipeline.receive("n3", m.encode(m.TermNotice(2)))
+    assert not rest.heard(LEADER, soon)
+
+
+def test_keepalives_neither_delay_the_disk_probe_nor_pass_a_hung_disk() -> None:
+    bench = Bench(birth=ConfigurationAt(0, birth({"n1": ("n1:1", "n1:2")})))
+    for _ in range(10):
+        bench.pass_time(0.5)
+        bench.sync()
+    rest, skipped = resting(bench), []
+    for _ in range(30):
+        bench.now += IDLE_TICK_SECONDS
+        skipped.append(rest.is_due(bench.now))
+        if not skipped[-1]:
+            bench.pipeline.turn()
+            rest.turned_idle(bench.now)
+    assert skipped[:4] == [True, True, False, True]
+    assert not any(skipped[10:])
+    assert bench.pipeline.silent_seconds > 2.85 - PROBE_SECONDS
+
+
+async def test_members_rest_and_then_replace_their_leader(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(keepalive, "REST_AFTER_SECONDS", 0.0)
+    heard, senders = Keepalive.heard, []
+
+    def noting(self: Keepalive, peer_id: str, now: float) -> bool:
+        if dealt_with := heard(self, peer_id, now):
+            senders.append(peer_id)
+        return dealt_with
+
+    monkeypatch.setattr(Keepalive, "heard", noting)
+    await trio.start()
+    await trio.born()
+    await until(lambda: len(senders) > 3, "keepalives")
+    silent = senders[-1]
+    trio.members[silent]._driver.pipeline.stop()  # its links stay up
+    assert (await trio.execute(min(trio.members.keys() - {silent}), register("ann"))).ok
+    trio.members[silent].stopping = True

@@ -15,6 +15,7 @@ from deskraft.node import pipeline
 from deskraft.node.errors import FailStopError
 from deskraft.node.pipeline import OnJournal, OnThread, Pipeline, Sequence, Work
 from deskraft.node.raft import consistency_check, engine
+from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.log import NO_OP, Entry
 from deskraft.node.raft.membership import ConfigurationAt, Introduction, birth
@@ -552,3 +553,20 @@ def test_large_snapshots_are_not_removed_on_the_thread_of_the_journal(
         bench.pipeline.snapshot()
         bench.carry_out(lambda work: seen.append((work, len(snapshot_files.published(bench.disk)))))
     assert {type(work) for work, files in seen if files > snapshot_files.KEPT} == {OnThread}
+
+
+@pytest.mark.parametrize(("users", "budget"), [(0, 100), (2, 2 * core_module.ROW_BYTES)])
+def test_the_log_in_memory_is_bounded_by_the_state(
+    monkeypatch: pytest.MonkeyPatch, users: int, budget: int
+) -> None:
+    monkeypatch.setattr(core_module, "MIN_LOG_BUDGET_BYTES", 100)
+    bench = Bench()
+    core = bench.pipeline.core
+    for name in "ab"[:users]:
+        core.state.accounts.put_user(User(name, name, name, "h", "user", 0, "1.0"))
+    for first in range(2, 1_002, 10):  # of one byte each
+        bench.append(first, first + 9, commit_index=first + 9)
+        bench.sync()
+        bench.carry_out()
+        assert core.journal.size_bytes <= 1.25 * budget
+    assert bench.pipeline.snapshots_written == 1_000 // budget
