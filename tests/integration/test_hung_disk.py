@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from deskraft import AsyncClient
+from deskraft.node.runtime.keepalive import REST_AFTER_SECONDS
 from deskraft.node.storage.disk_watch import SYNC_SECONDS
 from scripts.tools.chaos.faults.stage import FOR_EVER, missing_tracing, traced
 from scripts.tools.cluster.clocks import Clock
@@ -41,6 +42,7 @@ async def test_a_member_whose_disk_hangs_is_replaced_and_ends(tmp_path: Path) ->
     async with running_cluster(tmp_path) as cluster:
         ada = await Raw(cluster.session).sign_in(list(cluster), "ada", rng=random.Random(1))
         leader = await cluster.wait_for_leader()
+        await asyncio.sleep(REST_AFTER_SECONDS + 0.5)  # so that it sends keepalives
         async with traced(leader.pid, CALLS, FOR_EVER):
             began = time.monotonic()  # nobody writes: the leader asks its disk by itself
             other = await cluster.wait_for_leader(not_=leader)

@@ -129,7 +129,7 @@ def figures_of(
 ) -> PauseFigures:
     """What has come between two looks at the metrics of a node."""
     grown = {name: value - before[name] for name, value in after.items()}
-    timers = grown["deskraft_loop_lag_seconds_count", ""]
+    timers = max(1, grown["deskraft_loop_lag_seconds_count", ""])
     return PauseFigures(
         node_id,
         bookings,
