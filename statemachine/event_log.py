@@ -68,20 +68,22 @@ class EventLog:
 
     def extend(self, index: int, events: Iterable[tuple[int, Event]]) -> None:
         """Add what an entry did."""
-        for position, event in events:
-            self.append((index, position, _without_names(event)))
+        rows = [
+            (index, position, _without_names(event) if type(event) in _WITH_NAMES else event)
+            for position, event in events
+        ]
+        if rows:
+            self.append(*rows)
 
-    def append(self, row: LoggedEvent) -> None:
-        """Add one event; the oldest makes room."""
-        place = (row[0], row[1])
-        assert place > (self.last or self.lost_through)
-        self._rows.append(row)
-        self.last = place
-        while len(self._rows) > FEED_EVENTS_KEPT:
-            oldest = self.first
-            assert oldest is not None
-            self.lost_through = oldest
-            self._rows.drop_first()
+    def append(self, *rows: LoggedEvent) -> None:
+        """Add one event or more; the oldest make room."""
+        assert rows[0][:2] > (self.last or self.lost_through)
+        for row in rows:
+            self._rows.append(row)
+        self.last = rows[-1][:2]
+        if (excess := len(self._rows) - FEED_EVENTS_KEPT) > 0:
+            self.lost_through = self._rows.slice(excess - 1, 1)[0][:2]
+            self._rows.drop(excess)
 
     def after(self, place: EventPosition, limit: int) -> list[LoggedEvent]:
         """The events after a position, oldest first. `lost_through` shows whether any in between were evicted."""
@@ -149,6 +151,9 @@ class EventLog:
             return False
         self.lost_through = place
         return True
+
+
+_WITH_NAMES = frozenset((UserRegistered, SessionOpened, SessionRotated, SessionEnded))
 
 
 def _without_names(event: Event) -> Event:

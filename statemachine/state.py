@@ -448,7 +448,8 @@ class State(Tables):
             or len(fingerprint) > MAX_FINGERPRINT_BYTES
         ):
             return context.refuse("malformed")
-        if (repeated := self.repeated(envelope, context)) is not None:
+        name = key_name(scope, key)
+        if name in self.idempotency.outcomes and (repeated := self.repeated(envelope, context)) is not None:
             return repeated
         now_ms = self.now_ms
         if now_ms > envelope.deadline_ms:
@@ -500,7 +501,7 @@ class State(Tables):
             lasting, keep_ms = False, KEEP_NODE_KEY_MS
         if outcome.code not in _NOT_REMEMBERED:
             terms = Remembered(scope, key, fingerprint, lasting, now_ms + keep_ms, outcome)
-            self.idempotency.remember(key_name(scope, key), terms)
+            self.idempotency.remember(name, terms)
         return outcome
 
     def goes_on_without_keys(self, scope: str, command: Command) -> bool:

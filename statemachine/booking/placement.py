@@ -86,9 +86,10 @@ def claim(tables: Tables, want: BookSeat) -> bool:
     """Mark the cells of a faultless wish taken; False, and nothing changes, when any of them is, or out of service."""
     days = tables.occupancy.seat(want.space_id, want.seat_id)
     assert days is not None, "a faultless wish has a seat"
-    if conflict_reason(tables, want) == "out-of-service":
+    end_cell = end_of(want)
+    if tables.occupancy.out_of_service(want.space_id, want.seat_id, want.start_cell, end_cell):
         return False
-    return tables.occupancy.claim(days, want.start_cell, end_of(want))
+    return tables.occupancy.claim(days, want.start_cell, end_cell)
 
 
 def is_free(tables: Tables, want: BookSeat) -> bool:

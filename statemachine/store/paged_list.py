@@ -75,6 +75,14 @@ class Pages(Generic[T]):
             self.first()  # skips forgotten items
         self._drop_oldest()
 
+    def drop(self, count: int) -> None:
+        """Take so many of the oldest items away. Only for a sequence of which nothing is ever forgotten."""
+        assert not self._gone
+        assert count <= len(self)
+        pages, self._skip = divmod(self._skip + count, PAGE_ITEMS)
+        for _ in range(pages):
+            self._full.popleft()
+
     def forget(self, item: T) -> None:
         """Skip an item from now on. It is matched by identity and must occur once in the sequence."""
         self._gone.add(id(item))

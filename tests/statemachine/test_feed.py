@@ -141,3 +141,15 @@ def test_a_feed_that_cannot_be_is_refused(rows: list[Any]) -> None:
     *pieces, _, tail = bodies(b"".join(world.state.freeze().chunks()))
     with pytest.raises(SnapshotError, match="a feed out of order"):
         restore(framed([*pieces, rows_of("feed", rows), tail]))
+
+
+@pytest.mark.parametrize("page_items", [1, 2, 3, 16])
+@pytest.mark.usefixtures("short")
+def test_one_entry_may_evict_several_pages(monkeypatch: pytest.MonkeyPatch, page_items: int) -> None:
+    monkeypatch.setattr("deskraft.statemachine.store.paged_list.PAGE_ITEMS", page_items)
+    feed = EventLog()
+    added: list[EventPosition] = []
+    for index, count in enumerate((6, 0, 1, 2, 3, 4, 5, 40, 1), 1):
+        feed.extend(index, [(position, event()) for position in range(count)])
+        added += [(index, position) for position in range(count)]
+        assert [feed.lost_through, *places(feed)] == added[-6:]
