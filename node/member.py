@@ -136,10 +136,10 @@ class Member:
     def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         """See `Owner.perform`."""
         match effect:
-            case CommandResult(request_id, outcome):
-                future = self._futures.pop(request_id, None)
+            case CommandResult():  # a pattern with fields is slower
+                future = self._futures.pop(effect.request_id, None)
                 if future is not None and not future.done():
-                    future.set_result(outcome)
+                    future.set_result(effect.outcome)
             case ReadReady(token, read_index):
                 if (asked_at := self._asked_at.pop(token, None)) is not None:
                     self.measurements.read_index.observe(time.monotonic() - asked_at)
@@ -203,7 +203,7 @@ class Member:
 
     def _refuse_what_cannot_be(self) -> None:
         """Whatever rests on the disk would wait in vain. Raises UnavailableError."""
-        if self.failed.done():
+        if self._driver.failed.done():
             raise UnavailableError("this node has stopped")
         if self._driver.pipeline.silent_seconds > SILENT_SECONDS:
             raise UnavailableError(DISK_IS_SILENT)
@@ -253,9 +253,10 @@ class Member:
     ) -> Outcome:
         """See `Replica.execute`."""
         self._refuse_what_cannot_be()
-        if self._driver.pipeline.congested:
+        pipeline = self._driver.pipeline
+        if pipeline.congested:
             raise OverloadedError("too much waits for the disk of this node")
-        version = self.state.version
+        version = pipeline.core.state.version
         if (later := needed(command, version)) > version:
             raise NotYetError(later, upgrades.waits_for(self._driver.core, later))
         request_id = self._driver.random.getrandbits(63)
@@ -265,21 +266,21 @@ class Member:
             node_key(request_id) if key is None else key,
             fingerprint,
             KEEP_NODE_KEY_MS if key is None else KEEP_CLIENT_KEY_MS,
-            self._driver.core.now_ms() + int(timeout_seconds * 1000) + DEADLINE_SLACK_MS,
+            pipeline.core.now_ms() + int(timeout_seconds * 1000) + DEADLINE_SLACK_MS,
             session_id,
             command,
         )
         envelope = encode_envelope(plain if origin is None else attributed(plain, origin), version)
         if len(envelope) > MAX_COMMAND_BYTES:
             raise ValueError(f"a command of {len(envelope)} bytes is over the limit of {MAX_COMMAND_BYTES}")
-        if not self._driver.core.execute(request_id, envelope, timeout_seconds):
+        if not pipeline.core.execute(request_id, envelope, timeout_seconds):
             raise OverloadedError("too many commands are pending on this node")
         future: asyncio.Future[Outcome] = self._loop.create_future()
         if not self._watching:
             self._watch()
         self._futures[request_id] = future
         self._give_up_at[request_id] = time.monotonic() + timeout_seconds + LATE_SECONDS
-        self._driver.pipeline.wake()
+        pipeline.wake()
         try:
             return await future
         finally:

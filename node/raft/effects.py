@@ -2,35 +2,35 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from msgspec import Struct
 
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.proposals import Failure
 from deskraft.statemachine.outcomes import Outcome
 
 
-class Send(NamedTuple):
+class Send(Struct, frozen=True):
     """Effect: a message to a peer."""
 
     peer_id: str
     message: m.Message
 
 
-class CommandResult(NamedTuple):
+class CommandResult(Struct, frozen=True):
     """Effect: the outcome of a command of this node."""
 
     request_id: int
     outcome: Outcome
 
 
-class Fail(NamedTuple):
+class Fail(Struct, frozen=True):
     """Effect: a command of this node has no outcome."""
 
     request_id: int
     failure: Failure
 
 
-class Changed(NamedTuple):
+class Changed(Struct, frozen=True):
     """Effect: how a change of the configuration ended; `code` "" = it is so."""
 
     request_id: int
@@ -39,7 +39,7 @@ class Changed(NamedTuple):
     at_index: int
 
 
-class ReadReady(NamedTuple):
+class ReadReady(Struct, frozen=True):
     """Effect: the state may answer the read."""
 
     token: int

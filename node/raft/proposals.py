@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from itertools import repeat
 from typing import Literal
 
 from deskraft.node.raft.guards import ProtocolError
@@ -177,16 +178,13 @@ class ProposalQueue:
 
     def add(self, origin: str, request_ids: list[int], envelopes: list[bytes], now: float) -> Refused | None:
         """Take commands of a member, or refuse all of them when there is no room. Raises ProtocolError."""
-        if len(request_ids) != len(envelopes) or any(len(data) > MAX_COMMAND_BYTES for data in envelopes):
+        if len(request_ids) != len(envelopes) or max(map(len, envelopes), default=0) > MAX_COMMAND_BYTES:
             # One command over its limit would make an entry that neither a frame nor a message can carry.
             raise ProtocolError(f"{origin} forwarded commands without ids or over the limit")
         size_bytes = sum(map(len, envelopes))
         if len(self._queue) + len(envelopes) > MAX_QUEUED or self._size_bytes + size_bytes > MAX_QUEUED_BYTES:
             return Refused(request_ids, overloaded=True)
-        self._queue.extend(
-            (origin, request_id, envelope, now)
-            for request_id, envelope in zip(request_ids, envelopes, strict=True)
-        )
+        self._queue.extend(zip(repeat(origin), request_ids, envelopes, repeat(now)))
         self._size_bytes += size_bytes
         return None
 
