@@ -66,7 +66,8 @@ class MeasuredCore(Core):
         ended = monotonic()
         measurements.apply.observe(ended - began)
         measurements.batch.observe(len(applied.results))
-        for proposed_index, proposed_at in self._proposed:
+        while self._proposed and self._proposed[0][0] <= index:
+            proposed_index, proposed_at = self._proposed.popleft()
             if proposed_index == index and self.guard.leading:
                 began = proposed_at
                 measurements.entry.observe(ended - began)

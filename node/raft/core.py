@@ -68,7 +68,11 @@ HEARTBEAT_SECONDS = 0.2
 EXPIRE_SECONDS = 0.05  # how often commands past their deadline are looked for
 LINK_SILENCE_SECONDS = 1.5  # a peer that sent nothing for so long is not reachable
 APPLY_COMMANDS_PER_STEP = 500  # then the driver gets a turn
-MAX_ENTRIES_IN_FLIGHT = 2  # proposed and not yet applied; more waits and shares the next entry
+# In flight: proposed and not yet applied. Further commands wait and share the next entry.
+MAX_ENTRIES_IN_FLIGHT = 32
+MAX_BYTES_IN_FLIGHT = 2 << 20  # the last entry may exceed it
+UNSPACED_ENTRIES = 2  # so many are proposed at once
+ENTRY_SPACING_SECONDS = 0.009  # before each further one; just under a tick of the driver
 SUCCESSOR_SECONDS = CAMPAIGN_SECONDS[1]  # by then a campaign is won or lost
 # Kept in memory behind a snapshot, so that a short absence needs no snapshot: so many entries, and no more than that many bytes of them.
 TRIM_BEHIND_ENTRIES = 2_000
@@ -158,6 +162,7 @@ class Core:
         self.durable_index = sys.maxsize
         self._heartbeat_at = 0.0
         self._expire_at = 0.0
+        self._proposed_at = 0.0
         self._settled_erasure_ms = (
             0  # the log has gone on far enough behind that one: see `node.storage.erasure`
         )
@@ -398,6 +403,7 @@ class Core:
                 return self.guard.on_append_answer(peer_id, message)
             case m.Forward():
                 self._on_forward(peer_id, message)
+                return bool(self._effects) or self._may_propose()
             case m.ReadRequest():
                 self.leader_reads.on_request(peer_id, message, self.own_term_applied(), now)
             case m.ReadAnswer():
@@ -547,10 +553,9 @@ class Core:
         if not self.applied_membership.configuration.founded:
             return False  # what clients ask for goes into a log only when it is known whose promises count
         proposed = False
-        while self.queue and self.guard.leading and self._may_stamp():
-            if self.journal.last_index - self.applied_index >= MAX_ENTRIES_IN_FLIGHT:
-                return proposed
+        while self.queue and self.guard.leading and self._may_propose() and self._may_stamp():
             proposed = True
+            self._proposed_at = self._monotonic()
             self.guard.engine.propose(encode_batch(self.now_ms(), self.queue.take_batch()))
             self.guard.engine.tick()
         if self._something_is_due():
@@ -558,6 +563,22 @@ class Core:
             self.guard.engine.propose(encode_batch(self.now_ms(), []))
             self.guard.engine.tick()
         return proposed
+
+    def _may_propose(self) -> bool:
+        """Whether the queued commands get an entry now.
+
+        An entry costs as much CPU as some fifteen commands, so few are in flight. More follow only while the leader waits for its peers and
+        not for its own disk or state machine: over a long link a command then takes one round trip.
+        """
+        in_flight = range(self.applied_index + 1, self.journal.last_index + 1)
+        if len(in_flight) >= MAX_ENTRIES_IN_FLIGHT:
+            return False
+        return len(in_flight) < UNSPACED_ENTRIES or (
+            self._monotonic() >= self._proposed_at + ENTRY_SPACING_SECONDS
+            and self.durable_index >= in_flight[-1]
+            and self.guard.commit_index <= self.applied_index
+            and sum(len(self.journal.entry_at(index)[0]) for index in in_flight) < MAX_BYTES_IN_FLIGHT
+        )
 
     def _something_is_due(self) -> bool:
         """Whether time alone has to make an entry: something in the state is due, and no entry is under way that would do it.
@@ -658,7 +679,7 @@ class Core:
                     raise OtherProgramError(str(error)) from None
                 budget -= len(applied.results)
                 self.commands_applied += len(applied.results)
-                for request_id, _, _, outcome in applied.results:
+                for request_id, _, _, outcome in applied.results if self.requests else ():
                     if self.requests.done(request_id):
                         self._effects.append(CommandResult(request_id, outcome))
             elif command[:2] == ENTRY_PREFIX and index > self.applied_membership.index:

@@ -41,8 +41,8 @@ from deskraft.node.raft.messages import (
 )
 
 REPEAT_ANSWER_SECONDS = 0.03  # an equal acknowledgement within that is not sent; heartbeats come more slowly
-# Of entries on the way to one follower. More than all that a leader has in flight when nobody lags (`node.raft.core.MAX_ENTRIES_IN_FLIGHT` of the
-# largest), so that a healthy follower never waits for it; far less than what breaks a link (`node.transport.connection.MAX_UNSENT_BYTES`).
+# Of entries on the way to one follower. More than all that a leader has in flight when nobody lags (`node.raft.core.MAX_BYTES_IN_FLIGHT` and one
+# entry), so that a healthy follower never waits for it; far less than what breaks a link (`node.transport.connection.MAX_UNSENT_BYTES`).
 WINDOW_BYTES = 4 << 20
 
 

@@ -9,7 +9,7 @@ from deskraft.node.raft import core as core_module
 from deskraft.node.raft import guards as guard_module
 from deskraft.node.raft import log as journal_module
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.core import MAX_ENTRIES_IN_FLIGHT, Core
+from deskraft.node.raft.core import MAX_BYTES_IN_FLIGHT, UNSPACED_ENTRIES, Core
 from deskraft.node.raft.guards import WINDOW_BYTES
 from deskraft.node.raft.log import FIRST_ENTRY, RaftLog
 from deskraft.node.raft.membership import Change
@@ -102,7 +102,8 @@ def test_what_is_lost_on_a_living_link_is_sent_again() -> None:
 
 def test_who_does_not_lag_never_waits_for_the_window() -> None:
     """All that a leader has under way for a healthy follower fits, so its commits take one round trip as before."""
-    assert WINDOW_BYTES > MAX_ENTRIES_IN_FLIGHT * (MAX_BATCH_BYTES + MAX_COMMAND_BYTES)
+    assert WINDOW_BYTES > MAX_BYTES_IN_FLIGHT + MAX_BATCH_BYTES + MAX_COMMAND_BYTES
+    assert WINDOW_BYTES > UNSPACED_ENTRIES * (MAX_BATCH_BYTES + MAX_COMMAND_BYTES)
     assert 4 * WINDOW_BYTES < MAX_UNSENT_BYTES
 
 

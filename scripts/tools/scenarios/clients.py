@@ -129,6 +129,7 @@ def read(play: Play, member: str, read: str) -> None:
 def in_flight(play: Play, number: int) -> None:
     """Usually two; what comes meanwhile shares the next entry."""
     play.world.patch(core_module, "MAX_ENTRIES_IN_FLIGHT", number)
+    play.world.patch(core_module, "UNSPACED_ENTRIES", number)
 
 
 @_sentence("restart {member} with appends of about {number} bytes")

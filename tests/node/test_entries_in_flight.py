@@ -1,0 +1,90 @@
+"""When a leader proposes an entry while others are in flight, and when commands wait to share one."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.node.raft import core as core_module
+from deskraft.node.raft import messages as m
+from deskraft.node.raft.core import MAX_ENTRIES_IN_FLIGHT, UNSPACED_ENTRIES, Core
+from scripts.tools.members import harness
+from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
+
+__all__ = ["real_clock_afterwards"]
+
+
+def in_flight_after(
+    table: Table, leader: Core, commands: int, apart_seconds: float, padding: str = ""
+) -> int:
+    """How many entries are in flight after commands that no follower acknowledges."""
+    node = table.nodes[leader.node_id]
+    for number in range(100, 100 + commands):
+        table.now += apart_seconds
+        node.execute(number, register(f"user{number}", padding))
+        node.turn()
+    return leader.journal.last_index - leader.applied_index
+
+
+@pytest.mark.parametrize("round_trip", [0.04, 0.15])
+@pytest.mark.parametrize(("on_leader", "trips"), [(True, 1.3), (False, 2.3)])
+def test_a_write_over_a_long_link_does_not_wait_for_earlier_ones(
+    monkeypatch: pytest.MonkeyPatch, round_trip: float, on_leader: bool, trips: float
+) -> None:
+    """A follower needs one more round trip: to forward the command, and to hear of the commit."""
+    table = Table()
+    leader = table.born()
+    monkeypatch.setattr(harness, "STEP_SECONDS", 0.001)
+    table.latency_seconds = round_trip / 2 - 1e-6
+    node = table.nodes[leader.node_id if on_leader else table.followers(leader)[0]]
+    began: dict[int, float] = {}
+    took: dict[int, float] = {}
+
+    def one_more_each_step() -> bool:
+        if (number := 100 + len(began)) < 400:
+            began[number] = table.now
+            node.execute(number, register(f"user{number}"))
+        for number in began.keys() & node.answers.keys():
+            took.setdefault(number, table.now - began[number])
+        return len(took) == 300
+
+    assert table.run(2.0, one_more_each_step)
+    assert max(took.values()) / round_trip <= trips
+
+
+def test_commands_in_quick_succession_share_an_entry() -> None:
+    table = Table()
+    leader = table.born()
+    before = leader.applied_index
+    assert in_flight_after(table, leader, 20, 0.0001) == UNSPACED_ENTRIES
+    table.flow()
+    assert (leader.applied_index - before, len(leader.requests)) == (UNSPACED_ENTRIES + 1, 0)
+
+
+def test_the_entries_in_flight_are_limited() -> None:
+    table = Table()
+    assert in_flight_after(table, table.born(), MAX_ENTRIES_IN_FLIGHT + 5, 0.01) == MAX_ENTRIES_IN_FLIGHT
+
+
+def test_the_bytes_in_flight_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(core_module, "MAX_BYTES_IN_FLIGHT", 40_000)
+    table = Table()
+    assert in_flight_after(table, table.born(), 10, 0.01, "x" * 10_000) == 4
+
+
+def test_a_slow_disk_gets_no_further_entries(monkeypatch: pytest.MonkeyPatch) -> None:
+    table = Table()
+    leader = table.born()
+    monkeypatch.setattr(table.nodes[leader.node_id].pipeline, "synced", lambda _number: None)
+    assert in_flight_after(table, leader, 10, 0.01) == UNSPACED_ENTRIES
+
+
+def test_a_forwarded_command_costs_a_turn_only_when_something_can_be_done() -> None:
+    table = Table()
+    leader = table.born()
+    peer_id = table.followers(leader)[0]
+    forward = m.Forward([7], [envelope(7, register("ann"))])
+    assert leader.receive(peer_id, forward)
+    in_flight_after(table, leader, UNSPACED_ENTRIES, 0.0)
+    assert not leader.receive(peer_id, forward)
+    leader.draining = True
+    assert leader.receive(peer_id, forward), "the refusal has to leave"
