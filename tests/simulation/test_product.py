@@ -43,7 +43,7 @@ FOR_OTHERS = (
 def test_everything_happens_and_every_promise_is_kept() -> None:
     done: Counter[str] = Counter()
     promoted = touched = 0
-    for seed in (0, 2):
+    for seed in range(8):  # a change of timing changes the worlds: go on until everything was seen
         settings = Settings(
             fault_seconds=15.0, calm_seconds=12.0, operation_every_seconds=0.5, product_every_seconds=0.03
         )
@@ -59,6 +59,8 @@ def test_everything_happens_and_every_promise_is_kept() -> None:
         touched += sum(len(act.listed) for act in ok)
         state = next(node.core.state for node in world.nodes.values() if node.core is not None)
         promoted += sum(waiter.status == "promoted" for waiter in state.waitlist.by_id.values())
+        if seed and promoted and touched and all(done[kind] for kind in KINDS):
+            break
     print(dict(done), promoted, touched)
     assert min(done[kind] for kind in KINDS) > 0
     assert promoted, "somebody got what was given back"
