@@ -8,35 +8,41 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextvars import ContextVar
-from time import perf_counter, sleep
+from threading import Event
+from time import perf_counter
 from typing import TypeVar
 
 SLICE_SECONDS = 0.0003
 REST_SECONDS = 0.0007
+SHORT_REST_SECONDS = 0.00005  # when a request waits: enough to hand the lock over
 FEW_ITEMS = 16  # are never paced
 
 T = TypeVar("T")
-_WHEN = ContextVar[Callable[[], bool]]("paced", default=lambda: False)
+_REST = ContextVar[Callable[[], float]]("paced", default=lambda: 0.0)
+sleep = Event().wait  # never set; `time.sleep` fails under libfaketime, which storms use
 
 
-def run_paced(task: Callable[[], T], when: Callable[[], bool] = lambda: True) -> T:
+def run_paced(
+    task: Callable[[], T], when: Callable[[], bool] = lambda: True, rest_seconds: float = REST_SECONDS
+) -> T:
     """Run a task, not on the event loop. Each of its `paced` loops asks `when` at its start."""
-    token = _WHEN.set(when)
+    token = _REST.set(lambda: rest_seconds if when() else 0.0)
     try:
         return task()
     finally:
-        _WHEN.reset(token)
+        _REST.reset(token)
 
 
 def paced(items: Collection[T]) -> Iterable[T]:
     """The items; within `run_paced`, with rests between them."""
-    return _with_rests(items) if len(items) > FEW_ITEMS and _WHEN.get()() else items
+    seconds = _REST.get()() if len(items) > FEW_ITEMS else 0.0
+    return _with_rests(items, seconds) if seconds else items
 
 
-def _with_rests(items: Iterable[T]) -> Iterator[T]:
+def _with_rests(items: Iterable[T], seconds: float) -> Iterator[T]:
     rest_at = perf_counter() + SLICE_SECONDS
     for item in items:
         yield item
         if perf_counter() >= rest_at:
-            sleep(REST_SECONDS)
+            sleep(seconds)
             rest_at = perf_counter() + SLICE_SECONDS

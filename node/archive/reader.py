@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, TypeVar
 from deskraft.node.archive import segments
 from deskraft.node.archive.columns import Batch
 from deskraft.node.archive.newest import NEWEST_ROWS, NewestRows
-from deskraft.node.archive.pacing import run_paced
+from deskraft.node.archive.pacing import SHORT_REST_SECONDS, run_paced
 from deskraft.node.archive.segments import DamagedSegmentError
 from deskraft.node.archive.turns import Turns
 from deskraft.node.archive.wanted import ANY_TIME as ANY_TIME
@@ -274,7 +274,11 @@ class ArchiveReader:
         if not view.rows:
             return dict.fromkeys(seat_ids, 0)
         return await self._search(
-            view, lambda index: run_paced(partial(index.taken, space_id, seat_ids, first_cell, end_cell))
+            view,
+            lambda index: run_paced(
+                partial(index.taken, space_id, seat_ids, first_cell, end_cell),
+                rest_seconds=SHORT_REST_SECONDS,
+            ),
         )
 
     async def segment(self, view: ArchiveView, segment: int) -> bytes:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import os
 import sqlite3
+import subprocess
+import sys
 from array import array
 from contextlib import closing, suppress
 from itertools import count
@@ -19,6 +21,7 @@ from deskraft.node.raft.messages import ArchiveChunk, ArchiveWant, Message
 from deskraft.node.sequences import Pause, Sequence
 from deskraft.node.storage.disk import WRITEBACK_BYTES, RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction
+from scripts.tools.chaos.faults.stage import _faketime
 from tests.node.test_archive import archive, disk
 
 __all__ = ["disk"]
@@ -148,3 +151,15 @@ def test_a_block_takes_one_read_and_survives_a_rewritten_file(disk: RealDisk) ->
     assert counted.read.call_count == 3  # one for the offsets
     segments.redact(disk, view._replace(redaction=Redaction(1, frozenset({"ann"}), {})), 0)
     assert [row.owner for row in blocks.block(view, 0)] == ["", "bob", ""]
+
+
+@pytest.mark.skipif(not _faketime(), reason="libfaketime is not installed")
+def test_pacing_works_under_the_clocks_of_a_storm() -> None:
+    faked = {
+        "LD_PRELOAD": str(_faketime()),
+        "FAKETIME": "+0",
+        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+        "FAKETIME_FORCE_MONOTONIC_FIX": "0",
+    }
+    program = "from deskraft.node.archive.pacing import *; run_paced(lambda: sum(paced(range(100_000))))"
+    subprocess.run([sys.executable, "-c", program], env=os.environ | faked, check=True)
