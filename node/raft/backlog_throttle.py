@@ -11,6 +11,8 @@ from __future__ import annotations
 from deskraft.node.raft.log import MESSAGE_BYTES, Entry, RaftLog
 
 BACKLOG_BYTES_PER_SECOND = 6 << 20  # 100 MiB in 17 s; about 20,000 bookings a second
+MIN_BYTES_PER_SECOND = 3 << 19
+WHOLE_LOG_SECONDS = 12.0  # between those two rates; a member has 30 s to catch up
 STALLED_SECONDS = 0.25  # without a commit: no limit
 
 
@@ -28,7 +30,8 @@ class BacklogThrottle:
         """How many of these entries may be sent now; they are counted as sent."""
         if entries[-1][1] >= commit_index:
             return len(entries)
-        earned = (now - self._refilled_at) * BACKLOG_BYTES_PER_SECOND
+        rate = min(max(log.size_bytes / WHOLE_LOG_SECONDS, MIN_BYTES_PER_SECOND), BACKLOG_BYTES_PER_SECOND)
+        earned = (now - self._refilled_at) * rate
         self._credit_bytes = max(self._credit_bytes, min(self._credit_bytes + earned, MESSAGE_BYTES))
         self._refilled_at = now
         if commit_index != self._commit_index:

@@ -172,6 +172,14 @@ def test_a_backlog_is_sent_at_its_rate_on_top_of_any_load(
     assert seconds / 2 < write_until_caught_up(table, leader, lagging, entry_bytes) < 1.5 * seconds
 
 
+def test_a_short_log_is_sent_no_faster_than_needed(
+    throttled: tuple[Table, Core, Core], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(backlog_throttle, "BACKLOG_BYTES_PER_SECOND", 10 * RATE)
+    monkeypatch.setattr(backlog_throttle, "MIN_BYTES_PER_SECOND", RATE // 10)
+    assert 0.5 < write_until_caught_up(*throttled, 10) / backlog_throttle.WHOLE_LOG_SECONDS < 1.5
+
+
 def test_a_follower_that_the_quorum_needs_is_not_throttled(throttled: tuple[Table, Core, Core]) -> None:
     table, leader, lagging = throttled
     table.crash("n2")
