@@ -73,3 +73,11 @@ def test_any_package_index_serves_them(name: str) -> None:
     assert "://" not in text
     lines = [line for line in text.replace("\\\n", "").splitlines() if not line.startswith("#")]
     assert all("--hash=sha256:" in line for line in lines)
+
+
+def test_aiohttp_is_held_to_the_tested_minor_version() -> None:
+    """The server uses its private names."""
+    (allowed,) = (each.specifier for each in asked_for() if each.name == "aiohttp")
+    (version,) = pinned("run.txt")["aiohttp"]
+    major, minor = map(int, version.split(".")[:2])
+    assert not list(allowed.filter([f"{major}.{minor - 1}.99", f"{major}.{minor + 1}.0"]))
