@@ -17,7 +17,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from msgspec import json, msgpack
+from msgspec import DecodeError, json, msgpack
 
 from deskraft.node.archive import columns, segments
 from deskraft.node.archive.pacing import paced
@@ -49,6 +49,7 @@ CREATE INDEX IF NOT EXISTS batches_by_start ON batches (space, last_start, first
 """
 
 _decode_seats = msgpack.Decoder(dict[str, bytes]).decode
+_decode_numbers = json.Decoder(list[int | list[int]]).decode
 
 
 def id_key(item_id: str) -> int:
@@ -227,7 +228,10 @@ class Index:
     def _numbers(self, query: str, *values: object) -> list[Any]:
         with self._lock:
             ((text,),) = self._reading.execute(query, values).fetchall()
-        return sorted(json.decode(text))
+        try:
+            return sorted(_decode_numbers(text))
+        except DecodeError as error:
+            raise sqlite3.DatabaseError(f"a number is damaged: {error}") from error
 
     def with_ids(self, ids: Iterable[str], rows: int) -> list[int]:
         """The rows that may have one of these ids."""

@@ -9,7 +9,7 @@ from itertools import islice
 
 from msgspec import msgpack
 
-from deskraft.statemachine.archive.rows import Row
+from deskraft.statemachine.archive.rows import Row, decode_personal
 from deskraft.statemachine.state import State
 
 NEWEST_ROWS = 50  # for each user: a page of the default size
@@ -17,6 +17,12 @@ MAX_READ_AHEAD_SESSIONS = 2_048  # the latest
 MAX_USER_BYTES = 16 << 10  # with long notes fewer rows are kept
 
 _decode = msgpack.Decoder(dict[int, Row]).decode
+
+
+def _is_booking_at(row: Row, position: int) -> bool:
+    """A damaged index may name another row of the same user, and what is kept would outlive its repair."""
+    personal = decode_personal(row.personal)
+    return personal.position == position and personal.series is None
 
 
 class NewestRows:
@@ -40,7 +46,7 @@ class NewestRows:
 
     def keep(self, user_id: str, archived: int, found: list[tuple[int, Row | None]]) -> None:
         """`found` is newest first, and was read when the user had `archived` rows."""
-        rows = {position: row for position, row in found if row is not None}
+        rows = {position: row for position, row in found if row is not None and _is_booking_at(row, position)}
         while len(data := msgpack.encode(rows)) > MAX_USER_BYTES:
             rows.popitem()
         self._kept[user_id] = archived, data

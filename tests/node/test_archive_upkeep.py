@@ -135,3 +135,21 @@ async def test_a_flood_of_one_caller_keeps_nobody_out(
         await asyncio.gather(*map(read, "aaaaaaaab"), archive.segment(view, 0))
         assert served.count("a") < 8 and "b" in served
         assert not archive._turns._lines
+
+
+@pytest.mark.parametrize("harm", ["number = 0.5", "position = 0.5", "number = 1"])
+async def test_reading_ahead_survives_a_damaged_index_and_keeps_no_wrong_row(
+    disk: RealDisk, monkeypatch: pytest.MonkeyPatch, harm: str
+) -> None:
+    monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
+    world = World()
+    world.do(RaiseVersion(2))
+    world.booked("a", "A1")
+    world.booked("b", "A2")
+    world.now_ms += 9 * DAY_MS
+    world.batch()
+    with closing(reader.ArchiveReader(disk, disk.path, Mock())) as archive:
+        rows = await archive.with_ids(world.state.archive.view(), ["a", "b"])
+        harm_index(disk, f"UPDATE by_owner SET {harm} WHERE position = 0")
+        await archive.read_ahead(world.state)  # an exception would stop the member
+        assert archive.newest.of(world.state, "ann") == ({1: rows["b"]} if harm == "number = 1" else {})
