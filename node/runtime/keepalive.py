@@ -54,5 +54,6 @@ class Keepalive:
         core = self._pipeline.core
         if now < self._skips_until and core.leader_id == peer_id and self._pipeline.skip_turn(now):
             core.elections.leader_heard(now)
+            core.elections.tick(now)  # else the next turn assumes a pause, and puts off an election
             return True
         return False

@@ -7,7 +7,7 @@ import pytest
 from deskraft.node.asyncio_driver import FOLLOWER_TICK_SECONDS, IDLE_TICK_SECONDS
 from deskraft.node.raft import engine
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.election import ELECTION_SECONDS, STALL_SECONDS
+from deskraft.node.raft.election import BROKEN_LINK_SECONDS, ELECTION_SECONDS, STALL_SECONDS
 from deskraft.node.raft.membership import ConfigurationAt, birth
 from deskraft.node.runtime import keepalive
 from deskraft.node.runtime.keepalive import REST_AFTER_SECONDS, SKIP_SECONDS, Keepalive
@@ -122,3 +122,22 @@ async def test_members_rest_and_then_replace_their_leader(
     trio.members[silent]._driver.pipeline.stop()  # its links stay up
     assert (await trio.execute(min(trio.members.keys() - {silent}), register("ann"))).ok
     trio.members[silent].stopping = True
+
+
+def test_keepalives_do_not_delay_the_election_after_a_broken_link() -> None:
+    bench = Bench()
+    core = bench.pipeline.core
+    core.journal.promise()
+    for peer_id in (LEADER, "n3"):
+        core.link_up(peer_id)
+    bench.append(2, 4, commit_index=4)
+    bench.sync()
+    rest = resting(bench)
+    for _ in range(2):
+        bench.now += IDLE_TICK_SECONDS
+        assert rest.heard(LEADER, bench.now)
+    core.peer_silent(LEADER)
+    bench.pipeline.turn()
+    bench.now += BROKEN_LINK_SECONDS[1]
+    bench.pipeline.turn()
+    assert any(isinstance(message, m.PreVote) for _, message in bench.sent)
