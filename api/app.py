@@ -226,7 +226,7 @@ def build_app(
 
 
 def metrics_app(services: Services) -> web.Application:
-    """What is served at `metrics` of cluster.yml: the metrics, and whether the node lives and can serve."""
+    """The application served at `metrics` of cluster.yml: metrics, liveness and readiness."""
     app = web.Application()
     for path, here in _by_path(call for call in API_CALLS if call.path in (METRICS_PATH, *PROBES)).items():
         app.router.add_route("*", path, Dispatcher(services, path, here, in_clear=True).handle)

@@ -17,7 +17,7 @@ from deskraft.wire.cluster import CertificateView, DiagnosisView
 
 
 async def diagnosis(context: RequestContext, _: None) -> web.Response:
-    """What this node measures, without asking anybody."""
+    """This node's own measurements; no peer is contacted."""
     require_local_or_admin(context)
     services = context.services
     replica, secret = services.replica, services.secret

@@ -44,7 +44,7 @@ async def cluster(context: RequestContext, _: None) -> web.Response:
 
 
 def _may_see_all(context: RequestContext) -> bool:
-    """As far as this node knows. Nobody is refused: whoever cannot be known, as in a cluster without a leader, is one of the others."""
+    """By this node's state. Never refuses: a caller who cannot be authenticated, as without a leader, is unprivileged."""
     try:
         if context.services.member_tokens.opens(context.bearer_token()):
             return True
@@ -90,7 +90,7 @@ def url_of(context: RequestContext, member: MemberStatus) -> str:
 
 
 async def sightings(context: RequestContext, _: None) -> web.Response:
-    """What this node has seen happen to the cluster."""
+    """The cluster events that this node has observed."""
     services = context.services
     require_local_or_admin(context)
     seen = [

@@ -24,7 +24,7 @@ MINUTES_PER_DAY = 24 * 60
 
 
 async def receipt(context: RequestContext, _: None) -> web.Response:
-    """What the digest at an index is on this node."""
+    """This node's digest at an index."""
     replica = context.services.replica
     index = _index(context.request.match_info["index"])
     if index is None:

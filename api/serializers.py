@@ -52,7 +52,7 @@ def me_view(state: State, user: User) -> MeView:
 
 
 def group_names(state: State, group_ids: Iterable[str]) -> list[GroupNameView]:
-    """What groups are called; those that are there no longer are left out."""
+    """The names of groups; deleted ones are omitted."""
     groups = state.accounts.groups
     return [GroupNameView(each, groups[each].name) for each in group_ids if each in groups]
 
@@ -195,7 +195,7 @@ class BookingTexts:
         self._old: dict[_TextKey, bytes] = {}
 
     def text(self, booking: Booking, state: State, status: Status, reader_id: str) -> bytes:
-        """What `booking_view` shows, as bytes."""
+        """`booking_view`, encoded."""
         space = state.spaces.by_id.get(booking.space_id)
         # Bookings that were erased together share a revision.
         key = (
@@ -218,7 +218,7 @@ class BookingTexts:
         return text
 
     def page(self, texts: list[bytes], cursor: str | None) -> bytes:
-        """What `BookingsView` shows, as bytes."""
+        """`BookingsView`, encoded."""
         return b'{"items":[' + b",".join(texts) + b'],"next":' + encode(cursor) + b"}"
 
 
@@ -248,7 +248,7 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
 
 
 def subject_of(booking: Booking, state: State) -> str:
-    """What its user wrote on a booking for themselves: for nobody else."""
+    """The private subject of a booking, shown only to its user."""
     details = state.bookings.details_of(booking)
     return "" if details is None else details.subject
 

@@ -78,7 +78,7 @@ _DEMO = ' data-demo="yes"'
 _NAMED = re.compile(r'"/web/([^"]+)"')
 _FETCHED = re.compile(rf"([0-9a-f]{{{2 * HASH_BYTES}}})/[\w/-]+(\.(?:js|css|svg|json))")
 _RELAY = "deskraft"  # in `Via`, of a request that one member makes for a page of another
-# What a phone or a desktop needs to start the page like a program of its own (W3C Web Application Manifest).
+# Makes the page installable (W3C Web Application Manifest).
 _MANIFEST = {
     "id": "/",
     "name": "Deskraft",
@@ -156,7 +156,7 @@ class Site:
         self.icon = self.files[self._addresses["icon.svg"]]
 
     def _languages(self, sources: dict[str, str]) -> list[tuple[str, str, str]]:
-        """Code, name and address of each dictionary that is a file by itself."""
+        """Code, name and address of each dictionary that is a separate file."""
         found = []
         for name, text in sources.items():
             code = Path(name).stem

@@ -108,7 +108,7 @@ class Client(
         return self._keep(login, tokens)
 
     async def refresh(self) -> Session:
-        """Renew the tokens now; done by itself when needed.
+        """Renew the tokens now; done automatically when needed.
 
         Raises Unauthenticated when the session has ended.
         """

@@ -143,7 +143,7 @@ class BaseClient:
     def _learned(self, answer: Answer) -> Cluster:
         cluster = decoded(answer, Cluster)
         members = {member.id: member.url or member.api for member in cluster.members}
-        # Who knows no leader may have been cut off for long: it may add to what we know, and take nothing away.
+        # A node without a leader may be long partitioned: it may add servers to our list, but not remove any.
         self._servers.learn(answer.server, members, forget=cluster.leader_id is not None)
         self._learn_at = time.monotonic() + LEARN_EVERY_SECONDS
         return cluster

@@ -82,7 +82,7 @@ class Client(Blocking):
         future = asyncio.run_coroutine_threadsafe(work, self._loop)
         try:
             return future.result()
-        except BaseException:  # Ctrl-C in the waiting thread: the call must not go on behind its back
+        except BaseException:  # Ctrl-C in the waiting thread cancels the call
             future.cancel()
             raise
 

@@ -71,7 +71,7 @@ def _release() -> str:
         return "unknown"
 
 
-# What members say to each other, and who they are: a part of the rules, because another form is another meaning.
+# Peer message and membership types. They are part of the rules, because a different format has a different meaning.
 WIRE_TYPES = {
     "message": Message,
     "configuration": Configuration,
@@ -82,7 +82,7 @@ PROGRAM = Program(_release(), MIN_VERSION, fingerprints(VERSIONS, **WIRE_TYPES))
 
 
 class Owner(Protocol):
-    """Who drives a driver: gets the effects that concern this node's own clients."""
+    """The driver's owner: receives the effects that concern this node's own clients."""
 
     def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         """An effect whose journal frames are durable."""
@@ -93,7 +93,7 @@ class Owner(Protocol):
         ...
 
     def ended(self) -> None:
-        """Nothing will be performed any more."""
+        """No further effects follow."""
         ...
 
 
@@ -232,7 +232,7 @@ class Driver:
             self._postponed_at = now
             self._idle_timer = self._loop.call_later(FOLLOWER_TICK_SECONDS, self._tick)
 
-    # What the pipeline asks for: see `node.pipeline.Port`.
+    # Implementation of `node.pipeline.Port`.
 
     def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
         """See `Port`; called at the start and after each installation."""
@@ -384,7 +384,7 @@ class Driver:
         """See `Mesh.log_should_require`."""
         return self._mesh.log_should_require()
 
-    # What the links report.
+    # Link callbacks.
 
     def _tend_links(self) -> None:
         """Dial whom the configuration names, and let nobody in whom it forbids."""

@@ -149,7 +149,7 @@ Location = Folder | Bucket
 
 
 def location_of(text: str, s3: S3Config | None) -> Location:
-    """What a schedule names."""
+    """Parse the backup location of a schedule."""
     return Bucket(text, s3) if text.startswith(S3_SCHEME) else Folder(Path(text))
 
 

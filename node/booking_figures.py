@@ -33,7 +33,7 @@ LATER = "later"
 
 
 class Span(NamedTuple):
-    """What is counted of a space: what begins in these cells."""
+    """The range of a report: a space's bookings that begin in these cells."""
 
     space: Space
     start_cell: int

@@ -12,7 +12,7 @@ class ArchiveUnavailableError(UnavailableError):
 
 
 class FailStopError(Exception):
-    """This member must not go on; the message says why and what to do."""
+    """This member must stop; the message says why and what to do."""
 
 
 class StorageError(Exception):

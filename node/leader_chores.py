@@ -1,4 +1,4 @@
-"""What a leader proposes by itself: the next version, required TLS between members, and the backup schedule of cluster.yml."""
+"""The leader's automatic proposals: the next version, required TLS between members, and the backup schedule of cluster.yml."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """One running member as the API meets it: `Replica` over a driver. Futures in, outcomes and read indexes out.
 
-`node.asyncio_driver` runs the consensus core; this module turns its effects into answers, bounds how long anybody waits, and tells what the
+`node.asyncio_driver` runs the consensus core; this module turns its effects into answers, bounds how long anybody waits, and reports what the
 member knows of itself: status, readiness, statistics. It also knows how to stop: hand leadership over first, then end.
 """
 
@@ -131,7 +131,7 @@ class Member:
         """Stop for good, because a part of the node has failed that it cannot do without."""
         self._driver.pipeline.fail(error)
 
-    # What the driver reports.
+    # Driver callbacks.
 
     def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
         """See `Owner.perform`."""

@@ -54,7 +54,7 @@ class ObservedEvents:
             self._note("heard" if heard else "silent", peer_id, term)
 
     def newest_first(self) -> list[ObservedEvent]:
-        """What is remembered."""
+        """The retained events."""
         return list(reversed(self._kept))
 
     def _note(self, kind: ObservedEventKind, member_id: str | None, term: int) -> None:

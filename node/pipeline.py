@@ -74,7 +74,7 @@ P = ParamSpec("P")
 
 
 class Port(Protocol):
-    """What a pipeline needs done."""
+    """The operations that a pipeline needs from its driver."""
 
     def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
         """A core over that journal and state; `head` is where the state stands, None for the empty one."""
@@ -121,11 +121,11 @@ class Port(Protocol):
         ...
 
     def alarm(self, message: str) -> None:
-        """Something that people must look at; the member goes on."""
+        """Report a condition that needs an operator; the member keeps running."""
         ...
 
     def stopped(self, message: str, cause: BaseException) -> None:
-        """The member must not go on; called once."""
+        """The member must stop; called once."""
         ...
 
 
@@ -312,7 +312,7 @@ class Pipeline:
                 self._send_now(peer_id, m.Refused(message.request_ids, overloaded=True))
                 return False
             case _:
-                # When there is no room it is lost, as over a bad link: everything is said again until it is answered.
+                # Dropped under congestion, as on a lossy link: messages are resent until they are answered.
                 return not self.congested and self.core.receive(peer_id, message)
         self.fetcher.drop_overtaken(self.core)
         if self.fetcher.ready is not None and self.fetcher.ready is not self._installing:
@@ -346,7 +346,7 @@ class Pipeline:
         self._port.stopped(message, error)
 
     def stop(self) -> None:
-        """No turn is taken and no effect leaves any more."""
+        """Stop taking turns and releasing effects."""
         self.stopped = True
         self._gate.clear()
 
@@ -470,7 +470,7 @@ class Pipeline:
         redacts = forget and core.state.archive.mark.redacted_at_ms > self.forgetting.through_ms
         if redacts and not (yield from self.archive.redact(lambda: self.halted)):
             return
-        # Turns go on beside a disk that is slow, or hangs.
+        # Turns continue while the disk is slow or hangs.
         writer: SnapshotWriter = yield OnThread(lambda: SnapshotWriter(self._disk, head, frozen))
         while (piece := writer.next_piece()) is not None:
             if piece:

@@ -187,11 +187,11 @@ class Replica(Protocol):
         ...
 
     def status(self) -> ClusterStatus:
-        """What this node knows of the cluster now, without asking anybody."""
+        """This node's current view of the cluster; no peer is contacted."""
         ...
 
     def sightings(self) -> list[ObservedEvent]:
-        """What this node has seen happen to the cluster since its process began, newest first."""
+        """The cluster events observed since this process started, newest first."""
         ...
 
     def not_ready_because(self) -> str | None:

@@ -45,7 +45,7 @@ log = logging.getLogger("deskraft.backups")
 
 
 class BackupHost(Protocol):
-    """What it stands on: a member."""
+    """The member interface that scheduled backups use."""
 
     @property
     def state(self) -> State:
@@ -81,7 +81,7 @@ class BackupHost(Protocol):
 
 
 class ScheduledBackups:
-    """See the module. `run` goes on until it is cancelled.
+    """See the module. `run` continues until it is cancelled.
 
     `last_made_at`: of the newest backup in the folder as this member sees it, in Unix time; 0: there is none. `trouble`: why the last attempt of
     this member failed, "" when it did not.
@@ -201,7 +201,7 @@ class ScheduledBackups:
             raise StorageError(str(error)) from None
 
     async def _own(self, location: Location) -> dict[str, int]:
-        """What this very cluster has written. A name from the future neither puts the next backup off nor counts among those kept."""
+        """This cluster's own backups. A name from the future neither puts the next backup off nor counts among those kept."""
         made = await _blocking(partial(backups_in, location, self._cluster, self._host.founding))
         latest = self._host.now_ms() // 1000 + AHEAD_SECONDS
         return {name: at for name, at in made.items() if at <= latest}

@@ -39,7 +39,7 @@ MAX_HELD_BYTES = 256 << 20
 
 
 class _Fetch:
-    """What a peer is fetching, and which pieces are on their way to it."""
+    """The snapshot that a peer is fetching, and the chunks in flight."""
 
     def __init__(self, name: str, offset_bytes: int, now: float) -> None:
         self.name = name
@@ -56,7 +56,7 @@ class _Fetch:
         sent_at = self.wanted_at if self.offered_again else None
         while self._pieces and self._pieces[0][0] <= offset_bytes:
             sent_at = self._pieces.popleft()[1]
-        if self.offered_again or offset_bytes < self._arrived_bytes:  # the latter: it has begun anew
+        if self.offered_again or offset_bytes < self._arrived_bytes:  # the latter: it has restarted
             self.offered_again = False
             self._pieces.clear()
             self.next_offset_bytes = offset_bytes
@@ -116,7 +116,7 @@ class SnapshotSender:
         return {index for index in indexes if index >= oldest}
 
     def _name_for(self, core: Core, peer_id: str, names: list[str]) -> str:
-        """What it is fetching already, as long as our log goes on from there; else the newest."""
+        """The snapshot that the peer is already fetching, if our log continues from it; else the newest."""
         fetch = self._fetches.get(peer_id)
         if fetch is None or fetch.name not in names:
             return names[-1]
@@ -126,7 +126,7 @@ class SnapshotSender:
         """Offer a snapshot to each peer that needs one and is not fetching."""
         for peer_id in sorted(core.guard.needs_snapshot):
             if peer_id not in core.linked:
-                self._offers.pop(peer_id, None)  # nothing is under way any more
+                self._offers.pop(peer_id, None)  # no transfer is in progress
                 continue
             offer = self._offers.get(peer_id)
             if offer is not None and now < offer.again_at:
@@ -193,7 +193,7 @@ class SnapshotFetcher:
         self.ready_from = ""
 
     def on_offer(self, core: Core, peer_id: str, message: SnapshotOffer) -> None:
-        """Start, or go on with, fetching the file; one at or below our commit index is of no use (F3b)."""
+        """Start or resume fetching the file; one at or below our commit index is of no use (F3b)."""
         if message.term < core.guard.term or self.ready is not None:
             return
         if message.index <= core.guard.commit_index:

@@ -11,7 +11,7 @@ from deskraft.node.raft.program import Program
 
 
 def program_of(core: Core, member_id: str) -> Program | None:
-    """What a member runs, as it said when it last came; None before that."""
+    """The program that a member reported when it last connected; None before that."""
     if member_id == core.node_id:
         return core.program
     introduction = core.introductions.get(member_id)

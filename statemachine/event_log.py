@@ -201,7 +201,7 @@ def _anonymous(event: Event, user_id: str) -> Event:
 
 
 class EventLogView:
-    """What the feed was; it may be walked any number of times."""
+    """A frozen view of the event log; it can be iterated repeatedly."""
 
     __slots__ = ("_lost_through", "_rows")
 

@@ -54,7 +54,7 @@ _FINE = (ADDED, CHANGED, UNCHANGED)
 
 
 def summary(words: list[str]) -> Imported:
-    """What is said of the rows together."""
+    """Summarise the results of the rows."""
     refused = tuple((number, word) for number, word in enumerate(words) if word not in _FINE)
     return Imported(words.count(ADDED), words.count(CHANGED), words.count(UNCHANGED), refused)
 
@@ -97,7 +97,7 @@ def import_people(
 
 
 def judge_people(tables: Tables, command: ImportPeople) -> list[str]:
-    """What would become of each."""
+    """The result that each row would have."""
     words: list[str] = []
     met: set[str] = set()
     joining: Counter[str] = Counter()
@@ -161,7 +161,7 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 
 def judge_seats(tables: Tables, command: ImportSeats) -> list[str]:
-    """What would become of each. Their spaces are there."""
+    """The result that each row would have. Their spaces must exist."""
     words: list[str] = []
     for part in command.spaces:
         room = MAX_SEATS_PER_SPACE - sum(1 for _ in tables.occupancy.seat_ids(part.space_id))
@@ -253,7 +253,7 @@ def import_bookings(
 
 
 def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBookings) -> list[str] | Code:
-    """What would become of each; or the code of a refusal that says nothing about them, such as `rules-changed`."""
+    """The result that each row would have; or a refusal of the whole command, such as `rules-changed`."""
     words: list[str] = []
     taken: dict[str, list[tuple[int, int]]] = {}  # by seat, what the rows before take, in order
     for item in command.items:

@@ -90,9 +90,9 @@ MAX_BASKET_ITEMS = 20  # seats and times in one request: invalid-body
 MAX_WAITING = 50_000  # places in lines, in all: waitlist-full
 MAX_WAITING_PER_USER = 20  # too-many-waiting
 MAX_WAITING_PER_SLOT = 100  # who could be served by the same place: waitlist-full
-# In one space on the UTC days of the wish; bounds what freeing a seat examines: waitlist-full.
+# In one space on the UTC days of the request; bounds what freeing a seat examines: waitlist-full.
 MAX_WAITING_PER_DAY = 1_000
-MAX_DUE_PER_ENTRY = 200  # what happens by itself in one entry; the rest in the next one
+MAX_DUE_PER_ENTRY = 200  # timers fired by one entry; the rest in the next one
 MAX_GRACE_MINUTES = 24 * 60  # before a booking is released: invalid-body
 MAX_SERIES_BOOKINGS = 60  # of one series: invalid-body
 # Changes of one booking that its history keeps; cancelling is always possible: too-many-changes.
@@ -138,7 +138,7 @@ MAX_BACKUP_MINUTES = 60 * 24 * 31  # the same
 MAX_BACKUPS_KEPT = 10_000  # in the folder of scheduled backups: invalid-body
 MAX_BACKUP_FOLDER_CHARS = 500  # of its name: invalid-body
 
-# What follows bounds what a node may put into a command. Nodes check what people send before it gets here, so
+# These limits bound what a node may put into a command. Nodes check what people send before it gets here, so
 # going past one of these is a node's mistake: malformed.
 MAX_SPACES = 1_000  # of a change: too-many-spaces
 MAX_SEATS_PER_SPACE = 1_000
@@ -150,7 +150,7 @@ MAX_DAY_PARTS = 10  # of one space; nodes answer invalid-body
 MAX_SEAT_FIELDS = 20  # of one space; nodes answer invalid-body
 MAX_FIELD_OPTIONS = 30  # of one field that is a choice; nodes answer invalid-body
 MAX_FIELD_NUMBER = 1_000_000  # either way; nodes answer invalid-body
-MAX_CONDITIONS = 10  # on the fields of one wish; nodes answer invalid-body or invalid-parameter
+MAX_CONDITIONS = 10  # on the fields of one request; nodes answer invalid-body or invalid-parameter
 MAX_OUTAGES = 32  # of one seat, those that are over left out; nodes answer invalid-body
 MAX_CLOSING_RANGES = 4_096  # that travel with one change; nodes answer change-too-wide
 MAX_LINE_WINDOWS = 4_096  # that travel with one change; who waits on the days beyond is outdated

@@ -240,7 +240,7 @@ def token_of(touched: Sequence[Booking]) -> str:
 
 
 def without(ranges: Ranges, taken: Ranges) -> list[tuple[int, int]]:
-    """What is left of some ranges when others are taken out of them."""
+    """Subtract `taken` from `ranges`."""
     left = []
     at = 0
     for start, end in ranges:

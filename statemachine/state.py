@@ -210,7 +210,7 @@ _DIGEST_PERSON = b"deskraft.entry.1"
 _NOT_REMEMBERED: frozenset[Code] = frozenset(
     # Refusals that a retry may turn into success: after some time, a log-in, another role, or a fresh look at the data.
     # Over HTTP these are the 401, 403, 429 and 503, which no key keeps, the nodes' own internal retries, and
-    # lists of bookings that are made anew each time.
+    # lists of bookings that are rebuilt each time.
     (
         "unauthenticated",
         "credentials-changed",
@@ -382,7 +382,7 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
 
 
 class Applied(Struct):
-    """What one entry did.
+    """The result of applying one entry.
 
     `results` holds (request_id, scope, key, outcome) for every envelope in order; bytes that are no envelope
     have request_id 0. `events` holds (position, event) for every change in order.
@@ -427,7 +427,7 @@ class State(Tables):
                     envelope = decode_envelope(data)
                 except ValueError:
                     envelope = None
-                # What is newer than the cluster's version is no envelope either: older programs cannot read it.
+                # An envelope newer than the cluster's version is malformed too: older programs cannot read it.
                 if envelope is None or needed(envelope, self.version) > self.version:
                     results.append((0, "", "", context.refuse("malformed")))
                     continue
@@ -513,7 +513,7 @@ class State(Tables):
         return not grows(command) or (user is not None and user.role == "admin")
 
     def repeated(self, envelope: Envelope, context: ApplyContext) -> Outcome | None:
-        """What a request whose key is remembered is answered with: what was decided then, or that it is another request. Else None."""
+        """For a known idempotency key: the stored outcome, or a refusal if the request differs. Else None."""
         known = self.idempotency.outcomes.get(key_name(envelope.scope, envelope.key))
         if known is None:
             return None
@@ -531,7 +531,7 @@ class State(Tables):
 
     @property
     def due_ms(self) -> int | None:
-        """The earliest moment at which something happens by itself, when an entry with that stamp comes; None when nothing
+        """The earliest moment at which a timer fires, when an entry with that stamp comes; None when nothing
         will.
         """
         if self.accounts.erasing:
@@ -564,7 +564,7 @@ class State(Tables):
         return None if known is None else known.outcome
 
     def remembered(self, scope: str, key: str) -> Remembered | None:
-        """What is remembered under an idempotency key, with its terms."""
+        """The outcome stored under an idempotency key, with its terms."""
         return self.idempotency.outcomes.get(key_name(scope, key))
 
     def seat_cells(self, space_id: str, seat_id: str, day: int) -> int:
@@ -586,7 +586,7 @@ class State(Tables):
         return tuple(self.bookings.live_on(user_id, day))
 
     def history_of(self, booking: Booking) -> Sequence[BookingChange]:
-        """What has become of a booking, oldest first."""
+        """The changes of a booking, oldest first."""
         return history.steps_of(self, booking)
 
     # --- copies ---------------------------------------------------------------------------------------------

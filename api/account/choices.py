@@ -95,7 +95,7 @@ async def get_deputies(context: RequestContext, _: None) -> web.Response:
 
 
 def deputies_of(state: State, user_id: str) -> list[PersonView]:
-    """Who may book for a user."""
+    """The deputies who may book for a user."""
     chosen = state.accounts.choices.get(user_id)
     return [_person(state, each) for each in (() if chosen is None else chosen.deputies)]
 
@@ -169,7 +169,7 @@ async def get_visibility(context: RequestContext, _: None) -> web.Response:
 
 
 def shown_to(state: State, user_id: str) -> str:
-    """Who sees where a user sits."""
+    """The visibility setting of a user's bookings."""
     chosen = state.accounts.choices.get(user_id)
     return (chosen.shown_to if chosen is not None else "") or "nobody"
 

@@ -36,7 +36,7 @@ _DAY_MS = 24 * 3600 * 1000
 
 
 async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms: int) -> bytes:
-    """What stands behind an address."""
+    """The iCalendar document of a feed."""
     state = replica.state
     name = f"Deskraft {text(cluster)}"
     if feed.space_id:

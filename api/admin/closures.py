@@ -23,7 +23,7 @@ from deskraft.statemachine.records.spaces import Hours, SpaceRules, hours_on
 from deskraft.statemachine.spaces import live_bookings_of_seat, without
 from deskraft.statemachine.state import State
 
-SLACK_CELLS = 14 * CELLS_PER_DAY  # beyond the last booking, so that few of those made meanwhile lie behind it
+SLACK_CELLS = 14 * CELLS_PER_DAY  # beyond the last booking, so that few of those made meanwhile fall after it
 MAX_JUDGED_DAYS = 1_100  # about three years: change-too-wide
 MAX_SPECIAL_LENGTH_DAYS = 400  # of one range of special days
 _EPOCH_DAY = date(1970, 1, 1).toordinal()

@@ -168,7 +168,7 @@ def _refuse_odd(address: str) -> None:
 
 
 def _view(context: RequestContext, state: State, invitation: Invitation) -> InvitationView:
-    # What was mailed is for who reads the mail: an account that is made with it has that address.
+    # A mailed code is shown only to its recipient: an account created with it gets that address.
     code = None if invitation.address else context.services.invitation_secrets.of(invitation)
     return InvitationView(
         id=invitation.id,

@@ -34,7 +34,7 @@ class Picture(NamedTuple):
 
 
 class NotAPictureError(Exception):
-    """What cannot be taken; the text says why."""
+    """The picture is rejected; the message gives the reason."""
 
 
 def cleaned(data: bytes) -> Picture:

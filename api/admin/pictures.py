@@ -21,7 +21,7 @@ from deskraft.statemachine.records.pictures import PutPicture, RemovePicture
 
 MAX_PICTURE_BODY_BYTES = MAX_PICTURE_BYTES * 4 // 3 + 1024  # base64, and the rest of the JSON
 MAX_REVISION_CHARACTERS = 40
-_UNSEEN = "default-src 'none'; sandbox; frame-ancestors 'none'"  # opened by itself, it is a picture and nothing else
+_UNSEEN = "default-src 'none'; sandbox; frame-ancestors 'none'"  # opened directly, it can run nothing
 
 
 class PictureBody(Body, frozen=True):

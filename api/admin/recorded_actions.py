@@ -39,7 +39,7 @@ V = TypeVar("V", bound=Struct)
 
 
 class RecordedTarget(Struct, frozen=True, omit_defaults=True):
-    """What an act aimed at when it was asked for first.
+    """The target of an action at the time of its first request.
 
     `entry`: the entry of the newest record of members. `disk`: the one of the member, "" when it has none; `known`: there was such a
     member. `leader`: who led.

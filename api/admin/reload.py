@@ -44,7 +44,7 @@ log = logging.getLogger("deskraft.node")
 
 
 async def take_up(services: Services) -> ReloadView:
-    """Read both files and go on by them. Raises `Refusal` with one line when one of them is wrong; then nothing has changed."""
+    """Read both files and apply them. Raises `Refusal` with one line when one of them is wrong; then nothing has changed."""
     async with services.reloading:  # what was read last is in force last
         try:
             read, secret, certificates = await asyncio.to_thread(_read, services)

@@ -105,7 +105,7 @@ async def change(context: RequestContext, body: SettingsBody) -> web.Response:
 
 
 def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
-    """Who may make an account from now on; None when nothing is said of that. Raises `Refusal`."""
+    """The new registration rule; None when the body does not set one. Raises `Refusal`."""
     given = (
         body.registration,
         body.mail_domains,

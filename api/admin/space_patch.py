@@ -127,7 +127,7 @@ def _seat_fields(bodies: list[SeatFieldBody]) -> tuple[SeatField, ...]:
 def _values(
     given: Mapping[str, bool | int | str | None], before: tuple[FieldValue, ...], rules: SpaceRules
 ) -> tuple[FieldValue, ...]:
-    """What a seat has of the fields of its space, with what a body gives; null and false take away."""
+    """Merge a body's values into a seat's custom fields; null and false remove a value."""
     fields = {each.id: each for each in rules.seat_fields}
     values = {each.field_id: each.value for each in before}
     for name, value in given.items():

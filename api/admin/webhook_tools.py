@@ -16,7 +16,7 @@ LOOK_UP_SECONDS = 1.0
 
 
 class WebhookTools:
-    """What the calls about webhooks need beside the log."""
+    """Dependencies of the webhook endpoints, other than the log."""
 
     def __init__(self, secret: Keyring, webhook_allow: tuple[str, ...]) -> None:
         self.allowed = AllowedHosts.of(webhook_allow)

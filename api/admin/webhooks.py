@@ -89,7 +89,7 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
 
 
 async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Response:
-    """Change a webhook, pause it, or let it go on."""
+    """Change, pause or resume a webhook."""
     state, _user = await administrated(context)
     sink, webhook = _found(state, context)
     command: Command
@@ -121,7 +121,7 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
 
 
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """Deliver nothing there any more."""
+    """Remove a webhook."""
     await _carry_out(context, EmptyBody(), RemoveSink(_sink_id(context)))
     return empty_answer(context.index)
 

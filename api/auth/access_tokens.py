@@ -32,7 +32,7 @@ def text_of(secret: str) -> str:
 
 
 def hash_of_token(text: str) -> bytes | None:
-    """What the state keeps of a token; None for what can be none."""
+    """The stored hash of a token; None for a malformed token."""
     digits, checksum = text.removeprefix(PREFIX)[:-_CHECKSUM_CHARACTERS], text[-_CHECKSUM_CHARACTERS:]
     if not text.startswith(PREFIX) or len(digits) != _SECRET_CHARACTERS or checksum != _checksum(digits):
         return None
@@ -76,7 +76,7 @@ class TokenUses:
         return task
 
     async def _record_use(self, token_id: str) -> None:
-        # What fails is tried again when the token is used again.
+        # A failure is retried at the token's next use.
         with contextlib.suppress(UnavailableError, OutcomeUnknownError, OverloadedError):
             await self._replica.execute(
                 NoteTokenUse(token_id),

@@ -38,7 +38,7 @@ from deskraft.statemachine.limits import SESSION_MS
 from deskraft.statemachine.records import Session
 from deskraft.wire.accounts import PageTokenView
 
-PROLONG_SHARE = 14  # a session in use is given its idle time anew when that part of it is over: a day, of administrators some minutes
+PROLONG_SHARE = 14  # the idle timeout is renewed after this fraction of it: a day, or some minutes for administrators
 
 
 async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:
@@ -82,7 +82,7 @@ async def token(context: RequestContext, _: EmptyBody) -> web.Response:
 
 
 def session_cookie(context: RequestContext) -> str | None:
-    """What the browser has sent. Raises `Refusal("foreign-page")`."""
+    """The request's session cookie. Raises `Refusal("foreign-page")`."""
     name = cookie_name(context.services.browser_cookies.session_name, _page_is_secure(context))
     return context.request.cookies.get(name)
 

@@ -39,7 +39,7 @@ _THROTTLE_PURPOSE, _DEVICE_PURPOSE = b"login throttle", b"device token"
 
 
 class _Uncounted:
-    """What this node has admitted under one key and the log does not know."""
+    """Attempts under one key that this node has admitted and that are not in the log."""
 
     __slots__ = ("failed", "last_ms", "trying")
 
@@ -149,7 +149,7 @@ class LoginThrottle:
                 self.end(uncounted, failed=False)
         if not admitted:
             self._refuse_early(keys)
-            raise _refusal(1)  # whoever was faster has forgotten their failures meanwhile
+            raise _refusal(1)  # a concurrent attempt has reset the failure count
         return Attempt(self, keys, uncounted)
 
     async def _count(self, command: CountLogIns, timeout_seconds: float) -> bool:
@@ -187,7 +187,7 @@ class LoginThrottle:
         return last_ms + delay_ms(key, count)
 
     def _count_of(self, key: str) -> int:
-        """What counts beside the state. Of all logins of one address only what has failed: a hundred people may come at once."""
+        """The count to add to the state's. For a whole address only failures count: a hundred people may log in at once."""
         local = self._uncounted.get(key)
         if local is None:
             return 0

@@ -57,7 +57,7 @@ def source_of(address: str | None, *, known: bool = False) -> Source:
 
 
 class _Queue:
-    """Who uses the thread next. Each source has its turn; known ones get KNOWN_TURNS turns for each one of the others."""
+    """A fair queue for the hashing thread. Each source has its turn; known ones get KNOWN_TURNS turns for each one of the others."""
 
     def __init__(self) -> None:
         self._waiting: dict[Source, deque[asyncio.Future[None]]] = {}  # whose turn is next stands first
@@ -74,7 +74,7 @@ class _Queue:
         return turn
 
     def _make_room(self, source: Source) -> None:
-        """Drop the newest request of whoever has most, unless that would only change places."""
+        """Drop the newest request of the source with the most, unless that would only change places."""
         greediest = max(self._waiting, key=lambda each: (not each.known, len(self._waiting[each])))
         held, own = len(self._waiting[greediest]), len(self._waiting.get(source, ()))
         if (source.known, held) <= (greediest.known, own + 1):
@@ -110,7 +110,7 @@ class _Queue:
         self.remove(source, turn)
         if source in self._waiting:
             self._waiting[source] = self._waiting.pop(source)  # behind all others
-        if turn.cancelled():  # whoever waited has given up, and has not run since
+        if turn.cancelled():  # the waiting task was cancelled and has not run since
             return False
         turn.set_result(None)
         return True

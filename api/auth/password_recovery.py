@@ -49,7 +49,7 @@ async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
     user = state.user_by_login_key(login_key)
     network = services.throttle.name_of_client(context.client.address)
     if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
-        return empty_answer(context.index, status=202)  # whoever asks without end costs no entries
+        return empty_answer(context.index, status=202)  # a flood of requests writes no log entries
     reset_id = uuid7(now_ms)
     command = AskReset(
         reset_id, hash_of(services.reset_secrets.new(reset_id)), "" if user is None else user.id, network

@@ -23,7 +23,7 @@ MIN_CHARACTERS = 8
 MAX_CHARACTERS = 128
 MAX_BYTES = 1024
 MIN_GUESSES = 1_000_000
-# What follows can only make it better, and the time taken grows with the square of the length.
+# Further characters only add strength, and the time taken is quadratic in the length.
 JUDGED_CHARACTERS = 40
 MAX_KNOWN_WORDS = 50
 # Characters that stand for letters (`p@ssw0rd`) are tried in every reading. With many different ones in one password that takes seconds, so

@@ -70,7 +70,7 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
 
 
 def names_here(context: RequestContext, state: State) -> list[str]:
-    """What people here think of first when they choose a password."""
+    """Local names that make a password easy to guess."""
     return [context.services.config.cluster, *(space.name for space in state.spaces.by_id.values())]
 
 
@@ -175,7 +175,7 @@ async def log_out(context: RequestContext, body: EmptyBody) -> web.Response:
 
 
 async def me(context: RequestContext, _: None) -> web.Response:
-    """Who is logged in."""
+    """The authenticated user."""
     identity = context.identity()
     state = await context.read_state()
     return json_answer(me_view(state, context.user_of(state, identity)), context.index)

@@ -238,7 +238,7 @@ class DayPages:
         self._pages: dict[tuple[str, date, Wanted], DayPage] = {}
 
     def page(self, state: State, space: Space, day: date, wanted: Wanted = ALL_SEATS) -> DayPage:
-        """The page of a space and day with the seats that are asked for, made anew when the rules of the space have changed."""
+        """The page of a space and day with the seats that are asked for, rebuilt when the rules of the space have changed."""
         key = (space.id, day, wanted)
         page = self._pages.get(key)
         if page is None or page.revision != space.revision:

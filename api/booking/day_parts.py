@@ -18,7 +18,7 @@ WHOLE_DAY = "day"  # no space can call a part so
 def slots_of_part(
     space: Space, rules: SpaceRules | None, day: date, name: str, now_ms: int
 ) -> tuple[int, int]:
-    """The first cell of a part of a local day, and how many slots it has. Raises `Refusal` when it has none (any more)."""
+    """The first cell of a part of a local day, and how many slots it has. Raises `Refusal` when it has none left."""
     start_cell, count = window_of(space, day, rules)
     starts = [start_cell + number * space.slot_cells for number in range(count)]
     if name != WHOLE_DAY:

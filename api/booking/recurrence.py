@@ -45,7 +45,7 @@ class Rule(NamedTuple):
 
 
 class Occurrences(NamedTuple):
-    """What a rule names: the first cells, and the days that have no such time."""
+    """The expansion of a recurrence rule: start cells, and the days on which that time does not exist."""
 
     cells: tuple[int, ...]
     passed_over: tuple[date, ...]

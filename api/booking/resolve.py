@@ -83,7 +83,7 @@ def local_of(day_text: str, at_text: str, pointer: str = "") -> tuple[date, time
 def starter(
     starts_at: datetime | None, day: str | None, at: str | None, pointer: str = ""
 ) -> Callable[[Space], int]:
-    """How to find the first cell of a wish in a space. Raises `Refusal` for what is wrong whatever the space."""
+    """A function that finds a request's start cell in a space. Raises `Refusal` for errors that do not depend on the space."""
     if starts_at is not None:
         if day is not None or at is not None:
             raise Refusal("invalid-body", errors=[(f"{pointer}/starts_at", "stands beside date and time")])
@@ -116,7 +116,7 @@ _IMPOSSIBLE = JoinWaitlist("", BookSeat("", "", "", 0, 0, DayGrid("", 1, ())))
 
 
 async def _made(context: RequestContext, make: Callable[[State], Command | None], nothing: str) -> Command:
-    """What `make` finds in the state. Raises `Refusal`."""
+    """The command that `make` builds from the state. Raises `Refusal`."""
     replica = context.services.replica
     command = make(replica.state)
     if command is None:
@@ -163,7 +163,7 @@ async def carried_out(
 
 
 def refusal_of(context: RequestContext, outcome: Outcome, pointer: str = "/items") -> Refusal:
-    """A refusal with the free places that came with it, those of each wish when there are several."""
+    """A refusal with its alternatives, per item when there are several."""
     state = context.services.replica.state
     if isinstance(outcome.result, BasketResult):
         results = [
@@ -186,7 +186,7 @@ def refusal_of(context: RequestContext, outcome: Outcome, pointer: str = "/items
 
 
 def limit_fields(item: ItemResult) -> tuple[int | None, int | None, Instant | None, Instant | None]:
-    """`limit`, `left`, `until` and `next_start` of one of several wishes."""
+    """`limit`, `left`, `until` and `next_start` of one item of a basket or series."""
     return item.limit or None, item.left, *_instants(item)
 
 
@@ -198,7 +198,7 @@ def _instants(limit: Limit | ItemResult) -> tuple[datetime | None, datetime | No
 
 
 def _limited(code: Code, limit: Limit, state: State) -> tuple[str, dict[str, object]]:
-    """What a refusal that rests on a limit says: in words, and as members of the problem."""
+    """The detail text and the problem members of a refusal caused by a limit."""
     detail = KINDS[code].detail.replace("`limit`", str(limit.value))
     members: dict[str, object] = {"limit": limit.value} if limit.value else {}
     if limit.left is not None:

@@ -31,7 +31,7 @@ class NoSuchConditionError(Exception):
 
 
 def conditions_of(rules: SpaceRules | None, asked: Iterable[str]) -> tuple[Condition, ...]:
-    """What some texts ask of the seats of a space, each once and in order. Raises `NoSuchConditionError`."""
+    """Parse conditions on a space's seat fields, deduplicated and sorted. Raises `NoSuchConditionError`."""
     fields = {} if rules is None else {each.id: each for each in rules.seat_fields}
     found = {_condition_of(fields, text) for text in asked}
     return tuple(sorted(found, key=place_of))

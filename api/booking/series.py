@@ -187,7 +187,7 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
 
 
 def _local(space: Space, cell: int) -> tuple[date, time]:
-    """What the clocks of the space show at the beginning of a cell."""
+    """The space's local date and time at the start of a cell."""
     shown = datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(space.timezone))
     return shown.date(), shown.time()
 

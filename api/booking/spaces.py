@@ -142,7 +142,7 @@ def listed_spaces(state: State) -> list[Space]:
 
 
 def first_reads(state: State, now_ms: int) -> tuple[str, ...]:
-    """What the page asks for on a first visit: the spaces, and the first day with a slot left (`firstOpen` in `date_picker.js`) of the first one."""
+    """The page's requests on a first visit: the spaces, and the first day with a slot left (`firstOpen` in `date_picker.js`) of the first one."""
     listed = "/api/v1/spaces"
     space = next(iter(listed_spaces(state)), None)
     if space is None:

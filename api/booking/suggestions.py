@@ -101,14 +101,14 @@ FAR: Distance = (3, 0)
 
 
 class Habits(NamedTuple):
-    """What speaks for seats, each as (space, seat)."""
+    """A user's seat preferences, each as (space, seat)."""
 
     usual: dict[str, tuple[str, str]]  # by space
     favourites: dict[tuple[str, str], int]  # with their order
     last: dict[str, tuple[str, str]]  # by space
 
     def reasons(self, space_id: str, seat_id: str) -> list[str]:
-        """What speaks for one."""
+        """The reasons to suggest a seat."""
         seat = (space_id, seat_id)
         spoken = (
             ("usual", self.usual.get(space_id) == seat),
@@ -125,7 +125,7 @@ class Habits(NamedTuple):
 
 
 async def _recent(replica: Replica, user_id: str) -> list[Booking]:
-    """A user's last bookings, newest first. Suggestions go on without the archived ones while those cannot be read."""
+    """A user's last bookings, newest first. Suggestions omit the archived ones while those cannot be read."""
     try:
         return (await bookings_of_user(replica, user_id).page(BOOKINGS_SCANNED, ALL_BOOKINGS))[0]
     except UnavailableError:
@@ -133,7 +133,7 @@ async def _recent(replica: Replica, user_id: str) -> list[Booking]:
 
 
 def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int) -> Habits:
-    """What a user likes, usually has, and has last before a cell; of anybody, "", nothing is known."""
+    """A user's favourite seats, usual seats and last seat before a cell; empty for the anonymous user ""."""
     chosen = state.accounts.choices.get(user_id)
     kept = [each for each in recent if each.status == "confirmed"]
     had = [(each.space_id, each.seat_id) for each in kept]

@@ -1,1 +1,1 @@
-"""What every endpoint shares: dispatch, the request context, bodies, responses, problems, OpenAPI."""
+"""Shared by all endpoints: dispatch, the request context, bodies, responses, problems, OpenAPI."""

@@ -98,7 +98,7 @@ class _Protocol(web.RequestHandler):
         super().resume_writing()
 
     def unsent_bytes(self, now: float) -> int:
-        """What waits for the client; the connection is cut when it has taken nothing of it for UNREAD_SECONDS."""
+        """Bytes buffered for the client. Closes the connection when the client has read none for UNREAD_SECONDS."""
         if self.transport is None:
             return 0
         unsent_bytes = self.transport.get_write_buffer_size()

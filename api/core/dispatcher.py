@@ -78,7 +78,7 @@ class Dispatcher:
         """Answer one request."""
         services = self._services
         if request.protocol.writing_paused:
-            # Who asks without reading waits, and is cut in the end (`aiohttp_server.py`).
+            # Backpressure: a client that does not read waits, and is eventually disconnected (`aiohttp_server.py`).
             await request.writer.drain()
         began = perf_counter()  # uvloop's own clock counts whole milliseconds
         services.metrics.in_flight += 1
@@ -136,7 +136,7 @@ class Dispatcher:
                     call.access == "optional" and "Authorization" in request.headers
                 ):
                     try:
-                        context.identity()  # before the body: strangers cost little
+                        context.identity()  # before the body, so unauthenticated requests are cheap
                     except UnknownHere:
                         await context.catch_up_with_token()
                 body = None if call.body is None else await context.read_body(call.body)
@@ -233,13 +233,13 @@ class Dispatcher:
             if self._for_pages:  # the only calls that look at a cookie
                 response.headers["Access-Control-Allow-Credentials"] = "true"
             response.headers["Access-Control-Expose-Headers"] = _EXPOSED_HEADERS
-        else:  # a page from elsewhere is told nothing about what its request may carry
+        else:  # a foreign origin gets no allowed headers or methods
             response.headers.popall("Access-Control-Allow-Headers", None)
             response.headers.popall("Access-Control-Allow-Methods", None)
 
 
 def _sent_to_https(request: web.Request, index: int) -> web.Response:
-    """People who have typed the address get to the page; programs are told, so that nobody goes on sending passwords in clear unnoticed."""
+    """Redirect browsers. Programs get an error, so that sending passwords in clear does not go unnoticed."""
     if request.method == "GET" and "text/html" in request.headers.get("Accept", ""):
         return empty_answer(
             index, status=308, extra=[("Location", f"https://{request.host}{request.raw_path}")]

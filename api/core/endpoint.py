@@ -55,7 +55,7 @@ class Deprecation:
 
     @cached_property
     def headers(self) -> tuple[tuple[str, str], ...]:
-        """What every answer of the call carries."""
+        """The headers of every response of the deprecated endpoint."""
         return (
             ("Deprecation", f"@{int(self.since.timestamp())}"),
             ("Sunset", format_datetime(self.sunset.astimezone(UTC), usegmt=True)),
@@ -115,7 +115,7 @@ class Endpoint:
 
     @cached_property
     def paged(self) -> bool:
-        """Whether the answer may go on on another page, which `Link` then names."""
+        """Whether the response is paginated; `Link` names the next page."""
         return CURSOR in self.query
 
     @cached_property

@@ -26,7 +26,7 @@ class WrittenInstant(datetime):
 
 
 def _text_of(value: object) -> str:
-    """What msgspec asks for each value of a type that it does not know: `datetime` itself is known, a subclass is not."""
+    """msgspec's encoding hook for unknown types: `datetime` itself is known, a subclass is not."""
     if isinstance(value, WrittenInstant):
         return value.text
     raise NotImplementedError(f"{type(value)} has no form in JSON")

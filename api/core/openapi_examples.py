@@ -39,7 +39,7 @@ PATHS: dict[str, tuple[str, str]] = {
     "waiting_id": ("The id of a place in a line.", _BOOKING),
     "webhook_id": ("The id of a webhook.", _BOOKING),
 }
-"""What a path parameter is, and one such."""
+"""The description and an example of each path parameter."""
 
 BODIES: dict[str, dict[str, Any]] = {
     "AddMemberBody": {"id": "n4", "raft": "10.0.0.4:7001", "api": "10.0.0.4:8001"},

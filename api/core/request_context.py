@@ -108,7 +108,7 @@ class RequestContext:
         self._client: Client | None = None
 
     def remaining_seconds(self) -> float:
-        """What is left of the budget; never negative."""
+        """The time until the deadline; never negative."""
         seconds = self._deadline - self._loop.time()
         return seconds if seconds > 0.0 else 0.0
 
@@ -116,7 +116,7 @@ class RequestContext:
 
     @property
     def client(self) -> Client:
-        """Who asks, through any trusted proxy."""
+        """The client, resolved through trusted proxies."""
         if self._client is None:
             self._client = client_of(self.request, self.services.config.web)
         return self._client
@@ -193,7 +193,7 @@ class RequestContext:
     def if_match(self) -> str | None:
         """The revision that `If-Match` names; None without one, or for any. Raises `Refusal`.
 
-        What stands behind the revision in an ETag tells of views (`api.serializers.etag`), and a change is not made to a view.
+        The part of an ETag after the revision identifies a view (`api.serializers.etag`), and a change is not made to a view.
         """
         text = ",".join(self.request.headers.getall("If-Match", ("*",))).strip()
         if text == "*":
@@ -251,7 +251,7 @@ class RequestContext:
         self.identity()
 
     def bearer_token(self) -> str:
-        """What `Authorization` holds, whatever it is. Raises `Refusal` without one."""
+        """The unverified token in `Authorization`. Raises `Refusal` without one."""
         values = self.request.headers.getall("Authorization", ())
         if len(values) != 1 or len(values[0]) > MAX_AUTHORIZATION_CHARACTERS:
             raise Refusal("unauthenticated")
@@ -329,7 +329,7 @@ class RequestContext:
         return outcome
 
     async def carry_out(self, command: Command, body: Body) -> Outcome:
-        """Have a command of whoever is logged in carried out, once under the client's key. Raises `Refusal` when it is refused."""
+        """Execute a command as the authenticated user, once per idempotency key. Raises `Refusal` when it is refused."""
         identity = self.identity()
         outcome = await self.execute(
             command,

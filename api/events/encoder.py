@@ -18,7 +18,7 @@ _encode = msgspec.json.Encoder().encode
 
 
 class EventFilter(Struct, frozen=True):
-    """What a reader asked for, and as whom: the empty `user_id` is anybody. Empty `spaces` and `types`: all."""
+    """A reader's filter and identity; an empty `user_id` is anonymous. Empty `spaces` and `types`: all."""
 
     user_id: str = ""
     administrator: bool = False

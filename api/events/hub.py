@@ -70,7 +70,7 @@ class Stream:
     ) -> None:
         self.transport = transport
         self.view = view
-        # What is not about the reader looks so to all.
+        # Events that are not about the reader look the same to all.
         self.others_view = structs.replace(view, user_id="") if view.user_id else view
         self.place = place
         self.alive = alive

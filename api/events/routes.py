@@ -42,7 +42,7 @@ _HEADERS["Cache-Control"] = "no-store"
 
 
 async def events(context: RequestContext, _: None) -> web.Response:
-    """What has happened: live, or a page of it."""
+    """Events, as a live stream or as a page."""
     query = context.query
     identity = context.identity_if_given()
     place = await _place_asked_for(context)
@@ -54,7 +54,7 @@ async def events(context: RequestContext, _: None) -> web.Response:
 
 
 async def _place_asked_for(context: RequestContext) -> EventPosition | None:
-    """The place after which the stream goes on; None: now. One that is no place at all is unknown like any other."""
+    """The position after which the stream resumes; None: now. A malformed position is treated as unknown."""
     text = context.request.headers.get("Last-Event-ID") or context.query.get("last_event_id")
     if not text:
         return None

@@ -55,7 +55,7 @@ async def sealed_seed(context: RequestContext, user_id: str, seed: bytes) -> byt
 
 
 def proof_of(context: RequestContext, own: UserFactors, code: str) -> FactorProof:
-    """What a typed code claims; a wrong one of six digits names no factor. Raises `Refusal`."""
+    """The proof for a typed code; a wrong one of six digits names no factor. Raises `Refusal`."""
     services = context.services
     user = services.replica.state.accounts.users[own.user_id]
     made_ms = operator_codes.made_at_ms(
@@ -83,7 +83,7 @@ def proof_of(context: RequestContext, own: UserFactors, code: str) -> FactorProo
 
 
 def recovery_hash(code: str) -> bytes:
-    """What the state keeps of a recovery code."""
+    """The stored hash of a recovery code."""
     return hash_of(_plain(code))
 
 

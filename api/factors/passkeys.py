@@ -49,7 +49,7 @@ class _ClientData(msgspec.Struct):
 
 
 class Assertion:
-    """What a browser's answer claims, before it is verified. Raises `Refusal` for what is none."""
+    """A browser's WebAuthn assertion, not yet verified. Raises `Refusal` when it is malformed."""
 
     def __init__(self, given: Json) -> None:
         self.given = given

@@ -14,7 +14,7 @@ PENDING_MS = 5 * 60 * 1000
 
 
 class PendingLogIn(tickets.Ticket, frozen=True):
-    """The log judges the command anew, so a block or a new password in between counts."""
+    """The command is validated again when applied, so a block or a new password in between counts."""
 
     user_id: str
     command: OpenSession | ProviderLogIn
@@ -32,7 +32,7 @@ class PendingLogIn(tickets.Ticket, frozen=True):
 
 
 def factor_needed(services: Services, user_id: str, command: OpenSession | ProviderLogIn) -> Refusal:
-    """The refusal with the ticket by which any node goes on."""
+    """The refusal, with a ticket that lets any node continue the log-in."""
     state = services.replica.state
     pending = PendingLogIn(
         services.replica.now_ms() + PENDING_MS, user_id, command, state.now_ms, is_deactivated(state, user_id)

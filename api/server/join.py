@@ -55,7 +55,7 @@ class JoinError(Exception):
 
 @dataclass(frozen=True)
 class Join:
-    """What `deskraft node --join` was given. `servers` are base URLs; of `file`, the others' cluster.yml, `joining_config` takes some."""
+    """The arguments of `deskraft node --join`. `servers` are base URLs; of `file`, the others' cluster.yml, `joining_config` takes some."""
 
     servers: tuple[str, ...]
     node_id: str
@@ -67,7 +67,7 @@ class Join:
 
 
 class _Known(Struct):
-    """What is needed of an identity file; `node.storage.data_directory` reads it strictly later."""
+    """The required fields of an identity file; `node.storage.data_directory` reads it strictly later."""
 
     cluster: str
     node_id: str
@@ -104,7 +104,7 @@ async def exists(config: Config, node_id: str) -> bool:
 
 
 async def running(config: Config, addresses: Iterable[str]) -> dict[str, ClusterStatus]:
-    """What members of a cluster of that name say who answer at these addresses (`host:port` of the API). Asked once. Raises JoinError."""
+    """The status of this cluster's members that answer at these addresses (`host:port` of the API). No retries. Raises JoinError."""
     urls = {f"{scheme}://{api}": api for api in addresses for scheme in _schemes(config)}
     async with _asking(config.secret_file, config) as session:
         answers = await asyncio.gather(*(_ask(session, url) for url in urls))
@@ -227,7 +227,7 @@ def _asking(secret_file: Path, file: Config | None) -> aiohttp.ClientSession:
 
 
 async def _ask(session: aiohttp.ClientSession, url: str) -> ClusterStatus | str:
-    """What that node knows of the cluster, or why nothing is known of that."""
+    """That node's cluster status, or the reason why it is unavailable."""
     try:
         timeout = aiohttp.ClientTimeout(total=ASK_SECONDS)
         async with session.get(f"{url}/api/v1/cluster", timeout=timeout, allow_redirects=False) as answer:

@@ -48,7 +48,7 @@ async def answering(
             reason = f"this node is reading its data: {progress.percent} %"
             response = problem_answer(Refusal("unavailable", reason), 0)
         if "Origin" in request.headers:
-            # Pages of other members read it and go on; it is the same for everybody.
+            # Pages of other members read it and fail over; it is the same for everybody.
             response.headers["Access-Control-Allow-Origin"] = request.headers["Origin"]
             response.headers["Access-Control-Allow-Credentials"] = "true"
         response.force_close()

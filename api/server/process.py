@@ -103,7 +103,7 @@ async def serve(
     *,
     only_check: bool = False,
 ) -> int:
-    """Run one node until it is told to stop or must. The exit code. Whoever owns the process gives it a watchdog, which ends it when this cannot.
+    """Run one node until it is stopped or fails; return the exit code. The process owner supplies a watchdog for a shutdown that hangs.
 
     `only_check`: read the files and variables that it is given, and begin nothing.
     """
@@ -217,7 +217,7 @@ async def _opened(
     certificates: Certificates,
     stop: asyncio.Event,
 ) -> Member | None:
-    """The member, once it has read its data; None when the node is told to stop before that. Raises what `Member.open` does."""
+    """The member, once it has read its data; None when the node is stopped before that. Raises what `Member.open` does."""
     progress = Progress()
     address = config.nodes[node_id]
     opening = asyncio.create_task(
@@ -294,10 +294,10 @@ async def _serve_member(
         birth = asyncio.create_task(_give_birth(config, member, app, password))
         failure = await _wait_for_the_end(member, birth, stop)
         if failure is not None:
-            # Who is no member any more was told so by the others, and ends as it was asked to.
+            # Removal from the cluster is a requested stop, not a failure.
             return _refuse(EXIT_STOPPED if member.removed else EXIT_FAILED, failure)
         log.info("event=stopping node=%s", node_id)
-        services.streams.close()  # first: their readers go on elsewhere while this node finishes
+        services.streams.close()  # first: their readers reconnect elsewhere while this node finishes
         await member.hand_over()
         await asyncio.sleep(STEP_ASIDE_SECONDS)
     except OSError as error:
@@ -354,7 +354,7 @@ async def _serve_metrics(runner: web.AppRunner, address: tuple[str, int]) -> Non
 
 
 async def _wait_for_the_end(member: Member, birth: asyncio.Task[None], stop: asyncio.Event) -> str | None:
-    """None when the node was told to stop, or the line that says why it must."""
+    """None after a requested stop, else the failure message."""
     stop_requested = asyncio.create_task(stop.wait())
     waiting: set[asyncio.Future[object]] = {stop_requested, birth, member.failed}  # type: ignore[arg-type]  # a set of any results
     try:
@@ -411,7 +411,7 @@ def _refuse(code: int, message: str) -> int:
 
 
 def _tracing(config: Config, node_id: str) -> Tracing | None:
-    """What cluster.yml asks for. Raises `Mistake`."""
+    """Tracing as configured in cluster.yml. Raises `Mistake`."""
     if config.web.tracing is None:
         return None
     try:

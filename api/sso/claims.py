@@ -65,7 +65,7 @@ def _claim(source: Json, name: str) -> object:
 
 
 def _verified_address(provider: Provider, source: Json) -> str:
-    """From one source: what is said of one address does not vouch for another."""
+    """Both claims come from one source: one address being verified does not vouch for another."""
     address, verified = _claim(source, provider.mail_claim), _claim(source, f"{provider.mail_claim}_verified")
     return address if verified in (True, "true") and isinstance(address, str) and is_address(address) else ""
 

@@ -138,7 +138,7 @@ async def callback(context: RequestContext, _: None) -> web.Response:
     services, secure = context.services, _is_secure(context)
     flow = tickets.read(services, context.request.cookies.get(_flow_cookie(context), ""), Flow)
     if flow is None or not hmac.compare_digest(flow.state, context.query.get("state", "")):
-        # The cookie stays: a stranger's link must not end a flow that is under way.
+        # The cookie stays: an attacker's link must not end a flow that is under way.
         return _redirect(
             context,
             _failure(context, SsoError("this browser has no flow with that state"), 0, "", linking=False),
@@ -205,7 +205,7 @@ def _retry_cookie(context: RequestContext) -> str:
 
 
 def _linking_session(context: RequestContext, provider: Provider) -> str:
-    """The browser has to hold the ticket's session: else a stranger's link would tie its reader to the stranger's account."""
+    """The browser must hold the ticket's session, or an attacker's link would tie its reader to the attacker's account."""
     cookies = context.services.browser_cookies
     ticket = tickets.read(context.services, context.query["link"], LinkTicket)
     held = cookies.read(
@@ -237,7 +237,7 @@ async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> 
         said = await services.sso.verify(provider, grant.id_token, is_id_token=True)
         subject = _subject(said, flow)
         _check_age(said, flow, strict=services.config.web.authentication.strict_sso)
-    except SsoError:  # only from here on: what comes before, a stranger can cause without the provider
+    except SsoError:  # only from here on: anybody can cause the earlier errors without the provider
         context.note_failure("log-in-failed", "", "sso-failed", provider.id)
         raise
     lacks = needs_userinfo(

@@ -58,7 +58,7 @@ class ProviderDownError(SsoError):
 
 
 class Metadata(Struct, frozen=True):
-    """What is used of the discovery document."""
+    """The fields used from the discovery document."""
 
     issuer: str
     authorization_endpoint: str
@@ -70,7 +70,7 @@ class Metadata(Struct, frozen=True):
 
 
 class Grant(Struct, frozen=True):
-    """What a code is exchanged for."""
+    """The token endpoint's response."""
 
     id_token: str
     access_token: str = ""

@@ -1,4 +1,4 @@
-"""The state that clients carry between the steps of a log-in. It is encrypted, so any node can go on and none keeps anything."""
+"""The state that clients carry between the steps of a log-in. It is encrypted, so any node can continue and none keeps anything."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class LinkTicket(Ticket, frozen=True):
 
 
 class ProgramTicket(Ticket, frozen=True):
-    """Logs in whoever has the verifier of `challenge`."""
+    """Logs in the holder of the verifier of `challenge`."""
 
     flow_id: str
     challenge: str

@@ -1,4 +1,4 @@
-"""Background tasks of single sign-on: enter the providers of cluster.yml, and seal client secrets anew when the secret file changes."""
+"""Background tasks of single sign-on: enter the providers of cluster.yml, and re-encrypt client secrets when the secret file changes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What reports need of a full segment, by column, so that they count in bulk and decode no rows.
+"""Columnar data of a full segment, so that reports count in bulk and decode no rows.
 
 Sums would not do: distinct people and medians do not add up, and local days, zones and groups are those of today.
 """
@@ -29,7 +29,7 @@ _TYPES = "IIIIq"  # of the arrays of a `Batch`
 
 @lru_cache(maxsize=16_384)
 def person_key(user_id: str) -> int:
-    """What stands for a user in the index; even."""
+    """A user's key in the index; always even."""
     if user_id in ("", ERASED):
         return NO_PERSON
     return int.from_bytes(blake2s(user_id.encode()).digest()[:8], "big", signed=True) & ~1

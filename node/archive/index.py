@@ -98,7 +98,7 @@ class Index:
         self._writing.interrupt()
 
     def close(self) -> None:
-        """What was not committed is lost."""
+        """Uncommitted changes are discarded."""
         with self._lock:
             self._reading.close()
         self._writing.close()

@@ -116,7 +116,7 @@ class Indexer:
         return segments.load(self._disk, view, segment_of(first))[first - span.start :]
 
     def check(self, view: ArchiveView, segment: int) -> None:
-        """Compare the index with a segment, for SQLite has no checksums; if they differ, the next step builds it anew. Raises as `step`."""
+        """Compare the index with a segment, for SQLite has no checksums; if they differ, the next step rebuilds it. Raises as `step`."""
         index = self._index
         if index is None or index.rows < view.rows or index.redactions > view.redaction.serial:
             return

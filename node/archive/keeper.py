@@ -66,7 +66,7 @@ class ArchiveKeeper:
         self._monotonic = monotonic
         self.sender = SegmentSender(disk, send, host.run)
         self.fetcher = SegmentFetcher(send, monotonic)
-        # what they hold, and shall hold
+        # The current and the target contents of the files.
         self._files = self._goal = core().state.archive.view()._replace(pending=())
         self.damaged: dict[int, str] = {}  # by segment: why
         self.fetched = 0  # segments

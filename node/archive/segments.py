@@ -151,7 +151,7 @@ def load_block(disk: Disk, view: ArchiveView, first: int, count: int = 1) -> lis
     pending = view.pending_in(span)
     stored = len(span) - len(pending)
     rows = _read_blocks(disk, view, segment, at // BLOCK_ROWS, -(-stored // BLOCK_ROWS)) if stored else []
-    # damage, or the file was replaced between two reads: one read of all of it tells which
+    # damage, or the file was replaced between two reads: one read of all of it shows which
     if len(rows) < stored:
         return load(disk, view, segment)[at : at + len(span)]
     return [*rows[:stored], *pending]

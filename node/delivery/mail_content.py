@@ -60,7 +60,7 @@ class MailContent:
     struck: tuple[Fact, ...] = ()
     remarks: tuple[str, ...] = ()
     code: str = ""
-    not_me: Fact | None = None  # the link for whoever has not asked for the code
+    not_me: Fact | None = None  # the link for a recipient who did not ask for the code
     page: Fact | None = None  # what the page is called, and where it is
     footer: str = ""
 

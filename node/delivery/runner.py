@@ -73,7 +73,7 @@ class OutboxHost(Protocol):
 
 
 class OutboxRunner:
-    """See the module. `run` goes on until it is cancelled."""
+    """See the module. `run` continues until it is cancelled."""
 
     def __init__(
         self,

@@ -188,18 +188,18 @@ class Core:
         return self.journal.take_frames()
 
     def take_effects(self) -> list[Effect]:
-        """What may happen once the frames taken so far are durable, in order."""
+        """The effects to perform, in order, once the frames taken so far are durable."""
         effects, self._effects = self._effects, []
         return without_overtaken(effects) if len(effects) > 1 else effects
 
     def _send(self, peer_id: str, message: m.Message) -> None:
         self._effects.append(Send(peer_id, message))
 
-    # What the driver can ask.
+    # Queries for the driver.
 
     @property
     def alarm(self) -> str:
-        """What people must know and no member may act upon; "" when there is nothing."""
+        """A condition for operators, on which no member may act; "" when there is none."""
         return self.digests.alarm or self.consistency.hashes.alarm or self._clock_alarm()
 
     def _clock_alarm(self) -> str:
@@ -303,7 +303,7 @@ class Core:
         self.elections.sync_visible_peers()
 
     def introduction(self) -> Introduction:
-        """What this member says of itself when it dials another."""
+        """This member's introduction when it dials a peer."""
         member = self.journal.membership.configuration.by_id.get(self.node_id)
         return Introduction(
             self.node_id,

@@ -12,7 +12,7 @@ WORD_SECONDS = 60.0  # longer than a restart takes
 
 
 class Reserves:
-    """What the members have said of their disks lately."""
+    """The members' latest reports of disk space."""
 
     def __init__(self) -> None:
         self._words: dict[str, tuple[bool, float]] = {}  # whether it is low, and when that was said
@@ -33,7 +33,7 @@ class Reserves:
         return self._words.get(member_id, (False, 0.0))[0]
 
     def free_mib(self, member_id: str) -> int | None:
-        """What was left on its disk when it last said so, in MiB; None: it has not."""
+        """The free space that the member last reported, in MiB; None without a report."""
         return self._free_mib.get(member_id) or None
 
     def suffice(self, voter_ids: Collection[str], now: float) -> bool:

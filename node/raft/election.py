@@ -129,7 +129,7 @@ class Elections:
             journal.last_index,
             self._guard.node_id,
         ):
-            # Of two that ask in the same moment one goes on; two campaigns would split the votes.
+            # Of two that ask in the same moment one proceeds; two campaigns would split the votes.
             self._round += 1
             self._grants.clear()
         self._send(peer_id, PreVoteAnswer(self._guard.term, message.round, granted))

@@ -260,7 +260,7 @@ class Engine(SyncObj):  # type: ignore[misc]  # the library ships no types
             self._wire.disconnected(self._peer(peer_id))
 
     def hold_back(self, peer_id: str, next_index: int) -> None:
-        """Called while a message to the peer is sent: nothing more goes to it in this tick, and the next one goes on from `next_index`."""
+        """Called while a message to the peer is sent: nothing more goes to it in this tick, and the next one resumes from `next_index`."""
         peer = self._peer(peer_id)
         self._SyncObj__raftNextIndex[peer] = next_index
         self._held_back.append(peer_id)

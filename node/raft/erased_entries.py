@@ -13,7 +13,7 @@ SETTLED_MS = 60_000  # a request lives for seconds
 def settled_ms(journal: RaftLog, state: State, index: int) -> int:
     """The log time up to which erased users have no data in the entry before `index` or any later one."""
     if index <= journal.first_index:
-        return 0  # the entry before is not in memory any more: after the next one it will be
+        return 0  # the entry before is no longer in memory: after the next one it will be
     for command, _, _ in (journal.entry_at(index - 1), journal.entry_at(index)):
         if command[:1] == b"\x00" and command[:2] != ENTRY_PREFIX:  # others are of no person
             return decode_batch(command[1:]).stamp_ms - SETTLED_MS

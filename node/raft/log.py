@@ -62,7 +62,7 @@ class RaftLog:
         self._operations: list[list[Any]] = []
         self._noted_commit_index = 1
 
-    # What PySyncObj calls. The names are its own.
+    # Called by PySyncObj, which defines these names.
 
     def add(self, command: bytes, idx: int, term: int) -> None:
         if idx != self.entries[-1][1] + 1:
@@ -133,7 +133,7 @@ class RaftLog:
     def _destroy(self) -> None:
         """Files belong to the driver."""
 
-    # What the rest of the node calls.
+    # Called by the rest of the node.
 
     @property
     def first_index(self) -> int:
@@ -250,7 +250,7 @@ class RaftLog:
         return frames
 
     def preamble(self) -> bytes:
-        """What a segment must open with so that it can be read when the older ones are gone."""
+        """The first records of a segment, which make it readable after older ones are deleted."""
         result: bytes = msgpack.packb([["v", self.term, self.vote]])
         return result
 

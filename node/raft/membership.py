@@ -134,7 +134,7 @@ class RefusedChangeError(Exception):
 
 
 class Change(Struct, frozen=True, array_like=True):
-    """What an operator asks for. `raft` and `api` are for `add` alone, `disk` for `replace`: the incarnation that is given up.
+    """A membership change. `raft` and `api` are for `add` alone, `disk` for `replace`: the incarnation that is given up.
 
     Without it a request that is repeated, because its answer was lost, would give up the new disk that has come meanwhile.
     """

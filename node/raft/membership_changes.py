@@ -97,7 +97,7 @@ class MembershipChanges:
         self._poll_at = 0.0
         self._waiting: list[tuple[int, int, OnAnswer]] = []  # (index, term) of the entry
         self._transfer: _Transfer | None = None
-        self._hand_over_at = 0.0  # not before, by itself
+        self._hand_over_at = 0.0  # the earliest automatic transfer
 
     # Asked for.
 

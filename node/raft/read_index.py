@@ -141,7 +141,7 @@ class LeaderReads:
         self._start(now)
 
     def abandon(self) -> None:
-        """Nobody can be answered any more."""
+        """Abandon all pending reads."""
         answered = [reader for each in self._under_way for reader in each.readers] + self._waiting
         self._under_way.clear()
         self._waiting = []
@@ -185,7 +185,7 @@ class PendingReads:
         self._waiting.append(token)
 
     def drop(self, token: int) -> None:
-        """Nobody waits for that read any more."""
+        """Drop a read whose caller no longer waits."""
         for tokens in (*self._asking.values(), self._waiting):
             if token in tokens:
                 tokens.remove(token)
@@ -213,7 +213,7 @@ class PendingReads:
     def tick(self, leader_id: str | None, node_id: str, now: float) -> None:
         """Called at every turn: ask the leader when there is something to ask, or repeat the newest question."""
         if self._asking and leader_id != self._asked:
-            # Another leader: ask it anew, for all of them.
+            # The leader has changed: resend all pending reads.
             self._waiting, self._asking = self._unanswered(), {}
         if leader_id is None:
             return

@@ -19,7 +19,7 @@ def open_files() -> tuple[int, int]:
 
 
 def memory_bytes() -> tuple[int, int]:
-    """What the process holds in memory, and what the machine has, or its control group may use."""
+    """The resident memory of the process, and the limit of the machine or control group."""
     pages = int(Path("/proc/self/statm").read_text(encoding="ascii").split()[1])
     limit = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     with suppress(OSError, ValueError):  # "max" is no number

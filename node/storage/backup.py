@@ -58,7 +58,7 @@ class UnprovedBackupError(StorageError):
 
 
 class BackupHead(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """What a backup says of itself. `index` and `term` are those of the last entry that its state reflects."""
+    """The header of a backup. `index` and `term` are those of the last entry that its state reflects."""
 
     cluster: str
     node_id: str
@@ -74,7 +74,7 @@ class BackupHead(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tru
 
 
 class Restored(Struct, frozen=True):
-    """What `restore_cluster` made, and from a backup of when."""
+    """The result of `restore_cluster`, with the time of the backup."""
 
     made_at: datetime
     founding: str
@@ -141,7 +141,7 @@ def _frame(piece: bytes, keys: Sequence[BackupKey]) -> bytes:
 
 
 class _Content:
-    """What the proofs are of: the pieces, their lengths and their order."""
+    """The authenticated content: the chunks, their lengths and their order."""
 
     def __init__(self) -> None:
         self._hash = blake2b(digest_size=_HASH_BYTES)

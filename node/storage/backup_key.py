@@ -40,7 +40,7 @@ class RecoveryError(Exception):
 
 
 class BackupKey:
-    """What members have: enough to seal and to prove, and not to open."""
+    """The members' key: it encrypts and authenticates, but cannot decrypt."""
 
     __slots__ = ("_proof_key", "recipient")
 
@@ -91,7 +91,7 @@ def _checked(recipient: str, proof_key: bytes) -> str:
 
 
 class RecoveryKey:
-    """What people keep. `text` is the line; its representation shows the public half only."""
+    """The operators' private key. `text` is the line; its representation shows the public half only."""
 
     __slots__ = ("_identity", "backup_key")
 
@@ -132,7 +132,7 @@ class RecoveryKey:
         return str(self._identity)
 
     def open(self, sealed: bytes) -> bytes:
-        """What was sealed for this key. Raises RecoveryError."""
+        """Decrypt data encrypted for this key. Raises RecoveryError."""
         import pyrage
 
         try:

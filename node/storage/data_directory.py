@@ -277,7 +277,7 @@ def drop_old(disk: Disk, log: SegmentedLog, held: Collection[int] = ()) -> None:
 
 
 def drop_all_but_newest(disk: Disk, log: SegmentedLog) -> None:
-    """After a new snapshot is durable for which the journal has begun anew: nothing older is left, in whatever file.
+    """Delete all older data, once a new snapshot is durable and the journal has been restarted for it.
 
     The journal goes first: the newest snapshot and what was said anew are enough at any moment.
     """

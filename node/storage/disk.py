@@ -19,7 +19,7 @@ from deskraft.node.errors import StorageError
 
 ZERO_BLOCK_BYTES = 512 << 10
 WRITEBACK_BYTES = 128 << 10
-UNREPORTED_BYTES = 1 << 60  # free on a file system that does not tell its size
+UNREPORTED_BYTES = 1 << 60  # free on a file system that does not report its size
 
 
 class File(Protocol):
@@ -54,7 +54,7 @@ class Disk(Protocol):
         ...
 
     def free_bytes(self) -> int:
-        """What may still be written. Others may write there too, so nothing relies on it."""
+        """The free space. Others may write there too, so nothing relies on it."""
         ...
 
     def read(self, name: str, offset_bytes: int = 0, size_bytes: int = -1) -> bytes:
@@ -125,7 +125,7 @@ class RealDisk:
         path.mkdir(mode=0o700, parents=True, exist_ok=True)  # its owner's alone: not even names for others
         _sync_parents(path)
         self._path = path
-        self.read_bytes = 0  # so far, for whoever shows progress
+        self.read_bytes = 0  # so far, for progress reports
         self._lock = os.open(path / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -29,7 +29,7 @@ WARN_AGAIN_SECONDS = 10.0  # that something waits for room
 
 
 class Measured(NamedTuple):
-    """What is free on a disk, and the size of the newest snapshot on it."""
+    """The free space on a disk, and the size of the newest snapshot on it."""
 
     free_bytes: int
     snapshot_bytes: int
@@ -67,17 +67,17 @@ class Room:
 
     @property
     def free_bytes(self) -> int:
-        """What the disk takes yet."""
+        """The free space last measured."""
         return self._measured.free_bytes
 
     @property
     def snapshot_bytes(self) -> int:
-        """What the next snapshot may need."""
+        """The estimated size of the next snapshot."""
         return int(SNAPSHOT_GROWTH * self._measured.snapshot_bytes)
 
     @property
     def reserve_bytes(self) -> int:
-        """What should be free."""
+        """The space that should stay free."""
         return 2 * self.snapshot_bytes + (JOURNAL_SEGMENTS + LAST_SEGMENTS) * self._segment_bytes
 
     def shortage(self, what: str, size_bytes: int) -> str:

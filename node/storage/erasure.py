@@ -33,7 +33,7 @@ _PREFIX, _SUFFIX = "forgotten-", ".mark"
 
 
 class Forgetting:
-    """What one disk has forgotten, and what it has yet to."""
+    """Completed and pending erasures on one disk."""
 
     def __init__(self, disk: Disk) -> None:
         self._disk = disk

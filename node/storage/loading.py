@@ -44,7 +44,7 @@ class Progress:
         self._total_bytes = 0
 
     def begin(self, disk: RealDisk) -> None:
-        """What is to be read is known: the newest snapshot and the journal."""
+        """Set the total to read: the newest snapshot and the journal."""
         names = [
             *snapshot_files.published(disk)[-1:],
             *(name for name in disk.names() if name.endswith(".seg")),
@@ -83,7 +83,7 @@ def load(
 
 
 async def on_daemon_thread(task: Callable[[], T], abandoned: Callable[[T], object]) -> T:
-    """The result of a task that nobody has to wait for: after a cancellation it ends by itself, and `abandoned` gets its result."""
+    """The result of a task that nobody has to wait for: after a cancellation it runs to its end, and `abandoned` gets its result."""
     loop = asyncio.get_running_loop()
     future: asyncio.Future[T] = loop.create_future()
 

@@ -108,7 +108,7 @@ def _renew(state: State, founding: str) -> None:
         state.accounts.drop_reset(user_id)
     for invitation_id in tuple(state.registration.invitations):
         state.registration.drop(invitation_id)
-    state.registration.unused.clear()  # whoever was warned may have logged in since
+    state.registration.unused.clear()  # warned users may have logged in since
     # Only the settings of the signing key stay: the first leader finds it lost, and makes another.
     state.signing_keys = [structs.replace(key, secret=b"") for key in state.signing_keys[-1:]]
     link = blake2b(state.digest, digest_size=len(state.digest), person=_PERSON)

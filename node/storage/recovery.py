@@ -38,7 +38,7 @@ from deskraft.statemachine.state import State
 
 @dataclass(frozen=True)
 class Survivor:
-    """What a new cluster can begin with. `index` and `term` are those of the last entry, `confirmed` the last that is known to be committed."""
+    """The data to start a new cluster from. `index` and `term` are those of the last entry, `confirmed` the last that is known to be committed."""
 
     node_id: str
     cluster: str
@@ -53,7 +53,7 @@ class Survivor:
 
 
 class Recovered(NamedTuple):
-    """What `recover` made: the new folders, and where those that were in their places are now."""
+    """The result of `recover`: the new folders, and where the replaced ones were moved."""
 
     made: Made
     directories: list[Path]

@@ -160,7 +160,7 @@ def _pieces(disk: Disk, name: str, offset: int) -> Iterator[bytes]:
 
 
 class SnapshotReceiver:
-    """A snapshot arriving from the leader, kept by name so that a cut connection goes on where it stopped."""
+    """A snapshot arriving from the leader, kept by name so that an interrupted transfer resumes."""
 
     def __init__(self, disk: Disk, name: str, size_bytes: int) -> None:
         self.name = name

@@ -77,7 +77,7 @@ class Examined(Struct):
         return {name: getattr(self, name) for name in self.__struct_fields__ if name != "trail"}
 
     def line(self) -> str:
-        """What was looked at, in one line."""
+        """A one-line summary of the check."""
         if self.unproved:
             return f"{self.subject}: whole, and undamaged since it was written"
         whose = f"{self.node_id} of {self.cluster}" if self.cluster else "of nobody known"
@@ -131,7 +131,7 @@ def examine_directory(path: Path, segment_bytes: int = SEGMENT_BYTES) -> Examine
 def replay_directory(
     path: Path, segment_bytes: int = SEGMENT_BYTES, others: Sequence[Path] = ()
 ) -> tuple[Examined, Replayed | None]:
-    """The same, and where they lead; None when they cannot be read to the end. Who goes on from there looks at the faults first.
+    """The same, and where they lead; None when they cannot be read to the end. Callers must check the faults first.
 
     A damaged segment of the archive is no fault when one of the `others` has a sound copy.
     """
@@ -145,7 +145,7 @@ def replay_directory(
 
 
 def examine_directories(paths: list[Path], segment_bytes: int = SEGMENT_BYTES) -> list[Examined]:
-    """Several members: each by itself, and all of them together (`compare`)."""
+    """Several members: each separately, and all of them together (`compare`)."""
     examined = [examine_directory(path, segment_bytes) for path in paths]
     compare(examined)
     return examined
@@ -238,7 +238,7 @@ def _examine_archive(
 
 def _sound_copy(folders: Sequence[Path], view: ArchiveView, segment: int) -> tuple[Path, list[Row]] | None:
     for folder in folders:
-        # What is wrong with that folder is told when it is examined itself.
+        # Faults of that folder are reported by its own check.
         with suppress(StorageError, OSError), ReadOnlyDisk(folder) as disk:
             return folder, segments.load(disk, view, segment)
     return None
@@ -322,7 +322,7 @@ class _Replay:
                 self._promised.setdefault((known.scope, known.key), (known.expires_at_ms, known.outcome))
 
     def _release_promises(self, user_id: str, *, erased: bool) -> None:
-        """What was remembered under the user's keys went with the account, or when the user was blocked, as the rules want it."""
+        """The rules drop a user's idempotency records when the account is erased or blocked."""
         remembered = self.state.remembered
         for scope, key in list(self._promised):
             of_user = scope == user_id or (erased and scope.startswith(("login:", "session:")))
@@ -349,7 +349,7 @@ class _Replay:
 
 
 def faults_of_state(state: State) -> Iterator[str]:
-    """What is wrong with a state by itself, judged from its bookings and not by the code that made them."""
+    """Invariant violations in a state, checked from its bookings independently of the code that made them."""
     of_seat: dict[tuple[str, str], list[Booking]] = {}
     for booking in state.bookings.by_id.values():
         if booking.status in LIVE:

@@ -71,7 +71,7 @@ def encode_frame(sequence: int, payload: bytes) -> bytes:
 
 
 def frame_size_bytes(payload_bytes: int) -> int:
-    """What a frame with such a payload takes on disk."""
+    """The on-disk size of a frame with such a payload."""
     return -(-(HEADER_BYTES + payload_bytes) // _SHARE_BYTES) * SECTOR_BYTES
 
 
@@ -111,7 +111,7 @@ def _whole_frame_behind(data: bytes, offset: int, end: int, sequence: int | None
 
 @dataclass(frozen=True, slots=True)
 class ScannedSegment:
-    """What one segment holds: payloads in order, where they end, and how many bytes of a torn write follow."""
+    """A segment's contents: payloads in order, where they end, and how many bytes of a torn write follow."""
 
     payloads: list[bytes]
     next_sequence: int
@@ -150,7 +150,7 @@ def _demand_torn(
     header = _header_at(data, offset)
     end = rest_end if header is None else offset + frame_size_bytes(header[1])
     if rest_end > end:
-        # One write is one frame and only the last write can be torn, so nothing ever stands behind a torn frame.
+        # One write is one frame and only the last write can be torn, so nothing ever follows a torn frame.
         raise CorruptJournalError(f"{name}: the frame at byte {offset} is damaged, and more follows it")
     sectors = [data[start : start + SECTOR_BYTES] for start in range(offset, end, SECTOR_BYTES)]
     written = [sector for sector in sectors if any(sector)]
@@ -379,7 +379,7 @@ class SegmentedLog:
         self._marked = number
 
     def _begin_file(self, name: str, frames: bytes) -> None:
-        """Write frames into a new file, give it that name once they are durable, and go on behind them."""
+        """Write frames into a new file, give it that name once they are durable, and append after them."""
         self.prepare_spare()
         with self._spare_lock:
             file = self._disk.open(_SPARE)

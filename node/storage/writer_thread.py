@@ -50,7 +50,7 @@ class JournalWriter:
 
         def settle(error: Exception | None) -> None:
             if done.done():
-                return  # nobody waits any more
+                return  # the caller no longer waits
             if error is None:
                 done.set_result(None)
             else:

@@ -122,7 +122,7 @@ def _for_members(files: TlsConfig, host: str) -> Certificate:
             context.load_verify_locations(files.ca_file)
         except OSError as error:
             raise Mistake("peer_tls.ca_file", _unreadable(files.ca_file, error)) from None
-    server.num_tickets = 0  # a link begins anew by a whole handshake
+    server.num_tickets = 0  # no session resumption: every link does a full handshake
     certificate = Certificate("peer_tls", server, client, ends_at, files.mode == "require")
     if why := _refused_because(server, client, host):
         text = f"the other members refuse it: {why}"

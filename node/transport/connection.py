@@ -26,7 +26,7 @@ MAX_UNSENT_BYTES = 32 << 20
 
 
 class _Seal:
-    """What TLS says of a link: the certificate of the other end (DER), and the `binding` of our own handshake. Both are b"" in clear."""
+    """A link's TLS details: the certificate of the other end (DER), and the `binding` of our own handshake. Both are b"" in clear."""
 
     def __init__(self, transport: asyncio.BaseTransport, *, dialled: bool) -> None:
         self.certificate = self.binding = b""
@@ -173,7 +173,7 @@ class AcceptedLink(asyncio.Protocol):
         assert self.transport is not None
         assert self._end.verdict is not None
         if self.sealed and not self._owner.may_be(self.introduction, self._certificate):
-            self.transport.abort()  # without an answer: it may go on in clear, where that is allowed
+            self.transport.abort()  # without an answer: it may fall back to plaintext, where that is allowed
             return
         self.transport.write(answer)
         if self._end.verdict.code:

@@ -192,7 +192,7 @@ class Listener:
         if int.from_bytes(self._buffer[:2], "little") > MAX_HELLO_BYTES:
             raise UnauthenticatedPeerError("its hello is too long")
         if self._buffer[2:3] not in (b"", _HELLO_BEGINS):
-            # At once: a member that tries TLS first goes on in clear as soon as it is refused.
+            # At once: a member that tries TLS first falls back to plaintext as soon as it is refused.
             raise UnauthenticatedPeerError("it speaks another protocol")
         parts = _unpacked(self._buffer)
         if parts is None:

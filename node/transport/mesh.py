@@ -132,7 +132,7 @@ class Mesh:
         await server.start(*self._listen, MAX_UNAUTHENTICATED)
         return server
 
-    # What protects the links.
+    # Link security.
 
     @property
     def must_be_sealed(self) -> bool:
@@ -193,7 +193,7 @@ class Mesh:
     # Whom to dial, and whom to listen to.
 
     def set_peers(self, addresses: Mapping[str, Address], recorded: Mapping[str, str] | None = None) -> None:
-        """Dial these members (our own name is left out) and nobody else; one whose address has changed is dialled anew.
+        """Dial these members (our own name is left out) and nobody else; one whose address has changed is redialled.
 
         `recorded`: their `host:port` in the cluster's record.
         """
@@ -266,7 +266,7 @@ class Mesh:
         if link is not None:
             link.close(why)
 
-    # What the links report.
+    # Link callbacks.
 
     def dialled_up(self, peer_id: str, link: DialledLink, verdict: Verdict) -> None:
         """The handshake of a link of ours is complete."""

@@ -59,7 +59,7 @@ from deskraft.statemachine.store.notifications import burst_name
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 ERASE_STEP = 500  # bookings that are cancelled or made anonymous in one entry
-# What may be done with a one-time password.
+# Commands allowed with a one-time password.
 WITH_ONE_TIME_PASSWORD = frozenset({ChangePassword, CloseSession, EndSessions, EraseAccount})
 
 
@@ -102,7 +102,7 @@ def end_sessions(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 
 def shut_out_others(tables: Tables, context: ApplyContext, user_id: str, session_id: str) -> None:
-    """End a user's other sessions, access tokens and calendar feeds; no device is known any more."""
+    """End a user's other sessions, access tokens and calendar feeds, and forget known devices."""
     _stand(tables, context, user_id, strange_before_ms=context.now_ms)
     end_all_sessions(tables, context, user_id, "ended-by-user", but=session_id)
     if user_id in tables.accounts.calendars:
@@ -220,7 +220,7 @@ def change_role(tables: Tables, context: ApplyContext, actor_id: str, user: User
     _shorten_sessions(tables, context, tables.accounts.users[user.id])
     position = context.record(RoleChanged(user.id, role, actor_id, context.now_ms))
     if role == "admin":
-        serve_again(tables, context, user.id)  # no policy binds them any more
+        serve_again(tables, context, user.id)  # policies no longer apply to them
     what = "user-promoted" if role == "admin" else "user-demoted"
     audit.record(tables, context.index, position, actor_id, what, user.id)
     return Outcome("ok", context.index, position)
@@ -423,7 +423,7 @@ def end_all_sessions(
 
 
 def _shorten_sessions(tables: Tables, context: ApplyContext, user: User) -> None:
-    """What an administrator holds open ends as an administrator's log-in does, also when it was opened before."""
+    """Apply the administrators' session lifetime to sessions that were opened earlier."""
     for session_id in tables.accounts.sessions_by_user.get(user.id, ()):
         session = tables.accounts.sessions[session_id]
         end_ms = max(context.now_ms + 1, users.session_end_ms(user, session.created_at_ms))

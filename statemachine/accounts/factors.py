@@ -76,7 +76,7 @@ def is_sensitive(tables: Tables, user_id: str, command: Command) -> bool:
 
 
 def why_not(tables: Tables, envelope: Envelope) -> Code | None:
-    """What a living session or token lacks for its command."""
+    """Why a valid session or token is not sufficient for its command."""
     command, user_id = envelope.command, envelope.scope
     if factor_checks.must_enrol(tables, user_id):
         return None if type(command) in BEFORE_ENROLMENT else "factor-setup-needed"
@@ -172,7 +172,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
 
 
 def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: ResetFactors) -> Outcome:
-    """For somebody who has lost all factors. Whoever has found them is logged out."""
+    """Reset the factors of a user who has lost them all. Ends the sessions, in case somebody has found a factor."""
     if not is_administrator(tables, envelope.scope) or command.user_id == envelope.scope:
         return context.refuse("forbidden")
     user = tables.accounts.users.get(command.user_id)

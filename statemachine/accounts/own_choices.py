@@ -139,7 +139,7 @@ def remove_device(
 
 
 def _chosen(tables: Tables, context: ApplyContext, before: OwnChoices, after: OwnChoices) -> Outcome:
-    """What is so already stays so, and leaves no record."""
+    """Store the choices; without a change nothing is recorded."""
     position = len(context.events)
     if after != before:
         tables.accounts.put_choices(after)

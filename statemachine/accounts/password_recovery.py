@@ -73,7 +73,7 @@ def _is_reached(tables: Tables, user_id: str, now_ms: int) -> bool:
 
 
 def _may_have_password(tables: Tables, user_id: str) -> bool:
-    """Who came by single sign-on gets none by mail: it would still let them in when the provider no longer does."""
+    """Single sign-on users get no password by mail: it would still work after the provider revoked their access."""
     user = tables.accounts.users[user_id]
     by_provider_only = user.password_hash == NO_PASSWORD and bool(tables.sso.settings)
     return not by_provider_only and why_no_password(tables, user) is None

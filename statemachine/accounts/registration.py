@@ -223,7 +223,7 @@ def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: I
 def withdraw_invitation(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: WithdrawInvitation
 ) -> Outcome:
-    """Nobody can use it any more."""
+    """Withdraw an invitation."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")

@@ -5,7 +5,7 @@ has left, in the same entry. To have a new event recorded, name it in `_EVENTS`;
 `record`. What a node refuses by itself: `RequestContext.note_failure`.
 
 **Nothing is pushed out of `admin` and `account`.** These chains take so many records a day and keep them for SECURITY_LOG_DAYS. The rest of a day
-goes to `overflow`, and what strangers can cause to `anonymous`; these two drop their oldest when they are full.
+goes to `overflow`, and what unauthenticated clients can cause to `anonymous`; these two drop their oldest when they are full.
 
 **Hash chains.** A record's hash covers the hash and time of the one before it in its chain, and a salted hash of its origin.
 """
@@ -60,7 +60,7 @@ UNATTRIBUTED: frozenset[type] = frozenset(
 
 
 class Fact(NamedTuple):
-    """What a record says; no text of it may name a person. `actor` counts where the command has no session."""
+    """A record's content; no text of it may name a person. `actor` counts where the command has no session."""
 
     what: str
     subject: str
@@ -146,7 +146,7 @@ def observe(
         (act.position, Fact(act.what, act.subject, act.detail)) for act in tables.audit.newer(acts_before)
     ]
     provider = tables.sso.providers.get(getattr(getattr(command, "claims", command), "provider_id", ""))
-    # Who declines a mail is a third party: the user who typed their address must not learn where they are.
+    # A recipient who declines a mail is a third party: the user who typed their address must not learn where they are.
     origin = None if isinstance(command, DeclineAddress) else envelope.origin
     for position, fact in sorted(facts, key=lambda each: each[0]):
         whole = fact._replace(
@@ -219,7 +219,7 @@ def note_failures(
 def disown_record(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: DisownRecord
 ) -> Outcome:
-    """End what an intruder may hold, and tell the administrators."""
+    """End what an intruder may hold, and notify the administrators."""
     user_id = envelope.scope
     if envelope.session_id in tables.accounts.tokens or command.number not in tables.security.by_party.get(
         user_id, ()

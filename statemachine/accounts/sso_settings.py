@@ -94,7 +94,7 @@ def reseal_secret(
 def set_break_glass(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetBreakGlass
 ) -> Outcome:
-    """Sessions go on, so that people can still link their accounts. What is so already leaves no record."""
+    """Sessions stay valid, so that people can still link their accounts. Without a change nothing is recorded."""
     actor_id, named = (
         tables.accounts.sessions[envelope.session_id].user_id,
         tuple(sorted(set(command.user_ids))),

@@ -1,4 +1,4 @@
-"""What a command gets whose booking is archived: `apply` says `not-live`, and the node that was asked goes on here.
+"""Outcomes of commands on archived bookings: `apply` returns `not-live`, and the receiving node continues here.
 
 An archived booking never changes, so these answers need no place in the log. They are those of the rules, except that a note is refused.
 """

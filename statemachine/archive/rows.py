@@ -161,7 +161,7 @@ class ArchiveView(NamedTuple):
         return self.pending[max(0, span.start - self.stored) : max(0, span.stop - self.stored)]
 
     def stored_through(self, segment: int) -> ArchiveView:
-        """What the files hold once that segment is written."""
+        """The contents of the files once that segment is written."""
         rows = self.span(segment).stop
         return ArchiveView(rows, self.hashes[: segment + 2], rows, (), self.redaction)
 

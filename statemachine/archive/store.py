@@ -1,4 +1,4 @@
-"""What the state keeps about its archive. It grows with users and segments, not with rows."""
+"""The state's archive metadata. It grows with users and segments, not with rows."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ class ArchiveStore:
         self._pending.append(row)
 
     def release(self, stored: int) -> None:
-        """That many rows are durable, and need no memory any more."""
+        """Release the memory of the first `stored` rows, which are durable."""
         done = stored - (self.mark.rows - len(self._pending))
         if done > 0:
             self._pending = self._pending[done:]  # views keep the old list
@@ -161,7 +161,7 @@ class ArchiveStore:
         )
 
     def used_cells(self, user_id: str, space_id: str, first: int, end: int) -> int:
-        """What a user's archived bookings took that began in `[first, end)`."""
+        """The cells used by a user's archived bookings that began in `[first, end)`."""
         used = 0
         for period in self.usage:
             if first // USAGE_PERIOD_CELLS <= period <= end // USAGE_PERIOD_CELLS:
@@ -170,7 +170,7 @@ class ArchiveStore:
         return used
 
     def expire_usage(self, now_cell: int) -> None:
-        """Drop what no quota can count any more."""
+        """Drop usage that is too old for any quota."""
         oldest = (now_cell - USAGE_KEPT_CELLS) // USAGE_PERIOD_CELLS
         self.usage = {period: rows for period, rows in self.usage.items() if period >= oldest}
 

@@ -89,7 +89,7 @@ def unclaim(tables: Tables, want: BookSeat) -> None:
 
 
 def beyond(tables: Tables, breach: policies.Breach, booking: Booking | None = None) -> ItemResult:
-    """The result of a wish that goes beyond a limit of a policy; `booking` is the one that stays as it is."""
+    """The result of a request that exceeds a policy limit; `booking` is the one that stays as it is."""
     code, limit = breach
     if tables.version < ITEMS_SAY_WHAT_IS_LEFT:
         return ItemResult(code, booking, (), limit.value)
@@ -99,7 +99,7 @@ def beyond(tables: Tables, breach: policies.Breach, booking: Booking | None = No
 
 
 def refusal_of_several(context: ApplyContext, results: list[ItemResult]) -> Outcome:
-    """None of several wishes could be had: the code of one that another try may bring, before one that nothing brings."""
+    """The refusal when no item could be booked. A code that a retry may resolve takes precedence."""
     taken = any(each.code == "seat-taken" for each in results)
     return _refusal(context, "seat-taken" if taken else cast("Code", results[0].code), results)
 

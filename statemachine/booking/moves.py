@@ -121,7 +121,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 
 def at_its_time(booking: Booking, seat_id: str, rules_revision: str) -> BookSeat:
-    """The wish for another seat at the time that a booking has, which may be no run of today's slots: the one slot of a grid of its own."""
+    """The request for another seat at the time that a booking has, which may be no run of today's slots: the one slot of a grid of its own."""
     length = booking.end_cell - booking.start_cell
     grid = DayGrid(rules_revision, length, ((booking.start_cell, 1),))
     return BookSeat(booking.id, booking.space_id, seat_id, booking.start_cell, 1, grid)

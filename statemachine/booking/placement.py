@@ -83,7 +83,7 @@ def validate_placement(
 
 
 def claim(tables: Tables, want: BookSeat) -> bool:
-    """Mark the cells of a faultless wish taken; False, and nothing changes, when any of them is, or out of service."""
+    """Mark the cells of a valid request taken; False, and nothing changes, when any of them is, or out of service."""
     days = tables.occupancy.seat(want.space_id, want.seat_id)
     assert days is not None, "a faultless wish has a seat"
     end_cell = end_of(want)
@@ -93,7 +93,7 @@ def claim(tables: Tables, want: BookSeat) -> bool:
 
 
 def is_free(tables: Tables, want: BookSeat) -> bool:
-    """Whether a faultless wish could be claimed."""
+    """Whether a valid request could be claimed."""
     days = tables.occupancy.seat(want.space_id, want.seat_id)
     assert days is not None, "a faultless wish has a seat"
     start_cell, end_cell = want.start_cell, end_of(want)
@@ -103,7 +103,7 @@ def is_free(tables: Tables, want: BookSeat) -> bool:
 
 
 def conflict_reason(tables: Tables, want: BookSeat) -> Literal["out-of-service", "seat-taken"]:
-    """Why a faultless wish that cannot be claimed cannot be."""
+    """Why a valid request cannot be claimed."""
     end_cell = end_of(want)
     out = tables.occupancy.out_of_service(want.space_id, want.seat_id, want.start_cell, end_cell)
     return "out-of-service" if out else "seat-taken"
@@ -112,7 +112,7 @@ def conflict_reason(tables: Tables, want: BookSeat) -> Literal["out-of-service",
 def missing_place(
     tables: Tables, space_id: str, seat_id: str
 ) -> Literal["unknown-space", "unknown-seat"] | None:
-    """What there is not, or no longer: the space, or its seat; None when both are there. An empty `seat_id` is any seat."""
+    """The code for a missing or retired space or seat; None when both exist. An empty `seat_id` is any seat."""
     rules = tables.spaces.rules.get(space_id)
     if space_id not in tables.spaces.by_id or (rules is not None and rules.retired):
         return "unknown-space"
@@ -121,7 +121,7 @@ def missing_place(
 
 
 def free_places(tables: Tables, actor_id: str, want: BookSeat) -> tuple[Alternative, ...]:
-    """What to offer instead of a faultless wish that cannot be claimed."""
+    """Alternatives to a valid request that cannot be claimed."""
     closed = policies.closed_zones(tables, actor_id, want.space_id)
     if not closed:
         return tables.alternatives.find(want, tables.now_ms)
@@ -139,7 +139,7 @@ def is_retired(tables: Tables, space_id: str, seat_id: str) -> bool:
 
 
 def end_of(want: BookSeat) -> int:
-    """The cell at which a wish ends."""
+    """The cell at which a request ends."""
     return want.start_cell + want.slots * want.grid.slot_cells
 
 

@@ -39,7 +39,7 @@ DAY_MS = 24 * 60 * MINUTE_MS
 
 
 def policy_for(tables: Tables, user_id: str, space_id: str) -> Policy | None:
-    """What binds somebody in a space: their own policy there, else that of their group, else that of the space; None when nobody has set any."""
+    """A user's policy in a space: their own policy there, else that of their group, else that of the space; None when nobody has set any."""
     own = tables.accounts.own_limits.get(user_id)
     for each in () if own is None else own.policies:
         if each.space_id == space_id:
@@ -129,7 +129,7 @@ def check_booking_policy(
     beside: Sequence[BookSeat] = (),
     for_user_id: str = "",
 ) -> Breach | None:
-    """What policy the actor would break by a place that fits its grid, or None. `for_user_id`: whose booking it will be, when not the actor's.
+    """The policy the actor would break by a place that fits its grid, or None. `for_user_id`: whose booking it will be, when not the actor's.
 
     The limit says when time alone ends the breach, or from which start on a place would keep to it.
 
@@ -319,7 +319,7 @@ def _zone_name(tables: Tables, space_id: str, seat_id: str) -> str:
 def check_cancel_policy(
     tables: Tables, context: ApplyContext, actor_id: str, booking: Booking, instead: BookSeat | None = None
 ) -> Breach | None:
-    """What policy the actor would break by cancelling a booking or moving it away, or None.
+    """The policy the actor would break by cancelling a booking or moving it away, or None.
 
     `instead` is the place that it is moved to: when that has all of the booking's time, none is given back. What nobody has approved can be
     given back at any time.
@@ -367,7 +367,7 @@ def _range_of(want: BookSeat) -> tuple[int, int]:
 def _places_of(
     tables: Tables, user_id: str, space_id: str, start_cell: int, end_cell: int, leaving: Booking | None
 ) -> Iterator[tuple[int, int]]:
-    """Where the user's confirmed bookings of the space lie that touch `[start_cell, end_cell)`."""
+    """The cell ranges of the user's confirmed bookings in the space that touch `[start_cell, end_cell)`."""
     for booking in _bookings_of(tables, user_id, start_cell, end_cell, leaving):
         if booking.space_id == space_id:
             yield booking.start_cell, booking.end_cell

@@ -85,7 +85,7 @@ def join_waitlist(
             serve(tables, context, each)
             if (
                 waiter.id not in tables.waitlist.by_id
-            ):  # an older wish of the same person was served, and covers it
+            ):  # an older entry of the same person was served, and covers it
                 return Outcome("ok", context.index, position, tables.waitlist.by_id[each.id])
     return Outcome("ok", context.index, position, tables.waitlist.by_id[waiter.id])
 
@@ -187,7 +187,7 @@ def offer(
 
 
 def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
-    """What kept a waiter from being served may be over: a booking that counted against a limit, a block."""
+    """Retry a user's waitlist entries after an obstacle may have gone: a booking that counted against a limit, or a block."""
     for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
         if (waiter := tables.waitlist.by_id.get(waiter_id)) is not None and waiter.status == "waiting":
             serve(tables, context, waiter)
@@ -204,7 +204,7 @@ def serve_postponed(tables: Tables, context: ApplyContext, waiter: WaitlistEntry
 
 
 def drop_promoted(tables: Tables, booking: Booking) -> None:
-    """A booking that was got by waiting has ended: the wait is nothing to be looked at any more."""
+    """Drop the promoted waitlist entry of a booking that has ended."""
     for waiter_id in tuple(tables.waitlist.by_user.get(booking.user_id, ())) if tables.waitlist.by_id else ():
         waiter = tables.waitlist.by_id[waiter_id]
         if waiter.status == "promoted" and waiter.want.booking_id == booking.id:

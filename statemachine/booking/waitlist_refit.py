@@ -1,9 +1,9 @@
 """Refits waitlist entries to a changed space, in the same log entry as the change.
 
-**Fit.** A wish is judged by the grid that came with it, whose revision proves that it was made from the present rules. A change
+**Fit.** A request is judged by the grid that came with it, whose revision proves that it was made from the present rules. A change
 that leaves the slots as they are (a name, a policy, a seat) takes the grids along to the new revision. One of zone, hours, slot
 length or exceptions comes with the new slots of the days on which somebody waits (`ReviseSpace.windows`: zones are known outside
-only); whose wish is a run of those gets them as its grid. The others are outdated: they keep their place in the line and are passed
+only); an entry that is a run of those gets them as its grid. The others are outdated: they keep their place in the line and are passed
 over, until they leave, their time begins, or another change makes them fit again.
 
 **Served.** What a change gives back (a new seat, one that is no longer retired or out of service, time that is open again, a
@@ -40,7 +40,7 @@ def line_of(tables: Tables, space_id: str) -> list[WaitlistEntry]:
 
 
 def is_fit(waiter: WaitlistEntry, space: Space) -> bool:
-    """Whether a wish was fitted to the present rules of its space."""
+    """Whether an entry was fitted to the present rules of its space."""
     return waiter.want.grid.rules_revision == space.revision
 
 
@@ -122,12 +122,12 @@ def _with_grid(waiter: WaitlistEntry, grid: DayGrid) -> WaitlistEntry:
 
 
 def _fitted(waiter: WaitlistEntry, space: Space, windows: Windows, firsts: list[int]) -> WaitlistEntry | None:
-    """The wish for the same time with the new slots; None when it is no run of them."""
+    """The entry for the same time on the new grid; None when that time is no run of its slots."""
     want, step = waiter.want, space.slot_cells
     slots, rest = divmod(waiter.end_cell - want.start_cell, step)
     first = max(0, bisect_right(firsts, want.start_cell) - 1)
     last = bisect_right(firsts, waiter.end_cell - 1)
-    # In another zone a week begins some hours earlier or later: a wish keeps the one in which it was made.
+    # In another zone a week begins some hours earlier or later: a request keeps the one in which it was made.
     grid = DayGrid(space.revision, step, tuple(windows[first:last]), want.grid.week, want.grid.month)
     if rest or validate_slots(grid, space.slot_minutes, want.start_cell, slots) is not None:
         return None

@@ -100,13 +100,13 @@ class SetFavourites(Record, frozen=True, tag=48):
 
 
 class SetDeputies(Record, frozen=True, tag=49):
-    """Who may book for the session's user from now on, and move and give back their bookings."""
+    """Set the deputies, who may make, move and cancel bookings for the session's user."""
 
     user_ids: tuple[str, ...]
 
 
 class ShowTo(Record, frozen=True, tag=77):
-    """Who sees from now on where the session's user sits."""
+    """Set who sees where the session's user sits."""
 
     shown_to: ShownTo
 

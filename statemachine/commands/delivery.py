@@ -38,7 +38,7 @@ class HoldBack(Record, frozen=True):
 
 
 class Bury(Record, frozen=True):
-    """An event is not tried any more."""
+    """Stop retrying an event."""
 
     place: EventPosition
     attempts: int
@@ -46,7 +46,7 @@ class Bury(Record, frozen=True):
 
 
 class Settle(Record, frozen=True, tag=61):
-    """What has become of events at a sink, worked out from its turn `turn`; refused when that is over.
+    """Delivery results of a sink, computed from its turn `turn`; refused when that turn is over.
 
     Everything up to `cursor` that is neither in `held` nor in `buried` was delivered or not wanted; `delivered` says how much
     was. `taken` are events that were held back and are delivered now. `trouble` is why the sink as a whole does not
@@ -88,7 +88,7 @@ class ReviseWebhook(Record, frozen=True, tag=63):
 
 
 class RotateWebhook(Record, frozen=True, tag=64):
-    """Sign with another key; the one that signed before goes on for `overlap_ms`, older ones end."""
+    """Sign with another key; the previous one also signs for `overlap_ms`, older ones end."""
 
     sink_id: str
     key_name: str
@@ -96,14 +96,14 @@ class RotateWebhook(Record, frozen=True, tag=64):
 
 
 class SetSink(Record, frozen=True, tag=65):
-    """Pause a sink, or let it go on from where it stands."""
+    """Pause a sink, or resume it from its cursor."""
 
     sink_id: str
     state: SinkState
 
 
 class RemoveSink(Record, frozen=True, tag=66):
-    """Forget a sink with all that is held back for it. One of cluster.yml is opened anew by the leader."""
+    """Forget a sink with all that is held back for it. One of cluster.yml is reopened by the leader."""
 
     sink_id: str
 
@@ -123,7 +123,7 @@ class DropLetters(Record, frozen=True, tag=68):
 
 
 class SetNotifications(Record, frozen=True, tag=70):
-    """What the session's user wants to hear, and where. Another address than before has to be confirmed.
+    """Set the notification preferences of the session's user. A new address has to be confirmed.
 
     `network` names where the request came from: a keyed hash, "" when it is not known. `report_month` is the present month for whoever wants a
     report of each month; 0: none. `more`: what else to hear of, besides one's own bookings.

@@ -26,7 +26,7 @@ def notify(tables: Tables, context: ApplyContext, name: str) -> None:
 
 
 def may_hear(tables: Tables, user_id: str, colleague_id: str, space_id: str) -> bool:
-    """Whether a user may hear that a colleague has booked in a space."""
+    """Whether a user may be notified that a colleague has booked in a space."""
     standing = tables.accounts.standings.get(user_id)
     return (
         not (standing is not None and standing.blocked_at_ms)

@@ -167,7 +167,7 @@ def _places(command: Settle) -> list[EventPosition]:
 
 
 def _event_of(tables: Tables, sink: Sink, place: EventPosition) -> Event | None:
-    """The event that is to be held back or buried; None when the sink has nothing to do with it any more: it fell out of the feed."""
+    """The event to hold back or dead-letter; None when it has dropped out of the event log."""
     held = tables.outbox.held[sink.id].get(place)
     if held is not None:
         return held.event
@@ -263,12 +263,12 @@ def rotate_webhook(
 
 
 def set_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetSink) -> Outcome:
-    """Pause or go on. What is so already stays so, and leaves no record."""
+    """Pause or resume a sink. Without a change nothing is recorded."""
     sink = _sink_of(tables, context, envelope, command.sink_id)
     if isinstance(sink, Outcome):
         return sink
     if command.state == "disabled":
-        return context.refuse("malformed")  # only a sink itself says that it wants nothing any more
+        return context.refuse("malformed")  # only the sink's own response disables it
     if sink.state == command.state:
         return Outcome("ok", context.index, len(context.events), sink)
     changed = structs.replace(sink, state=command.state, troubled_ms=0, why="")
@@ -276,7 +276,7 @@ def set_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command:
 
 
 def remove_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveSink) -> Outcome:
-    """Deliver nothing there any more."""
+    """Remove a sink."""
     sink = _sink_of(tables, context, envelope, command.sink_id)
     if isinstance(sink, Outcome):
         return sink

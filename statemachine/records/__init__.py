@@ -36,7 +36,7 @@ StepKind = Literal[
 
 
 class Record(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
-    """What goes into the log or into snapshots: an array of its fields, and not one more. `frozen` is said again by each, for mypy."""
+    """Base of log and snapshot records: an array of exactly its fields. Each subclass repeats `frozen`, for mypy."""
 
 
 class Seat(Record, frozen=True):
@@ -79,9 +79,9 @@ class User(Record, frozen=True, tag="user"):
 
 
 class AccountStatus(Record, frozen=True):
-    """What is special about a user: blocked since (0: is not), whether the password is a one-time one, and what ends with time.
+    """An account's status: blocked since (0: is not), whether the password is a one-time one, and what ends with time.
 
-    `reset_at_ms`: when that password was made. Devices that were known before `strange_before_ms` are strangers.
+    `reset_at_ms`: when that password was made. Devices that were known before `strange_before_ms` count as unknown.
     `groups`: the ids of the groups that the user is in, `staff_of`: those of the spaces whose front desk they tend, both in order.
     """
 
@@ -96,8 +96,8 @@ class AccountStatus(Record, frozen=True):
 
 
 class Device(Record, frozen=True):
-    """A browser that tells somebody what happens to their bookings (Web Push). `endpoint` is where its maker takes messages for it, `public_key` and
-    `auth` are what they are encrypted with, `kid` names the line of the members' secret that signs them. It is told what happens after `revision`.
+    """A browser that receives notifications about a user's bookings (Web Push). `endpoint` is where its maker takes messages for it, `public_key` and
+    `auth` are what they are encrypted with, `kid` names the line of the members' secret that signs them. It receives the events after `revision`.
     """
 
     id: str
@@ -110,7 +110,7 @@ class Device(Record, frozen=True):
 
 
 class OwnChoices(Record, frozen=True):
-    """What somebody has chosen for themselves: the seats that they like, each as (space, seat), and who may book for them, both in their order;
+    """A user's preferences: the seats that they like, each as (space, seat), and who may book for them, both in their order;
     who sees where they sit: nobody, who is in a group with them, or everybody with an account; of whose bookings they want to hear; and which
     browsers notify them, oldest first.
     """
@@ -132,7 +132,7 @@ class Group(Record, frozen=True):
 
 
 class FactorProof(Record, frozen=True):
-    """What a node has verified of a second factor.
+    """A second factor, as verified by a node.
 
     `counter` is the time step of an app's code, the log index at which a challenge was made, or when an operator made a code, in ms.
     """
@@ -180,7 +180,7 @@ class Booking(Record, frozen=True, tag="booking"):
 
 
 class BookingDetails(Record, frozen=True):
-    """What was written on a booking: a note, and a guest's name, which is forgotten at `forget_at_ms` (0: no guest). Its user alone
+    """A booking's free text: a note, and a guest's name, which is forgotten at `forget_at_ms` (0: no guest). Its user alone
     writes the `subject`, and nobody else is shown it.
 
     It stands beside the booking, not in it: so no event, no outcome and no webhook holds it.
@@ -225,7 +225,7 @@ class Alternative(Record, frozen=True):
 
 
 class ItemResult(Record, frozen=True):
-    """What became of one of several wishes: a booking, or the code of its refusal with free places.
+    """The result of one item of a basket or series: a booking, or a refusal code with alternatives.
 
     `limit` is that of the policy which it goes beyond; 0: none. The fields after it are those of `spaces.Limit`.
     """
@@ -241,7 +241,7 @@ class ItemResult(Record, frozen=True):
 
 
 class BasketResult(Record, frozen=True, tag="together"):
-    """The answer to several wishes at once, in their order."""
+    """The results of a basket's items, in order."""
 
     items: tuple[ItemResult, ...]
 
@@ -266,7 +266,7 @@ class Series(Record, frozen=True, tag="series"):
 
 
 class Imported(Record, frozen=True, tag="imported"):
-    """What became of the rows of an import. `refused` are the numbers of those that cannot be had, each with its code; then nothing was done."""
+    """The result of an import. `refused` holds the number and code of each rejected row; if there are any, nothing was imported."""
 
     added: int
     changed: int

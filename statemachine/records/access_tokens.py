@@ -32,7 +32,7 @@ class AccessToken(Record, frozen=True, tag="token"):
 
     @property
     def session(self) -> Session:
-        """What the token is to rules, which ask on whose behalf a command is."""
+        """The token as a session, for rules that need a command's user."""
         return Session(
             self.id,
             self.user_id,

@@ -17,7 +17,7 @@ class BackupSchedule(Record, frozen=True):
 
 
 class ScheduleBackups(Record, frozen=True, tag=78):
-    """Make backups by that schedule from now on. With 0 for `every_minutes` and `keep`, and no folder: none any more."""
+    """Make backups by that schedule from now on. With 0 for `every_minutes` and `keep`, and no folder: backups are off."""
 
     every_minutes: int
     keep: int

@@ -26,7 +26,7 @@ __all__ = [
 
 
 class WebhookKey(Record, frozen=True):
-    """What a webhook's deliveries are signed with: the *name* of a key, which nodes make the key from
+    """A webhook's signing key: the *name* of a key, which nodes make the key from
     (`node/delivery/transports/webhook_signature.py`). `until_ms` is the log time after which it signs no more; 0: for good.
     """
 
@@ -94,7 +94,7 @@ class PendingRetry(Record, frozen=True):
 
 
 class DeadLetter(Record, frozen=True):
-    """An event that a sink did not take, and that is not tried again by itself."""
+    """An undelivered event that is not retried automatically."""
 
     sink_id: str
     place: EventPosition

@@ -23,7 +23,7 @@ TextKey = tuple[str, Language, TextKind]
 
 
 class MailText(Record, frozen=True):
-    """What mails of a kind say about bookings in a space, or in all that have no text of their own (`space_id` is empty). An empty subject or
+    """The text of one kind of mail about bookings in a space, or in all that have no text of their own (`space_id` is empty). An empty subject or
     opening is the usual one.
     """
 

@@ -14,7 +14,7 @@ MoreKind = Literal["colleagues", "requests"]
 
 
 class Notifications(Record, frozen=True, tag="notifications"):
-    """What a user wants to hear. Nothing is mailed to an address before it is `confirmed`, but the code that confirms it.
+    """Notification preferences. Nothing is mailed to an address before it is `confirmed`, but the code that confirms it.
 
     `remind_minutes` before the start of a booking there is a reminder (0: none). `asked` codes were asked for since `asked_since_ms`.
     `report_month`: the first month that was not over when the last report was sent, for subscribers to monthly reports (0: none).

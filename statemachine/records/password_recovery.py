@@ -9,7 +9,7 @@ from deskraft.statemachine.records.notifications import Language
 
 
 class PendingReset(Record, frozen=True, tag="reset"):
-    """Whoever has the secret, which was mailed to the user, may choose another password once. The state holds a SHA-256 of it."""
+    """The holder of the secret, which was mailed to the user, may choose another password once. The state holds a SHA-256 of it."""
 
     user_id: str
     id: str

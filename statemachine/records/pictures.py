@@ -13,7 +13,7 @@ PictureType = Literal["image/png", "image/jpeg", "image/webp"]
 
 
 class FloorPicture(Record, frozen=True, tag="picture"):
-    """It lies with its upper left corner at (0, 0) of the plan and is `units` of that wide. `width` and `height` are in pixels."""
+    """Its upper left corner is at (0, 0) of the plan, and it is `units` plan units wide. `width` and `height` are in pixels."""
 
     space_id: str
     floor: str  # as its seats name it; empty: of those that name none

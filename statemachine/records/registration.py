@@ -36,7 +36,7 @@ class UnusedAccount(Record, frozen=True):
 
 
 class LapseSweep(Record, frozen=True):
-    """When the search for unused accounts goes on, and after how many users."""
+    """When the search for unused accounts resumes, and after how many users."""
 
     due_ms: int
     position: int
@@ -56,7 +56,7 @@ class DeleteAccount(Record, frozen=True, tag=202):
 
 
 class Invitation(Record, frozen=True, tag="invitation"):
-    """Whoever knows the secret may make an account with this role in these groups, `uses_left` times.
+    """A holder of the secret may make an account with this role in these groups, `uses_left` times.
 
     `by_user_id` is the administrator who invites; "": somebody has asked for it, who has to read it at `address`. An account that is made with
     an invitation which was mailed has that address. The state holds a SHA-256 of the secret.
@@ -95,7 +95,7 @@ class Invite(Record, frozen=True, tag=101):
 
 
 class WithdrawInvitation(Record, frozen=True, tag=102):
-    """An invitation is good for nothing any more."""
+    """Invalidate an invitation."""
 
     invitation_id: str
 

@@ -34,14 +34,14 @@ class SeatField(Record, frozen=True):
 
 
 class FieldValue(Record, frozen=True):
-    """What a seat has of a field: True of a flag (there is no False: it has none), a whole number, or an option."""
+    """A seat's value of a field: True for a flag (False is stored as no value), an integer, or an option."""
 
     field_id: str
     value: bool | int | str
 
 
 class Condition(Record, frozen=True):
-    """What a seat has to have. Of flags and choices there is only `is`."""
+    """A condition on a seat field. Flags and choices support only `is`."""
 
     field_id: str
     relation: Relation
@@ -123,5 +123,5 @@ def are_conditions_sound(fields: tuple[SeatField, ...], conditions: tuple[Condit
 
 
 def place_of(condition: Condition) -> tuple[str, str, str]:
-    """Where a condition stands among others, so that the same wish is the same record."""
+    """The sort key of a condition, so that equal requests give equal records."""
     return condition.field_id, condition.relation, str(condition.value)

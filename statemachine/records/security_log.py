@@ -22,7 +22,7 @@ class Origin(Record, frozen=True):
 
 
 class ChainHead(Record, frozen=True):
-    """The newest record of a chain. It outlasts the record, so that the chain goes on."""
+    """The newest record of a chain. It outlasts the record, so that the chain continues."""
 
     chain: Chain
     number: int = 0

@@ -48,14 +48,14 @@ class SpecialDays(Record, frozen=True):
 
 
 class Policy(Record, frozen=True):
-    """What users may take. 0 is "no such limit"; all are off until an administrator sets them."""
+    """Booking limits. 0 is "no such limit"; all are off until an administrator sets them."""
 
     horizon_days: int = 0  # how far ahead a booking may begin
     longest_minutes: int = 0  # of one booking
     live_bookings: int = 0  # of a user in the space that have not ended
     daily_bookings: int = 0  # of a user in the space that begin on one local day
     one_seat_at_a_time: bool = False
-    cancel_cutoff_minutes: int = 0  # before the start, from when on a user may not cancel any more
+    cancel_cutoff_minutes: int = 0  # before the start, from when on a user can no longer cancel
     gap_minutes: int = 0  # between two bookings of a user in the space
     daily_minutes: int = (
         0  # of a user in the space, by the local day, week or month in which a booking begins
@@ -85,14 +85,14 @@ class ZoneRules(Record, frozen=True):
 
 
 class GroupPolicy(Record, frozen=True):
-    """What the members of a group may take of a space, instead of what everybody may."""
+    """A group's policy in a space; it overrides the space's."""
 
     group_id: str
     policy: Policy
 
 
 class OwnPolicy(Record, frozen=True):
-    """What one person may take of a space, instead of what others may."""
+    """One user's policy in a space; it overrides all others."""
 
     space_id: str
     policy: Policy
@@ -143,7 +143,7 @@ class Outage(Record, frozen=True):
 
 
 class SeatDetails(Record, frozen=True, tag="seat"):
-    """What is known of a seat beyond its id and label. A retired one is no longer in its space's list of seats; its
+    """A seat's details beyond its id and label. A retired one is no longer in its space's list of seats; its
     bookings, past and kept, stay.
     """
 
@@ -179,7 +179,7 @@ class Affected(Record, frozen=True, tag="affected"):
 
 
 class Limit(Record, frozen=True, tag="limit"):
-    """What a refusal rests on: the limit, in the unit of its policy (0: there is no number), and what would do.
+    """The cause of a refusal: the limit, in the unit of its policy (0: there is no number), and what would do.
 
     `until_ms`: when time alone ends the refusal; 0: never. `next_cell`: the first start for which this limit does not forbid the same; 0: there is
     none. `left`: how much of the limit is left, where it is an amount of time. `groups`: whose the seat is, until then.

@@ -61,7 +61,7 @@ class LinkedIdentity(Record, frozen=True):
 
 
 class Claims(Record, frozen=True):
-    """What a node has verified of somebody. `address` is a verified one, or empty; `groups` are only those that the settings name."""
+    """Claims verified by a node. `address` is a verified one, or empty; `groups` are only those that the settings name."""
 
     provider_id: str
     issuer: str

@@ -41,7 +41,7 @@ class WaitlistEntry(Record, frozen=True, tag="waiter"):
 
     @property
     def place_in_line(self) -> tuple[int, int]:
-        """Who waits for the same is served in this order."""
+        """The order in which competing entries are served."""
         return self.index, self.position
 
 

@@ -33,7 +33,7 @@ __all__ = ["FrozenState", "SnapshotError", "checksum_of", "fill", "table_checksu
 
 CHUNK_BYTES = 64 * 1024  # a chunk is cut when it has grown to this; one large record may carry it further
 TABLES_AT_ONCE = (
-    8  # share a step of `hashing`: most tables have few rows, and whoever walks them pauses after each step
+    8  # share a step of `hashing`: most tables have few rows, and the caller pauses after each step
 )
 FORMAT = "deskraft.state"
 _SUM_PERSON = b"deskraft.sum.1"
@@ -41,7 +41,7 @@ _ARRAY_HEAD = 5  # bytes in front of encoded rows: an array, and how many there 
 
 
 class Header(Record, frozen=True, tag=0):
-    """What the snapshot is of, and how many rows of each table follow."""
+    """The snapshot's metadata, and the row count of each table."""
 
     format: str
     version: int
@@ -54,7 +54,7 @@ class Header(Record, frozen=True, tag=0):
 
 
 class _Beginning(Struct, array_like=True, tag=0):
-    """What the header of every version begins with."""
+    """The header prefix common to all versions."""
 
     format: str
     version: int
@@ -161,7 +161,7 @@ def checksum_of(tables: Tables) -> bytes:
 
 
 def table_checksums(tables: Tables) -> dict[str, bytes]:
-    """A hash over the rows of each primary table by itself: to find where two states differ."""
+    """A hash over the rows of each primary table separately: to find where two states differ."""
     found = {}
     for name, table in FrozenState(tables).tables.items():
         checksum = blake2b(digest_size=DIGEST_BYTES, person=_SUM_PERSON)

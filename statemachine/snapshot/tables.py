@@ -84,7 +84,7 @@ Freeze = Callable[[Tables, PreImages], FrozenTable[Any]]
 
 
 class TableSpec(NamedTuple):
-    """What is done with one table; `load` puts a row into tables that hold all rows before it."""
+    """The description of one table; `load` puts a row into tables that hold all rows before it."""
 
     row_type: Any
     decode: Callable[[Raw], list[Any]]

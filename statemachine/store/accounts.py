@@ -128,7 +128,7 @@ class AccountStore:
             self.members.setdefault(group_id, {})[standing.user_id] = None
 
     def drop_standing(self, user_id: str) -> None:
-        """Nothing is special about a user any more."""
+        """Remove a user's account status."""
         before = self.standings.pop(user_id, None)
         for group_id in () if before is None else before.groups:
             del self.members[group_id][user_id]
@@ -259,7 +259,7 @@ class AccountStore:
         self.resets[pending.user_id] = self.resets_by_hash[pending.secret_hash] = pending
 
     def drop_reset(self, user_id: str) -> None:
-        """No link for a forgotten password of a user is good any more."""
+        """Invalidate a user's password reset link."""
         pending = self.resets.pop(user_id, None)
         if pending is not None:
             del self.resets_by_hash[pending.secret_hash]

@@ -99,7 +99,7 @@ class BookingStore:
         return (ids,) if isinstance(ids, str) else ids
 
     def _note_change(self, booking: Booking) -> None:
-        """What shows the booking changes."""
+        """Mark the views that show the booking as changed."""
         note = self._changes.note
         note(booking.user_id)
         for day in range(booking.start_cell // CELLS_PER_DAY, (booking.end_cell - 1) // CELLS_PER_DAY + 1):
@@ -228,7 +228,7 @@ class BookingStore:
             self.steps.forget(step)
 
     def details_of(self, booking: Booking) -> BookingDetails | None:
-        """What was written on a booking, archived or not."""
+        """The details of a booking, archived or not."""
         return booking.details if type(booking) is FullBooking else self.details.get(booking.id)
 
     def steps_of(self, booking: Booking) -> tuple[BookingChange, ...]:

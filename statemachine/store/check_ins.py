@@ -32,6 +32,6 @@ class CheckInStore:
         self._timers.set(BOOKING_DUE + expected.booking_id, expected.due_ms)
 
     def drop_expected(self, booking_id: str) -> None:
-        """Expect nobody for a booking any more."""
+        """Remove a booking's pending check-in."""
         if self.expected.pop(booking_id, None) is not None:
             self._timers.cancel(BOOKING_DUE + booking_id)

@@ -196,7 +196,7 @@ class SplicedPages(Generic[T]):
 
 
 class View(Generic[T]):
-    """What a sequence was. It may be walked any number of times."""
+    """A frozen view of a sequence; it can be iterated repeatedly."""
 
     __slots__ = ("_full", "_gone", "_length", "_skip", "_tail")
 

@@ -13,7 +13,7 @@ from deskraft.statemachine.records import Booking, Session, User
 
 
 class PreImages:
-    """What a frozen view has been handed of records that were replaced or dropped since: the first of each."""
+    """For a frozen view: the original of each record that was replaced or dropped since the freeze."""
 
     __slots__ = ("__weakref__", "bookings_before", "sessions_before", "users_before")
 

@@ -21,11 +21,11 @@ class RegistrationStore:
 
     @property
     def rule(self) -> RegistrationRule:
-        """Who may make an account."""
+        """The registration rule in force."""
         return self.rules[0] if self.rules else RegistrationRule()
 
     def put_sweep(self, sweep: LapseSweep | None) -> None:
-        """Say when the sweep goes on; None: never, and all that it has found is forgotten."""
+        """Schedule the sweep; None cancels it and discards its findings."""
         if sweep is None:
             self.sweeps, self.unused = [], {}
             self._timers.cancel(LAPSE_DUE)

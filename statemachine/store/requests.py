@@ -19,6 +19,6 @@ class RequestStore:
         self._timers.set(REQUEST_DUE + request.booking_id, request.due_ms)
 
     def drop(self, booking_id: str) -> None:
-        """Wait for none any more."""
+        """Remove a booking's open approval request."""
         if self.open.pop(booking_id, None) is not None:
             self._timers.cancel(REQUEST_DUE + booking_id)

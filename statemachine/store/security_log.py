@@ -65,7 +65,7 @@ class SecurityLog:
                 self.drop_oldest(chain)
 
     def of(self, party: str) -> list[SecurityRecord]:
-        """What somebody did and what was done to them, oldest first."""
+        """The records with this actor or subject, oldest first."""
         return [self.records[number] for number in self.by_party.get(party, ())]
 
     def forget_origins(self, user_id: str) -> None:

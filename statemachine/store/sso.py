@@ -31,7 +31,7 @@ class SsoStore:
 
     @property
     def break_glass(self) -> tuple[str, ...]:
-        """Who alone may use a password; none: everybody may."""
+        """The only users who may use a password; empty: everybody may."""
         return self.settings[0].break_glass if self.settings else ()
 
     def put_provider(self, provider: Provider) -> None:

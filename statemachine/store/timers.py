@@ -14,7 +14,7 @@ SECURITY_DUE = "s:"
 LAPSE_DUE = "u:"
 REQUEST_DUE = "q:"
 BURST_DUE = "n:"
-# Places in the heap that mean nothing any more, beyond twice the number of those that do.
+# Stale heap entries allowed beyond twice the number of live ones.
 STALE_DUES_KEPT = 1_000
 
 
@@ -23,7 +23,7 @@ class Timers:
 
     def __init__(self) -> None:
         self.due_ms: dict[str, int] = {}  # by subject
-        self._heap: list[tuple[int, str]] = []  # the same, and what was cancelled or set anew since
+        self._heap: list[tuple[int, str]] = []  # the same, plus stale entries of cancelled or reset timers
 
     def set(self, subject: str, at_ms: int) -> None:
         """From now on it is due at this moment, and at no other."""
@@ -36,11 +36,11 @@ class Timers:
             heapify(self._heap)
 
     def cancel(self, subject: str) -> None:
-        """Nothing happens to it by itself any more."""
+        """Cancel the subject's timer."""
         self.due_ms.pop(subject, None)
 
     def first(self) -> tuple[int, str] | None:
-        """The earliest moment, and whose it is. Places in the heap that mean nothing any more are taken off on the way."""
+        """The earliest deadline and its subject. Pops stale heap entries on the way."""
         heap = self._heap
         while heap:
             at_ms, subject = heap[0]

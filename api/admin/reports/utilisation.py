@@ -84,7 +84,7 @@ def span_of(space: Space, first: date, last: date) -> Span:
 async def _group_rows(
     state: State, archive: ArchiveReader, span: Span, open_minutes: int
 ) -> list[OccupancyRowView]:
-    """What the members of each group have of all open time; "" is everybody else. Bitmaps know no people, so bookings are counted."""
+    """Each group's share of the open time; "" is everybody else. Bitmaps hold no users, so bookings are counted."""
     _, found = await figures_of(state, archive, [span], "group")
     names = {group.id: group.name for group in state.accounts.groups.values()} | {"": ""}
     return [

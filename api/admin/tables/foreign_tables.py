@@ -98,7 +98,7 @@ class Row(NamedTuple):
 
 
 class LineError(ValueError):
-    """What is wrong on a line; `code` is for programs, `value` what stands there or is missing."""
+    """An error in one line; `code` is for programs, `value` is the invalid or missing value."""
 
     def __init__(self, line: int, code: str, detail: str, value: str = "") -> None:
         super().__init__(detail)

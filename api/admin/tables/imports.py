@@ -61,7 +61,7 @@ Work = ImportPeople | ImportSeats | ImportBookings
 
 
 class Made(NamedTuple):
-    """What a table comes to. `lines` are those of the rows in the command, in its order."""
+    """The command built from a table. `lines` are those of the rows in the command, in its order."""
 
     command: Work
     lines: list[int]

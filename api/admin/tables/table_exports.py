@@ -38,7 +38,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {
     ),
     "closures": ("space_id", "first", "last", "opens", "closes", "reason"),
 }  # fmt: skip
-"""What each table has."""
+"""The columns of each table."""
 
 Cells = tuple[Any, ...]
 

@@ -132,7 +132,7 @@ def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], 
         place = item.alternatives[0]
         instead.append(" ".join([place.seat_id, f"{place.starts_at:%Y-%m-%d %H:%M}", *text.split()[3:]]))
     if len(set(instead)) < len(instead):
-        return  # two wishes were offered one place
+        return  # two items were offered one place
     option = f" --space {space_id}" if space_id else ""
     line = " ".join(f'"{each}"' for each in instead)
     terminal.echo(f"Book this instead:\n  deskraft basket {line}{option}{context.server_option()}", err=True)

@@ -85,7 +85,7 @@ class Rejected:
 
 @dataclass(frozen=True)
 class PermanentFailure:
-    """The sink wants nothing any more."""
+    """The sink accepts no further deliveries."""
 
     why: str
 

@@ -91,7 +91,7 @@ class MailTransport:
         return addressee(state, place, event) is not None
 
     async def deliver(self, delivery: Delivery) -> Result:
-        """Make one attempt. An event that has no recipient (any more) counts as delivered."""
+        """Make one attempt. An event without a current recipient counts as delivered."""
         settings = addressee(delivery.state, delivery.place, delivery.event)
         if settings is None:
             return Delivered()

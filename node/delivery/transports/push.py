@@ -58,7 +58,7 @@ class PushTransport:
             signed = self._keys.authorization(
                 device.kid, device.endpoint, self._contact, now_ms / 1000, state
             )
-        except KeyError:  # its key is lost; the page adds the device anew
+        except KeyError:  # its key is lost; the page registers the device again
             return ""
         headers = {
             "Authorization": signed,
