@@ -13,9 +13,8 @@ KEY_SHARE = 16  # that part of the free ones: many who take all that they can le
 # Keys of a scope, beyond which a refusal that can never change is kept for a retry only.
 REFUSALS_KEPT_PER_SCOPE = 1_000
 MAX_USERS = 1_000_000  # too-many-users
-MAX_INVITATIONS = (
-    10_000  # that are good still; people who ask for one themselves get half of them: too-many-invitations
-)
+# Valid invitations; people who ask for one themselves get half of them: too-many-invitations.
+MAX_INVITATIONS = 10_000
 MAX_INVITATION_USES = 1_000  # accounts that one invitation is good for: invalid-body
 MAX_INVITATION_MS = 90 * 24 * 3600 * 1000  # for which it is good: invalid-body
 ASKED_INVITATION_MS = 3600 * 1000  # the same of one that somebody has asked for: invitation-ended
@@ -105,9 +104,8 @@ GUEST_KEPT_MS = 30 * 24 * 3600 * 1000  # after the booking: then the name is for
 # After its end or cancellation a booking leaves the state. As long as the longest booking, so that nothing which can still be booked or moved
 # overlaps an archived one; and longer than an idempotency key lives.
 ARCHIVE_AFTER_MS = 7 * 24 * 3600 * 1000
-ARCHIVE_STEP = (
-    128  # bookings archived by one entry, and two more for each of its commands; the rest by the next ones
-)
+# Bookings archived by one entry, and two more for each of its commands; the rest by the next ones.
+ARCHIVE_STEP = 128
 ARCHIVE_SEGMENT_ROWS = 16_384  # of one file of the archive: the next one is begun
 MAX_HISTORY_MONTHS = 1_200  # of a retention period: invalid-body
 MAX_SINKS = 20  # where events are delivered to: too-many-sinks

@@ -73,9 +73,8 @@ async def completed(replica: Replica, session_id: str, command: Command, outcome
         if session is None:
             raise Refusal("unauthenticated")
         return await _resolved(replica, acting_user(state, session), command, outcome)
-    if (
-        isinstance(result, Booking) and result.id not in state.bookings.by_id
-    ):  # archived since the first answer under this key
+    # Archived since the first answer under this key.
+    if isinstance(result, Booking) and result.id not in state.bookings.by_id:
         for archived in await find_bookings(replica, [result.id]):
             return replace(outcome, result=with_details(result, state.bookings.details_of(archived), ()))
     return outcome

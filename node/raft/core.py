@@ -163,9 +163,8 @@ class Core:
         self._heartbeat_at = 0.0
         self._expire_at = 0.0
         self._proposed_at = 0.0
-        self._settled_erasure_ms = (
-            0  # the log has gone on far enough behind that one: see `node.storage.erasure`
-        )
+        # The log has advanced far enough past this erasure: see `node.storage.erasure`.
+        self._settled_erasure_ms = 0
         self._was_leading = False
         self._asked_to_lead: dict[str, float] = {}  # when whom, in this term of ours
         self.digests = self._digest_check()
@@ -497,9 +496,8 @@ class Core:
     def _growing(self, request_ids: list[int], envelopes: list[bytes]) -> set[int]:
         """The commands that would grow the state. A retry of an applied command still gets its cached outcome."""
         growing = set()
-        for request_id, data in zip(
-            request_ids, envelopes, strict=False
-        ):  # the queue refuses a list that is too short
+        # The queue refuses a list that is too short.
+        for request_id, data in zip(request_ids, envelopes, strict=False):
             try:
                 envelope = decode_envelope(data)
             except ValueError:

@@ -94,9 +94,8 @@ class Guard:
         self.journal = journal
         self._send = send
         self._on_state = on_state
-        self._counts = (
-            counts  # whether that peer is a voter, with the disk that is meant (`node.raft.membership`)
-        )
+        # Whether that peer is a voter, with the disk that is meant (`node.raft.membership`).
+        self._counts = counts
         self._progress: dict[str, _PeerProgress] = {}
         self._votes: set[tuple[str, int]] = set()
         self._answering: tuple[int, int] | None = None  # (sequence answered, highest index verified)

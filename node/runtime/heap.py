@@ -20,9 +20,8 @@ if TYPE_CHECKING:
 
 CHECK_SECONDS = 2.0
 TRIM_EVERY_CHECKS = 8
-GROWN_BYTES = (
-    8 << 20
-)  # since the last trim: the next one does not wait, as after a password's hash or a backlog
+# Growth since the last trim that triggers the next one early, as after a password's hash or a backlog.
+GROWN_BYTES = 8 << 20
 KEPT_BYTES = 4 << 20  # at the end of the heap, for the next requests
 _M_ARENA_MAX = -8  # malloc.h
 

@@ -21,9 +21,8 @@ class ArchiveMark(Record, frozen=True):
 
     rows: int = 0
     bookings: int = 0  # of the rows; the others are series
-    used_until_cell: int = (
-        0  # the latest end of a row that `was_used`: later days need no look at the archive
-    )
+    # The latest end of a row that `was_used`: later days need no look at the archive.
+    used_until_cell: int = 0
     hash: bytes = b""
     seed: bytes = b""  # of the next salts; the former ones cannot be derived from it
     sweep_at_ms: int = 0  # in the past while a sweep is under way
@@ -87,9 +86,8 @@ class ArchiveStore:
 
     def __init__(self) -> None:
         self.mark = ArchiveMark()
-        self.starts: tuple[
-            bytes, ...
-        ] = ()  # the rolling hash before each segment; the first one identifies the archive
+        # The rolling hash before each segment; the first one identifies the archive.
+        self.starts: tuple[bytes, ...] = ()
         self.erased: list[str] = []  # users who had rows
         self.cutoffs: dict[str, int] = {}  # by space
         self.usage: dict[int, dict[str, ArchivedUsage]] = {}  # by period, then space and user

@@ -83,9 +83,8 @@ def join_waitlist(
     for each in sorted(around, key=lambda each: each.place_in_line):
         if rivals(waiter, each):  # itself, too
             serve(tables, context, each)
-            if (
-                waiter.id not in tables.waitlist.by_id
-            ):  # an older entry of the same person was served, and covers it
+            # An older entry of the same person was served, and covers it.
+            if waiter.id not in tables.waitlist.by_id:
                 return Outcome("ok", context.index, position, tables.waitlist.by_id[each.id])
     return Outcome("ok", context.index, position, tables.waitlist.by_id[waiter.id])
 

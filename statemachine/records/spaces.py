@@ -57,9 +57,8 @@ class Policy(Record, frozen=True):
     one_seat_at_a_time: bool = False
     cancel_cutoff_minutes: int = 0  # before the start, from when on a user can no longer cancel
     gap_minutes: int = 0  # between two bookings of a user in the space
-    daily_minutes: int = (
-        0  # of a user in the space, by the local day, week or month in which a booking begins
-    )
+    # Of a user in the space, by the local day, week or month in which a booking begins.
+    daily_minutes: int = 0
     weekly_minutes: int = 0
     monthly_minutes: int = 0
     one_seat_everywhere: bool = False  # who sits here sits in no other space at that time

@@ -32,9 +32,8 @@ from deskraft.statemachine.versions import SINCE, UnknownVersionError, encode, i
 __all__ = ["FrozenState", "SnapshotError", "checksum_of", "fill", "table_checksums"]
 
 CHUNK_BYTES = 64 * 1024  # a chunk is cut when it has grown to this; one large record may carry it further
-TABLES_AT_ONCE = (
-    8  # share a step of `hashing`: most tables have few rows, and the caller pauses after each step
-)
+# This many tables share a step of `hashing`: most tables have few rows, and the caller pauses after each step.
+TABLES_AT_ONCE = 8
 FORMAT = "deskraft.state"
 _SUM_PERSON = b"deskraft.sum.1"
 _ARRAY_HEAD = 5  # bytes in front of encoded rows: an array, and how many there are

@@ -61,15 +61,12 @@ class AccountStore:
         # Derived from here on.
         self.user_ids: Pages[str] = Pages()  # in the order in which they came; none is dropped
         self.users_by_login: dict[str, str] = {}
-        self.members: dict[
-            str, dict[str, None]
-        ] = {}  # of each group that has some, in the order of `standings`
-        self.represents: dict[
-            str, dict[str, None]
-        ] = {}  # by deputy: whom they may book for; nobody has an empty one
-        self.followers: dict[
-            str, dict[str, None]
-        ] = {}  # by colleague: who wants to hear of their bookings; the same
+        # Of each group that has some, in the order of `standings`.
+        self.members: dict[str, dict[str, None]] = {}
+        # By deputy: whom they may book for; nobody has an empty one.
+        self.represents: dict[str, dict[str, None]] = {}
+        # By colleague: who wants to hear of their bookings; the same.
+        self.followers: dict[str, dict[str, None]] = {}
         self.administrators: dict[str, None] = {}  # ids
         self.without_role = ""  # while a command of a token without `has_role` is applied: its user
         # When accounts were erased, and guests last forgotten, ascending: disks must forget them, too.

@@ -113,9 +113,8 @@ class BookingStore:
             self.live_by_user[user_id] = (booking_id,)
         elif isinstance(mine, dict):
             mine[booking_id] = None
-            if not len(mine) & (
-                len(mine) - 1
-            ):  # at every doubling, so that those that are over do not gather
+            # At every doubling, so that those that are over do not gather.
+            if not len(mine) & (len(mine) - 1):
                 self.upcoming_of(user_id, booking.created_at_ms)
         else:
             self.live_by_user[user_id] = _of_day((*mine, booking_id))

@@ -31,12 +31,10 @@ class Occupancy:
         self.changes = 0
         self.recent = OccupancyHistory()
         self._spaces: dict[str, dict[str, SeatDays]] = {}
-        self._order: dict[
-            str, tuple[list[tuple[str, SeatDays]], dict[str, int]]
-        ] = {}  # seats, and their places
-        self._outages: dict[
-            str, dict[str, tuple[Outage, ...]]
-        ] = {}  # by space and seat; only seats that have some
+        # Seats, and their places.
+        self._order: dict[str, tuple[list[tuple[str, SeatDays]], dict[str, int]]] = {}
+        # By space and seat; only seats that have some.
+        self._outages: dict[str, dict[str, tuple[Outage, ...]]] = {}
 
     def put_space(self, space: Space) -> None:
         """Make room for the seats of a space, new or changed. Seats that are no longer listed keep their bitmaps."""

@@ -19,9 +19,8 @@ class SpaceStore:
         self.seat_details: dict[str, SeatDetails] = {}  # by `seat_name`; the same
         self.kiosks: dict[str, dict[str, Kiosk]] = {}  # by space and id; no space has an empty one
         self.kiosks_by_hash: dict[bytes, Kiosk] = {}  # derived
-        self.pictures: dict[
-            str, dict[str, FloorPicture]
-        ] = {}  # by space and floor; no space has an empty one
+        # By space and floor; no space has an empty one.
+        self.pictures: dict[str, dict[str, FloorPicture]] = {}
         # Derived: the spaces whose people sit in no other one meanwhile.
         self.exclusive: set[str] = set()
         self._labels: dict[str, tuple[Space, dict[str, str]]] = {}  # derived when asked for
