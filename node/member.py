@@ -10,7 +10,7 @@ import asyncio
 import time
 from pathlib import Path
 
-from deskraft.node import leader_chores, upgrades
+from deskraft.node import leader_tasks, upgrades
 from deskraft.node.admin_requests import AdminRequests
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.asyncio_driver import IDLE_TICK_SECONDS, PROGRAM, TICK_SECONDS, Driver
@@ -81,7 +81,7 @@ class Member:
         self._next_token = 0
         self._watching = False  # for what is late: only while something waits
         self._applied_waiters: list[tuple[int, asyncio.Future[None]]] = []
-        self.chores_due = asyncio.Event()
+        self.leader_tasks_due = asyncio.Event()
         self._read_works_at = float("-inf")
 
     @classmethod
@@ -108,7 +108,7 @@ class Member:
         member._driver.spawn(member._probe())
         member._driver.spawn(member.archive.keep_up(lambda: member.state, member.now_ms))
         member._driver.spawn(
-            leader_chores.run(member, member._driver, config.bootstrap, PROBE_SECONDS, member.chores_due)
+            leader_tasks.run(member, member._driver, config.bootstrap, PROBE_SECONDS, member.leader_tasks_due)
         )
         return member
 

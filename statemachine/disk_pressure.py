@@ -88,7 +88,7 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         o.RemoveSink,
         o.DropLetters,
         # Each month is reported once.
-        o.TellReports,
+        o.AnnounceReports,
         # Stops unwanted mail; MAX_DECLINED bounds it.
         o.DeclineAddress,
     }

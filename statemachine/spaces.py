@@ -36,7 +36,7 @@ from deskraft.statemachine.booking.waitlist_refit import (
     refit,
     serve_all,
 )
-from deskraft.statemachine.commands import Consent, CreateSpace, Envelope, PutSeat, ReviseSpace
+from deskraft.statemachine.commands import ChangeConsent, CreateSpace, Envelope, PutSeat, ReviseSpace
 from deskraft.statemachine.events import BookingAffected, SeatRevised, SpaceCreated, SpaceRevised
 from deskraft.statemachine.limits import (
     MAX_AFFECTED,
@@ -279,7 +279,7 @@ def _refusal_of_maker(
     actor: str,
     space: Space | None,
     base_revision: str,
-    consent: Consent,
+    consent: ChangeConsent,
 ) -> Outcome | None:
     if tables.accounts.users[actor].role != "admin":
         return context.refuse("forbidden")
@@ -292,7 +292,9 @@ def _refusal_of_maker(
     return None
 
 
-def _refusal_of_consent(context: ApplyContext, touched: list[Booking], consent: Consent) -> Outcome | None:
+def _refusal_of_consent(
+    context: ApplyContext, touched: list[Booking], consent: ChangeConsent
+) -> Outcome | None:
     token = token_of(touched)
     if token != consent.token:
         return context.refuse("affected-changed", details=Affected(len(touched), token))
@@ -302,7 +304,7 @@ def _refusal_of_consent(context: ApplyContext, touched: list[Booking], consent: 
 
 
 def _settle(
-    tables: Tables, context: ApplyContext, actor: str, touched: list[Booking], consent: Consent
+    tables: Tables, context: ApplyContext, actor: str, touched: list[Booking], consent: ChangeConsent
 ) -> None:
     """Cancel or keep the bookings, and emit an event for each."""
     for booking in touched:

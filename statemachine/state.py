@@ -117,6 +117,7 @@ from deskraft.statemachine.commands.accounts import (
     ShowTo,
 )
 from deskraft.statemachine.commands.delivery import (
+    AnnounceReports,
     ConfirmAddress,
     CreateWebhook,
     DeclineAddress,
@@ -129,7 +130,6 @@ from deskraft.statemachine.commands.delivery import (
     SetNotifications,
     SetSink,
     Settle,
-    TellReports,
 )
 from deskraft.statemachine.delivery import mail_texts, notifications, sinks
 from deskraft.statemachine.disk_pressure import grows
@@ -370,7 +370,7 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     DropLetters: (sinks.drop_letters, True),
     SetNotifications: (notifications.set_notifications, True),
     PutMailText: (mail_texts.put_mail_text, True),
-    TellReports: (notifications.announce_reports, False),
+    AnnounceReports: (notifications.announce_reports, False),
     ConfirmAddress: (notifications.confirm_address, True),
     DeclineAddress: (address_consent.decline_address, False),
     RaiseVersion: (upgrades.raise_version, False),

@@ -205,7 +205,7 @@ SINCE: dict[str, int] = {
     "resets": 2,
     "reset-ended": 2,
     "Notifications.trusted_from_ms": 2,
-    "TellReports": 2,
+    "AnnounceReports": 2,
     "ReportDue": 2,
     "SetNotifications.report_month": 2,
     "Notifications.report_month": 2,

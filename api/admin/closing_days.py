@@ -79,7 +79,7 @@ def _with_rows(rows: list[Row], space: Space, rules: SpaceRules) -> SpaceRules:
             )
         if len(row.get("reason")) > MAX_REASON_CHARS:
             raise _refused(row.line, "invalid-body", f"a reason may have {MAX_REASON_CHARS} characters")
-        wish = DaysBody(
+        days_body = DaysBody(
             first=row.get("first"),
             last=row.get("last") or None,
             opens=row.get("opens") or None,
@@ -87,7 +87,7 @@ def _with_rows(rows: list[Row], space: Space, rules: SpaceRules) -> SpaceRules:
             reason=row.get("reason"),
         )
         try:
-            rules = rules_with_days(wish, rules)
+            rules = rules_with_days(days_body, rules)
         except Refusal as refusal:
             detail = "; ".join(f"{pointer[1:]} {reason}" for pointer, reason in refusal.errors)
             raise _refused(row.line, refusal.code, detail or refusal.detail) from None

@@ -40,7 +40,7 @@ from deskraft.api.schemas.spaces import (
     SpaceChangeBody,
 )
 from deskraft.api.serializers import booking_view, etag, is_retired, seat_view, space_etag, space_view
-from deskraft.statemachine.commands import Command, Consent, CreateSpace, PutSeat, ReviseSpace
+from deskraft.statemachine.commands import ChangeConsent, Command, CreateSpace, PutSeat, ReviseSpace
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import Booking, Space
 from deskraft.statemachine.records.spaces import SpaceChange, SpaceRules
@@ -106,7 +106,7 @@ async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
         if space is None:
             return None
         details = new_details(body, rules_of(state, space_id))
-        return PutSeat(base_of(space), True, details, Consent("", "keep", ""))
+        return PutSeat(base_of(space), True, details, ChangeConsent("", "keep", ""))
 
     return await _carry_out(context, body, make, status=201)
 
@@ -234,8 +234,8 @@ async def _base(context: RequestContext) -> Callable[[Space], str]:
     return lambda space: space.revision if space.revision == expected else ""
 
 
-def _consent(body: ConsentBody) -> Consent:
-    return Consent(body.affected_token, body.if_affected, body.reason)
+def _consent(body: ConsentBody) -> ChangeConsent:
+    return ChangeConsent(body.affected_token, body.if_affected, body.reason)
 
 
 def _given(body: SpaceChangeBody, space: Space) -> dict[str, Any]:

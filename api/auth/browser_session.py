@@ -38,7 +38,9 @@ from deskraft.statemachine.limits import SESSION_MS
 from deskraft.statemachine.records import Session
 from deskraft.wire.accounts import PageTokenView
 
-PROLONG_SHARE = 14  # the idle timeout is renewed after this fraction of it: a day, or some minutes for administrators
+PROLONG_SHARE = (
+    14  # the idle timeout is renewed after this fraction of it: a day, or some minutes for administrators
+)
 
 
 async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:

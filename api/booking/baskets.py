@@ -9,7 +9,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.booking.bookings import BOOK_PROBLEMS
-from deskraft.api.booking.resolve import WishBody, carried_out, refusal_of, starter, wish
+from deskraft.api.booking.resolve import WishBody, booking_command, carried_out, refusal_of, starter
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
@@ -49,13 +49,13 @@ async def create(context: RequestContext, body: BasketBody) -> web.Response:
 def _together(
     context: RequestContext, state: State, body: BasketBody, starters: list[Callable[[Space], int]]
 ) -> BookTogether | None:
-    wishes: list[BookSeat] = []
+    commands: list[BookSeat] = []
     for item, start_of in zip(body.items, starters, strict=True):
         space = state.spaces.by_id.get(item.space_id)
         if space is None:
             return None
-        wishes.append(wish(context, space, item.seat_id, start_of(space), item.slots))
-    return BookTogether(tuple(wishes))
+        commands.append(booking_command(context, space, item.seat_id, start_of(space), item.slots))
+    return BookTogether(tuple(commands))
 
 
 CALLS = (

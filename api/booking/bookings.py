@@ -16,7 +16,7 @@ from urllib.parse import urlencode
 from aiohttp import web
 
 from deskraft.api.booking.day_grid import cell_of_instant, zone_of
-from deskraft.api.booking.resolve import carried_out, refusal_of, wish
+from deskraft.api.booking.resolve import booking_command, carried_out, refusal_of
 from deskraft.api.core.content import FOR_EVER, Content
 from deskraft.api.core.endpoint import (
     CURSOR,
@@ -77,7 +77,7 @@ async def reserve(
         space = choose_space(state)
         if space is None:
             return None
-        want = wish(context, space, seat_id, *time_in(state, space))
+        want = booking_command(context, space, seat_id, *time_in(state, space))
         if body.user_id is None and not (guest or body.note or body.subject or body.here):
             return want
         return BookFor(body.user_id or "", guest, body.note, want, body.here, body.subject)

@@ -104,7 +104,9 @@ def pointed(pointer: str, work: Callable[[], int]) -> int:
         raise Refusal(refusal.code, refusal.detail, errors=errors, members=refusal.members) from None
 
 
-def wish(context: RequestContext, space: Space, seat_id: str, start_cell: int, slots: int) -> BookSeat:
+def booking_command(
+    context: RequestContext, space: Space, seat_id: str, start_cell: int, slots: int
+) -> BookSeat:
     """The command that takes the place, under a new id."""
     replica = context.services.replica
     grid = grid_for(space, start_cell, slots, replica.state.spaces.rules.get(space.id))

@@ -31,12 +31,12 @@ from deskraft.api.booking.resolve import (
     LocalDate,
     LocalTime,
     WishBody,
+    booking_command,
     carried_out,
     limit_fields,
     local_of,
     parse_time,
     refusal_of,
-    wish,
 )
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Endpoint, choice
 from deskraft.api.core.problems import Refusal
@@ -157,9 +157,9 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
         found = occurrences(rule, space, *(local or _local(space, start_cell or 0)))
         if not found.cells:
             raise Refusal("invalid-body", errors=[("/rrule", "names no day")])
-        wishes = [wish(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
+        commands = [booking_command(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
         series_id = uuid7(context.services.replica.now_ms())
-        return BookSeries(series_id, body.rrule, body.mode == "all", tuple(wishes))
+        return BookSeries(series_id, body.rrule, body.mode == "all", tuple(commands))
 
     outcome = await carried_out(context, body, make, "unknown-space")
     if not outcome.ok:

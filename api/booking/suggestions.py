@@ -32,7 +32,7 @@ from deskraft.api.serializers import is_retired
 from deskraft.node.replica import Replica, UnavailableError
 from deskraft.statemachine.booking.placement import validate_slots
 from deskraft.statemachine.booking.policies import closed_zones, release_ms
-from deskraft.statemachine.delivery.bursts import may_hear
+from deskraft.statemachine.delivery.bursts import may_see_bookings
 from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, Seat, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import cells_between
@@ -211,7 +211,7 @@ def _seat_near(
 ) -> str:
     """The seat that a colleague has in a space for a time or a part of it. Empty: none, or none that the reader may know of."""
     colleague = state.user_by_login_key(login_key) if login_key and reader_id else None
-    if colleague is None or not may_hear(state, reader_id, colleague.id, space.id):
+    if colleague is None or not may_see_bookings(state, reader_id, colleague.id, space.id):
         return ""
     for day in range(start_cell // CELLS_PER_DAY, (end_cell - 1) // CELLS_PER_DAY + 1):
         for booking in map(state.bookings.by_id.__getitem__, state.user_bookings_on_day(colleague.id, day)):

@@ -10,7 +10,14 @@ from msgspec import Meta
 
 from deskraft.api.booking.bookings import BOOK_PROBLEMS
 from deskraft.api.booking.day_grid import instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.booking.resolve import LocalDate, LocalTime, carried_out, refusal_of, starter, wish
+from deskraft.api.booking.resolve import (
+    LocalDate,
+    LocalTime,
+    booking_command,
+    carried_out,
+    refusal_of,
+    starter,
+)
 from deskraft.api.booking.seat_fields import Conditions, NoSuchConditionError, conditions_of, text_of
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
@@ -75,7 +82,7 @@ def _joining(
     space = state.spaces.by_id.get(body.space_id)
     if space is None:
         return None
-    want = wish(context, space, body.seat_id or "", start_of(space), body.slots)
+    want = booking_command(context, space, body.seat_id or "", start_of(space), body.slots)
     attributes = tuple(sorted(set(body.attributes)))
     try:
         conditions = conditions_of(state.spaces.rules.get(space.id), body.fields)

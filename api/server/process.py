@@ -377,7 +377,7 @@ async def _give_birth(config: Config, member: Member, app: web.Application, pass
         return  # a member that joined: what it joined is born
     if password:  # without one this node has data already, or the others were born without it
         await give_birth(member, config.bootstrap, app[SERVICES].passwords, password)
-        member.chores_due.set()  # `/readyz` waits for them
+        member.leader_tasks_due.set()  # `/readyz` waits for them
 
 
 def _on_signal(signal_number: signal.Signals, stop: asyncio.Event, watchdog: Watchdog | None) -> None:

@@ -31,7 +31,7 @@ from deskraft.node.delivery.security_stream import (
 from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, SinkScheduler
 from deskraft.node.delivery.transports import Delivery, Result
 from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands.delivery import OpenSink, TellReports
+from deskraft.statemachine.commands.delivery import AnnounceReports, OpenSink
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.records.delivery import Sink, SinkKind
@@ -135,7 +135,7 @@ class Outbox:
         if month == self._month or state.version < REPORTS_SINCE or not self._may_execute(REPORTS, now):
             return []
         if any(0 < each.report_month < month for each in state.notifications.settings.values()):
-            return [self._execute(REPORTS, TellReports(month))]
+            return [self._execute(REPORTS, AnnounceReports(month))]
         self._month = month
         return []
 

@@ -23,7 +23,7 @@ from dataclasses import dataclass
 
 from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.transports import Delivered, PermanentFailure, Rejected, Result, Retry
-from deskraft.statemachine.commands.delivery import Bury, HoldBack, Settle
+from deskraft.statemachine.commands.delivery import HoldBack, MoveToDeadLetter, Settle
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.limits import MAX_HELD_EVENTS, MAX_SETTLED_ROWS, MAX_WHY_CHARS
@@ -294,7 +294,7 @@ class _SettlementBuilder:
         self.delivered = 0
         self.taken: list[EventPosition] = []
         self.held: list[HoldBack] = []
-        self.buried: list[Bury] = []
+        self.buried: list[MoveToDeadLetter] = []
 
     @property
     def rows(self) -> int:
@@ -305,7 +305,7 @@ class _SettlementBuilder:
         assert isinstance(result, Retry | Rejected)
         why = _line(result.why)
         if isinstance(result, Rejected) or flight.attempt >= MAX_ATTEMPTS:
-            self.buried.append(Bury(flight.place, flight.attempt, why))
+            self.buried.append(MoveToDeadLetter(flight.place, flight.attempt, why))
             self.room += was_held
             return True
         if not was_held and self.room <= 0:

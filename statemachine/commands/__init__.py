@@ -180,7 +180,7 @@ class MoveBooking(Record, frozen=True, tag=31):
     want: BookSeat
 
 
-class Consent(Record, frozen=True):
+class ChangeConsent(Record, frozen=True):
     """What to do with the accepted bookings that a change affects. `token` identifies the list that the caller saw (empty: none); if the
     list differs, the change is refused.
     """
@@ -211,7 +211,7 @@ class ReviseSpace(Record, frozen=True, tag=9):
     rules: SpaceRules
     closing: tuple[tuple[int, int], ...]
     until_cell: int
-    consent: Consent
+    consent: ChangeConsent
     windows: tuple[tuple[int, int], ...] = ()
 
 
@@ -221,7 +221,7 @@ class PutSeat(Record, frozen=True, tag=10):
     base_revision: str
     new: bool
     details: SeatDetails
-    consent: Consent
+    consent: ChangeConsent
 
 
 class SeatsOfSpace(Record, frozen=True):

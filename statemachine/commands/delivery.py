@@ -37,7 +37,7 @@ class HoldBack(Record, frozen=True):
     why: str
 
 
-class Bury(Record, frozen=True):
+class MoveToDeadLetter(Record, frozen=True):
     """Stop retrying an event."""
 
     place: EventPosition
@@ -59,7 +59,7 @@ class Settle(Record, frozen=True, tag=61):
     delivered: int
     taken: tuple[EventPosition, ...]
     held: tuple[HoldBack, ...]
-    buried: tuple[Bury, ...]
+    buried: tuple[MoveToDeadLetter, ...]
     trouble: str
     gone: str
 
@@ -138,7 +138,7 @@ class SetNotifications(Record, frozen=True, tag=70):
     more: tuple[MoreKind, ...] = ()
 
 
-class TellReports(Record, frozen=True, tag=83):
+class AnnounceReports(Record, frozen=True, tag=83):
     """Send the previous month's report to its subscribers. Proposed by the leader; idempotent."""
 
     month: int
@@ -168,7 +168,7 @@ OutboxCommand = (
     | ReplayLetters
     | DropLetters
     | SetNotifications
-    | TellReports
+    | AnnounceReports
     | ConfirmAddress
     | DeclineAddress
 )

@@ -25,8 +25,8 @@ def notify(tables: Tables, context: ApplyContext, name: str) -> None:
         _notify_staff(tables, context, burst.of_id)
 
 
-def may_hear(tables: Tables, user_id: str, colleague_id: str, space_id: str) -> bool:
-    """Whether a user may be notified that a colleague has booked in a space."""
+def may_see_bookings(tables: Tables, user_id: str, colleague_id: str, space_id: str) -> bool:
+    """Whether a user may see a colleague's bookings in a space."""
     standing = tables.accounts.standings.get(user_id)
     return (
         not (standing is not None and standing.blocked_at_ms)
@@ -53,7 +53,7 @@ def _notify_followers(tables: Tables, context: ApplyContext, burst: Burst) -> No
         return
     first = min(new, key=lambda each: (each.start_cell, each.id))
     for follower_id in tables.accounts.followers.get(burst.of_id, ()):
-        if may_hear(tables, follower_id, burst.of_id, first.space_id):
+        if may_see_bookings(tables, follower_id, burst.of_id, first.space_id):
             context.record(ColleagueBooked(first, follower_id, len(new) - 1, context.now_ms))
 
 

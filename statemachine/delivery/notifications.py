@@ -20,8 +20,8 @@ from msgspec import structs
 from deskraft.statemachine.accounts import address_consent
 from deskraft.statemachine.booking.policies import is_staff, tends_some_desk
 from deskraft.statemachine.commands import Envelope
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications, TellReports
-from deskraft.statemachine.delivery.bursts import may_hear
+from deskraft.statemachine.commands.delivery import AnnounceReports, ConfirmAddress, SetNotifications
+from deskraft.statemachine.delivery.bursts import may_see_bookings
 from deskraft.statemachine.events import (
     BookingAffected,
     BookingApproved,
@@ -152,7 +152,7 @@ def remind(tables: Tables, context: ApplyContext, booking_id: str) -> None:
 
 
 def announce_reports(
-    tables: Tables, context: ApplyContext, _envelope: Envelope, command: TellReports
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: AnnounceReports
 ) -> Outcome:
     """Notify staff that a month has ended. Users who are no longer staff anywhere are skipped."""
     if not 0 < command.month <= MAX_MONTH:
@@ -201,7 +201,7 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
         return settings if wanted else None
     if isinstance(event, ColleagueBooked | RequestsWaiting):
         settings = _settings(tables, place, event.user_id)
-        return settings if settings is not None and _may_still_hear(tables, settings, event) else None
+        return settings if settings is not None and _may_still_notify(tables, settings, event) else None
     kind = _KINDS.get(type(event))
     if kind is None:
         return None
@@ -215,13 +215,13 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
     return settings if kind in settings.kinds else None
 
 
-def _may_still_hear(
+def _may_still_notify(
     tables: Tables, settings: Notifications, event: ColleagueBooked | RequestsWaiting
 ) -> bool:
     if isinstance(event, RequestsWaiting):
         return "requests" in settings.more and is_staff(tables, event.user_id, event.space_id)
     colleague_id, space_id = event.booking.user_id, event.booking.space_id
-    return "colleagues" in settings.more and may_hear(tables, event.user_id, colleague_id, space_id)
+    return "colleagues" in settings.more and may_see_bookings(tables, event.user_id, colleague_id, space_id)
 
 
 def devices_to_notify(tables: Tables, place: EventPosition, event: Event) -> tuple[Device, ...]:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.statemachine.commands.delivery import Bury, Settle
+from deskraft.statemachine.commands.delivery import MoveToDeadLetter, Settle
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.outcomes import Outcome
 from tests.api.conftest import Node, expect_problem
@@ -80,7 +80,7 @@ async def test_dead_letters_are_shown_replayed_and_dropped(node: Node) -> None:
     for seat in ("A1", "A2"):
         await book(node, token, seat)
         places.append(newest_place(node))
-    buried = tuple(Bury(place, 12, "answered 500") for place in places)
+    buried = tuple(MoveToDeadLetter(place, 12, "answered 500") for place in places)
     assert (await settled(node, sink_id, cursor=places[-1], buried=buried)).ok
     path = f"{SINKS}/{sink_id}/dead-letters"
     page = await (await node.get(f"{path}?limit=1", token)).json()
@@ -102,7 +102,9 @@ async def test_no_letters_are_not_all_letters(node: Node) -> None:
     sink_id = await created(node, token)
     await book(node, token, "A1")
     place = newest_place(node)
-    assert (await settled(node, sink_id, cursor=place, buried=(Bury(place, 12, "answered 500"),))).ok
+    assert (
+        await settled(node, sink_id, cursor=place, buried=(MoveToDeadLetter(place, 12, "answered 500"),))
+    ).ok
     for ids in ([], None, ["1180.0\n"], ["1180"], "1180.0"):
         for act in ("drop", "replay"):
             answer = await node.post(f"{SINKS}/{sink_id}/dead-letters/{act}", {"ids": ids}, token)

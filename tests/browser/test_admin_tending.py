@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest_asyncio
 from playwright.async_api import Page, expect
 
-from deskraft.statemachine.commands.delivery import Bury
+from deskraft.statemachine.commands.delivery import MoveToDeadLetter
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_calendars import book
 from tests.api.test_outbox import newest_place, settled
@@ -34,7 +34,7 @@ async def test_dead_letters_are_sent_again_and_forgotten(node: Node, page: Page)
     for seat in ("A1", "A2", "A3"):
         await book(node, token, seat)
         places.append(newest_place(node))
-    buried = tuple(Bury(place, 12, "answered 500") for place in places)
+    buried = tuple(MoveToDeadLetter(place, 12, "answered 500") for place in places)
     assert (await settled(node, sink_id, cursor=places[-1], buried=buried)).ok
     await show(page, "webhooks")
     await page.get_by_role("link", name="Undelivered: 3").click()

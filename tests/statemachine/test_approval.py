@@ -14,9 +14,9 @@ from deskraft.statemachine.commands import (
     BookFor,
     BookTogether,
     CancelBooking,
+    ChangeConsent,
     CheckIn,
     Command,
-    Consent,
     JoinWaitlist,
     MoveBooking,
     PutSeat,
@@ -198,7 +198,7 @@ def test_several_at_once_are_requests_too() -> None:
 def test_a_zone_a_group_and_a_person_can_have_it_their_own_way() -> None:
     world = World()
     assert world.do(RaiseVersion(2)).ok
-    consent = Consent("", "keep", "")
+    consent = ChangeConsent("", "keep", "")
     revision = world.state.spaces.by_id["hq"].revision
     room = SeatDetails("hq", "A1", "A1", zone="rooms")
     assert world.do(PutSeat(revision, False, room, consent), session="s-root").ok

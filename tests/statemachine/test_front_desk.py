@@ -12,9 +12,9 @@ from deskraft.statemachine.booking.history import is_checked_in
 from deskraft.statemachine.commands import (
     BookFor,
     CancelBooking,
+    ChangeConsent,
     CheckIn,
     Command,
-    Consent,
     JoinWaitlist,
     MoveBooking,
     ReviseSpace,
@@ -57,7 +57,7 @@ def policy(world: World, **limits: int | bool) -> None:
     space = world.state.spaces.by_id["hq"]
     rules = SpaceRules("hq", policy=Policy(**limits))  # type: ignore[arg-type]
     change = ReviseSpace(
-        "hq", space.revision, space.name, space.timezone, 60, rules, (), 2**31, Consent("", "keep", "")
+        "hq", space.revision, space.name, space.timezone, 60, rules, (), 2**31, ChangeConsent("", "keep", "")
     )
     assert world.do(change, session="s-root").ok
 
@@ -65,7 +65,7 @@ def policy(world: World, **limits: int | bool) -> None:
 def retire(world: World, *, retired: bool = True) -> None:
     space = world.state.spaces.by_id["hq"]
     rules = SpaceRules("hq", retired=retired)
-    consent = Consent("", "keep", "")
+    consent = ChangeConsent("", "keep", "")
     change = ReviseSpace("hq", space.revision, space.name, space.timezone, 60, rules, (), 2**31, consent)
     assert world.do(change, session="s-root").ok
 

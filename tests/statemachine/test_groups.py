@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import BookFor, Command, Consent, JoinWaitlist, MoveBooking, PutSeat
+from deskraft.statemachine.commands import BookFor, ChangeConsent, Command, JoinWaitlist, MoveBooking, PutSeat
 from deskraft.statemachine.commands.accounts import (
     ChangeGroup,
     EraseAccount,
@@ -47,7 +47,7 @@ def put(world: World, group_id: str, *, new: bool = True, by: str = "root") -> O
 def place(world: World, seat_id: str, zone: str) -> Outcome:
     details = SeatDetails("hq", seat_id, seat_id, zone)
     revision = world.state.spaces.by_id["hq"].revision
-    return world.do(PutSeat(revision, False, details, Consent("", "keep", "")), session="s-root")
+    return world.do(PutSeat(revision, False, details, ChangeConsent("", "keep", "")), session="s-root")
 
 
 def change(

@@ -6,7 +6,7 @@ import pytest
 
 from deskraft.statemachine.commands import CancelBooking, JoinWaitlist, MoveBooking
 from deskraft.statemachine.commands.accounts import EraseAccount, SetStaff
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications, TellReports
+from deskraft.statemachine.commands.delivery import AnnounceReports, ConfirmAddress, SetNotifications
 from deskraft.statemachine.delivery.notifications import addressee
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.events.delivery import BookingReminded, NotificationsSet, ReportDue
@@ -211,27 +211,27 @@ def wants_reports() -> World:
 
 def test_staff_is_told_once_that_a_month_is_over() -> None:
     world = wants_reports()
-    assert world.do(TellReports(JANUARY)).ok
+    assert world.do(AnnounceReports(JANUARY)).ok
     assert told(world) == [], "it is not over"
-    assert world.do(TellReports(JANUARY + 1)).ok
+    assert world.do(AnnounceReports(JANUARY + 1)).ok
     assert told(world) == ["ReportDue ann@example.org"]
     assert world.applied.events[0][1] == ReportDue("ann", JANUARY, world.now_ms)
     restored = restore(world.state.freeze().chunks())
     assert restored.checksum() == world.state.checksum()
-    assert world.do(TellReports(JANUARY + 1)).ok
+    assert world.do(AnnounceReports(JANUARY + 1)).ok
     assert world.applied.events == [], "two leaders may have said so"
-    assert world.do(TellReports(JANUARY + 4)).ok
+    assert world.do(AnnounceReports(JANUARY + 4)).ok
     assert [event for _, event in world.applied.events] == [ReportDue("ann", JANUARY + 3, world.now_ms)]
 
 
 def test_who_tends_no_desk_any_more_gets_no_report() -> None:
     """Also when that ends between the event and its mail."""
     world = wants_reports()
-    assert world.do(TellReports(JANUARY + 1)).ok
+    assert world.do(AnnounceReports(JANUARY + 1)).ok
     ((position, event),) = world.applied.events
     place = (world.state.index, position)
     assert world.do(SetStaff("ann", ()), session="s-root").ok
     assert addressee(world.state, place, event) is None
-    assert world.do(TellReports(JANUARY + 2)).ok
+    assert world.do(AnnounceReports(JANUARY + 2)).ok
     assert world.applied.events == []
-    assert world.do(TellReports(0)).code == "malformed"
+    assert world.do(AnnounceReports(0)).code == "malformed"

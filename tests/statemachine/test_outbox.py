@@ -11,10 +11,10 @@ from deskraft.statemachine import event_log as feed_module
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.accounts import EraseAccount
 from deskraft.statemachine.commands.delivery import (
-    Bury,
     CreateWebhook,
     DropLetters,
     HoldBack,
+    MoveToDeadLetter,
     OpenSink,
     RemoveSink,
     ReplayLetters,
@@ -98,7 +98,7 @@ def test_a_settlement_moves_cursor_and_rows_together_and_once() -> None:
     one, two, three = booked(world, 3)
     before = sink_of(world)
     held = (HoldBack(two, 1, world.now_ms + 5_000, "HTTP 500"),)
-    buried = (Bury(three, 1, "too large"),)
+    buried = (MoveToDeadLetter(three, 1, "too large"),)
     first = settle(before, three, delivered=1, held=held, buried=buried)
     assert world.do(first, scope="outbox:").ok
     sink = sink_of(world)
@@ -120,7 +120,7 @@ def test_a_settlement_moves_cursor_and_rows_together_and_once() -> None:
         {"taken": ((1, 0), (1, 0))},
         {"held": (HoldBack((10**6, 0), 1, 1, ""),)},
         {"held": (HoldBack((1, 0), -1, 1, ""),)},
-        {"buried": (Bury((1, 0), 1, "x" * 201),)},
+        {"buried": (MoveToDeadLetter((1, 0), 1, "x" * 201),)},
         {"trouble": "x" * 201},
         {"cursor": (10**6, 0)},
     ],
@@ -191,7 +191,7 @@ def test_tables_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     held = tuple(HoldBack(place, 1, 1, "") for place in places)
     assert world.do(settle(sink_of(world), places[2], held=held), scope="outbox:").code == "outbox-moved"
     assert world.state.outbox.held["hook"] == {}
-    buried = tuple(Bury(place, 1, "") for place in places)
+    buried = tuple(MoveToDeadLetter(place, 1, "") for place in places)
     assert world.do(settle(sink_of(world), places[2], buried=buried), scope="outbox:").ok
     assert (list(world.state.outbox.dead_letters["hook"]), sink_of(world).dropped) == (places[1:], 1)
     for number in range(MAX_SINKS - 1):
@@ -204,7 +204,7 @@ def test_tables_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_dead_letters_are_replayed_and_dropped_and_that_is_on_record() -> None:
     world = with_hook()
     places = booked(world, 3)
-    buried = tuple(Bury(place, 12, "HTTP 500") for place in places)
+    buried = tuple(MoveToDeadLetter(place, 12, "HTTP 500") for place in places)
     assert world.do(settle(sink_of(world), places[2], buried=buried), scope="outbox:").ok
     outcome = world.do(ReplayLetters("hook", (places[1], (9, 9))), session="s-root")
     assert outcome.result == Letters("hook", 1)
@@ -272,7 +272,7 @@ def test_only_administrators_tend_sinks(command: Command) -> None:
 def test_an_erased_person_is_taken_out_of_what_is_still_to_be_delivered() -> None:
     world = with_hook()
     one, two = booked(world, 2)
-    held, buried = (HoldBack(one, 1, 1, ""),), (Bury(two, 1, ""),)
+    held, buried = (HoldBack(one, 1, 1, ""),), (MoveToDeadLetter(two, 1, ""),)
     assert world.do(settle(sink_of(world), two, held=held, buried=buried), scope="outbox:").ok
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     events = [row.event for row in world.state.outbox.held["hook"].values()]
@@ -310,7 +310,7 @@ def test_every_event_is_accounted_for_whatever_the_runners_do(data: st.DataObjec
             delivered=len([place for place in of["deliver"] if place in passed]),
             taken=tuple(place for place in of["deliver"] if place in held_before),
             held=tuple(HoldBack(place, 1, 5, "") for place in of["hold"]),
-            buried=tuple(Bury(place, 2, "") for place in of["bury"]),
+            buried=tuple(MoveToDeadLetter(place, 2, "") for place in of["bury"]),
         )
         if data.draw(st.booleans()):
             assert world.do(stale, scope="outbox:").code == (

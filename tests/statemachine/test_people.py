@@ -13,9 +13,9 @@ from deskraft.statemachine.commands import (
     KEEP_CLIENT_KEY_MS,
     BookSeries,
     CancelBooking,
+    ChangeConsent,
     CloseSession,
     Command,
-    Consent,
     OpenSession,
     PutSeat,
     RegisterUser,
@@ -343,7 +343,7 @@ def test_in_the_end_only_the_erasure_names_an_erased_person(
     world.do(EraseAccount("hash-ann"), session="s-ann")
     details = SeatDetails("hq", "A1", "A1", retired=True)
     touched = affected_by_seat(world.state, details, world.now_ms)
-    consent = Consent(token_of(touched), "keep", "for Ann")
+    consent = ChangeConsent(token_of(touched), "keep", "for Ann")
     assert world.do(
         PutSeat(world.state.spaces.by_id["hq"].revision, False, details, consent), session="s-root"
     ).ok

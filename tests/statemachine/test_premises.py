@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts import users
-from deskraft.statemachine.commands import Consent, DayGrid
+from deskraft.statemachine.commands import ChangeConsent, DayGrid
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, Booking
@@ -222,13 +222,13 @@ class Run:
     def agree(self, change: Any, touched: list[Booking], fate: OnAffected, look: bool) -> None:
         before = {booking.id for booking in Reader(self.world).live()}
         if not look:
-            outcome: Outcome = change(Consent("", "cancel", ""))
+            outcome: Outcome = change(ChangeConsent("", "cancel", ""))
             assert outcome.ok == (not touched)
             if touched:
                 assert outcome.result == Affected(len(touched), token_of(touched))
                 assert {booking.id for booking in Reader(self.world).live()} == before
             return
-        assert change(Consent(token_of(touched), fate, "so it is")).ok
+        assert change(ChangeConsent(token_of(touched), fate, "so it is")).ok
         gone = {booking.id for booking in touched} if fate == "cancel" else set()
         assert {booking.id for booking in Reader(self.world).live()} == before - gone
 

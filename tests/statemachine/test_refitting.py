@@ -8,7 +8,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine.booking.waitlist_refit import is_fit, line_of
-from deskraft.statemachine.commands import BookSeat, Consent, JoinWaitlist, PutSeat, ReviseSpace
+from deskraft.statemachine.commands import BookSeat, ChangeConsent, JoinWaitlist, PutSeat, ReviseSpace
 from deskraft.statemachine.events import SeatRevised, SpaceRevised, WaiterPromoted
 from deskraft.statemachine.limits import MAX_CELL, MAX_LINE_WINDOWS
 from deskraft.statemachine.outcomes import Outcome
@@ -46,7 +46,7 @@ def seconded(world: World, command: ReviseSpace | PutSeat) -> Outcome:
     if not isinstance(outcome.result, Affected):
         return outcome
     command = type(command)(**{name: getattr(command, name) for name in command.__struct_fields__} | {
-        "consent": Consent(outcome.result.token, command.consent.then, "")
+        "consent": ChangeConsent(outcome.result.token, command.consent.then, "")
     })  # fmt: skip
     return world.do(command, scope="root", session="s-root")
 
@@ -68,7 +68,7 @@ def revise(
         world,
         ReviseSpace(
             "hq", space.revision, name, space.timezone, slot_minutes, shaped, closing, MAX_CELL,
-            Consent("", then, ""), windows,  # type: ignore[arg-type]
+            ChangeConsent("", then, ""), windows,  # type: ignore[arg-type]
         ),
     )  # fmt: skip
     assert outcome.ok, outcome
@@ -80,7 +80,7 @@ def put_seat(
 ) -> Outcome:
     details = SeatDetails("hq", seat, seat, **more)  # type: ignore[arg-type]
     base = world.state.spaces.by_id["hq"].revision
-    outcome = seconded(world, PutSeat(base, new, details, Consent("", then, "")))  # type: ignore[arg-type]
+    outcome = seconded(world, PutSeat(base, new, details, ChangeConsent("", then, "")))  # type: ignore[arg-type]
     assert outcome.ok, outcome
     return outcome
 
@@ -249,7 +249,7 @@ def test_windows_that_no_node_makes_are_malformed() -> None:
             SpaceRules("hq"),
             (),
             MAX_CELL,
-            Consent("", "keep", ""),
+            ChangeConsent("", "keep", ""),
             windows,
         )
         assert world.do(command, scope="root", session="s-root").code == "malformed", windows[:2]

@@ -9,8 +9,8 @@ import pytest
 
 from deskraft.statemachine.commands import (
     CancelBooking,
+    ChangeConsent,
     Command,
-    Consent,
     CreateSpace,
     MoveBooking,
     NewSpace,
@@ -37,7 +37,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, World, new_space
 from scripts.tools.model.checker import complaints
 
-NOTHING = Consent("", "keep", "")
+NOTHING = ChangeConsent("", "keep", "")
 ATTIC = NewSpace("attic", "Attic", "Europe/Berlin", 0, 1440, 30, (Seat("T1", "T1"),))
 
 
@@ -61,7 +61,7 @@ class Premises(World):
         return msgspec.structs.replace(command, **{n: v for n, v in change.items() if n not in names})
 
     def seat(
-        self, seat_id: str = "A1", consent: Consent = NOTHING, *, new: bool = False, **change: object
+        self, seat_id: str = "A1", consent: ChangeConsent = NOTHING, *, new: bool = False, **change: object
     ) -> Outcome:
         known = self.state.spaces.details_of("hq", seat_id) or SeatDetails("hq", seat_id, seat_id)
         details = msgspec.structs.replace(known, **change)
@@ -137,10 +137,12 @@ def test_what_is_closed_touches_bookings_only_by_consent(world: Premises) -> Non
     assert seen.count == 2
     assert not world.applied.events
     assert world.cancel("b2").ok
-    then = Consent(seen.token, "cancel", "a pipe has burst")
+    then = ChangeConsent(seen.token, "cancel", "a pipe has burst")
     seen = affected(world.revise(closing=closing, consent=then))
     assert seen.count == 1, "another list than the one that was looked at"
-    done = change(world.revise(closing=closing, consent=Consent(seen.token, "cancel", "a pipe has burst")))
+    done = change(
+        world.revise(closing=closing, consent=ChangeConsent(seen.token, "cancel", "a pipe has burst"))
+    )
     assert (done.affected, done.cancelled) == (1, 1)
     (cancelled,) = (event for _, event in world.applied.events if isinstance(event, BookingCancelled))
     assert (cancelled.booking.id, cancelled.by_user_id, cancelled.reason) == (
@@ -162,7 +164,7 @@ def test_kept_bookings_stay_and_are_told(world: Premises) -> None:
     world.booked("b1")
     closing = ((FREE_CELL, FREE_CELL + HOUR),)
     seen = affected(world.revise(closing=closing))
-    done = change(world.revise(closing=closing, consent=Consent(seen.token, "keep", "")))
+    done = change(world.revise(closing=closing, consent=ChangeConsent(seen.token, "keep", "")))
     assert (done.affected, done.cancelled) == (1, 0)
     assert world.told(BookingAffected) == ["b1"]
     assert [type(event) for _, event in world.applied.events] == [SpaceRevised, BookingAffected]
@@ -185,7 +187,7 @@ def test_a_booking_beyond_what_was_judged_outdates_the_ranges(world: Premises) -
 def test_a_retired_space_cannot_be_booked_and_comes_back(world: Premises) -> None:
     world.booked("b1")
     seen = affected(world.revise(retired=True))
-    assert change(world.revise(retired=True, consent=Consent(seen.token, "keep", ""))).affected == 1
+    assert change(world.revise(retired=True, consent=ChangeConsent(seen.token, "keep", ""))).affected == 1
     assert world.book("b2", "A2").code == "unknown-space"
     assert world.cancel("b1").ok, "what was kept can be given back"
     assert world.revise(retired=False).ok
@@ -204,7 +206,7 @@ def test_seats_come_change_and_go(world: Premises) -> None:
     assert world.seat("N1", label="Corner").ok
     assert [each.label for each in world.state.spaces.by_id["hq"].seats][-1] == "Corner"
     seen = affected(world.seat("N1", retired=True))
-    assert world.seat("N1", Consent(seen.token, "keep", ""), retired=True).ok
+    assert world.seat("N1", ChangeConsent(seen.token, "keep", ""), retired=True).ok
     assert "N1" not in {seat.id for seat in world.state.spaces.by_id["hq"].seats}
     assert world.book("b2", "N1", FREE_CELL + HOUR).code == "unknown-seat"
     assert world.do(MoveBooking("x", world.booking("b1", "N1")), session="s-ann").code == "booking-changed"
@@ -246,7 +248,7 @@ def test_an_outage_touches_what_it_newly_covers(world: Premises) -> None:
     world.booked("b1")
     first = Outage(FREE_CELL, FREE_CELL + HOUR, "")
     seen = affected(world.seat("A1", outages=(first,)))
-    assert world.seat("A1", Consent(seen.token, "keep", "so it is"), outages=(first,)).ok
+    assert world.seat("A1", ChangeConsent(seen.token, "keep", "so it is"), outages=(first,)).ok
     longer = Outage(FREE_CELL - 1, FREE_CELL + HOUR, "")
     assert world.seat("A1", outages=(longer,)).ok, "the booking has been looked at before"
     assert world.told(BookingAffected) == []
@@ -258,7 +260,10 @@ def test_too_many_bookings_to_touch(world: Premises, monkeypatch: pytest.MonkeyP
     world.booked("b1")
     world.booked("b2", "A2")
     seen = affected(world.revise(retired=True))
-    assert world.revise(retired=True, consent=Consent(seen.token, "cancel", "")).code == "too-many-affected"
+    assert (
+        world.revise(retired=True, consent=ChangeConsent(seen.token, "cancel", "")).code
+        == "too-many-affected"
+    )
 
 
 @pytest.mark.parametrize(
@@ -294,7 +299,7 @@ def test_rules_and_details_survive_a_snapshot(world: Premises) -> None:
     week = (*[Hours(480, 1320)] * 5, Hours(600, 1080), Hours(0, 0))
     assert world.revise(week=week, special_days=(special,)).ok
     seen = affected(world.seat("A2", retired=True))
-    assert world.seat("A2", Consent(seen.token, "keep", ""), retired=True).ok
+    assert world.seat("A2", ChangeConsent(seen.token, "keep", ""), retired=True).ok
     assert world.seat("A3", outages=(Outage(FREE_CELL, FREE_CELL + 5, "paint"),)).ok
     other = Premises(restore(world.state.freeze().chunks()), populated=False)
     assert other.state.checksum() == world.state.checksum()

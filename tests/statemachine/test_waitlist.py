@@ -12,7 +12,7 @@ from deskraft.statemachine import limits
 from deskraft.statemachine.booking import timers, waitlist
 from deskraft.statemachine.commands import (
     BookSeat,
-    Consent,
+    ChangeConsent,
     JoinWaitlist,
     LeaveWaitlist,
     MoveBooking,
@@ -529,7 +529,7 @@ def _nobody_waits_for_what_is_free(world: World, most: int = 0) -> None:
 def equip(world: World, seat: str, *attributes: Attribute) -> None:
     details = SeatDetails("hq", seat, seat, attributes=attributes)
     revision = world.state.spaces.by_id["hq"].revision
-    assert world.do(PutSeat(revision, False, details, Consent("", "keep", "")), session="s-root").ok
+    assert world.do(PutSeat(revision, False, details, ChangeConsent("", "keep", "")), session="s-root").ok
 
 
 def wish(

@@ -7,8 +7,8 @@ from deskraft.statemachine.commands import (
     BirthCluster,
     BookSeat,
     CancelBooking,
+    ChangeConsent,
     Command,
-    Consent,
     DayGrid,
     Envelope,
     NewSpace,
@@ -140,7 +140,7 @@ class World:
         """Give a space these rules, and leave the rest of it as it is."""
         space = self.state.spaces.by_id[rules.space_id]
         change = ReviseSpace(
-            space.id, space.revision, space.name, space.timezone, space.slot_minutes, rules, (), MAX_CELL, Consent("", "keep", "")
+            space.id, space.revision, space.name, space.timezone, space.slot_minutes, rules, (), MAX_CELL, ChangeConsent("", "keep", "")
         )  # fmt: skip
         return self.do(change, session=f"s-{user}")
 

@@ -12,7 +12,7 @@ from deskraft.statemachine.accounts import administration
 from deskraft.statemachine.booking import baskets, cancellation, policies, series
 from deskraft.statemachine.booking.placement import claim, confirm, validate_placement
 from deskraft.statemachine.booking.waitlist import promote
-from deskraft.statemachine.commands import BookSeat, Consent, JoinWaitlist, PutSeat, ReviseSpace
+from deskraft.statemachine.commands import BookSeat, ChangeConsent, JoinWaitlist, PutSeat, ReviseSpace
 from deskraft.statemachine.commands.accounts import EraseAccount
 from deskraft.statemachine.event_log import BEGINNING
 from deskraft.statemachine.events import SessionEnd
@@ -88,7 +88,12 @@ def anybody_administers(patch: pytest.MonkeyPatch) -> None:
     as_it_is = spaces._refusal_of_maker
 
     def of_anybody(
-        tables: Tables, entry: ApplyContext, _actor: str, space: Space | None, base: str, consent: Consent
+        tables: Tables,
+        entry: ApplyContext,
+        _actor: str,
+        space: Space | None,
+        base: str,
+        consent: ChangeConsent,
     ) -> Outcome | None:
         return as_it_is(tables, entry, HEAD, space, base, consent)
 
@@ -184,7 +189,7 @@ def the_day_is_local(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     windows = tuple((midnight + day * CELLS_PER_DAY, 24) for day in (-1, 0, 1))
     rules = SpaceRules("hq", policy=Policy(daily_bookings=1))
     change = ReviseSpace(
-        "hq", space.revision, "HQ", space.timezone, 60, rules, (), MAX_CELL, Consent("", "keep", "")
+        "hq", space.revision, "HQ", space.timezone, 60, rules, (), MAX_CELL, ChangeConsent("", "keep", "")
     )
     assert world.do(change, session="s-root").ok
     for hours, slots, user, expected in (
@@ -217,7 +222,7 @@ def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None
         world.booked(f"b{number}", f"A{number + 1}")
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     details = SeatDetails("hq", "A1", "A1", retired=True)
-    consent = Consent(spaces.token_of([world.state.bookings.by_id["b0"]]), "keep", "")
+    consent = ChangeConsent(spaces.token_of([world.state.bookings.by_id["b0"]]), "keep", "")
     change = PutSeat(world.state.spaces.by_id["hq"].revision, False, details, consent)
     assert world.do(change, session="s-root").ok
     while world.state.accounts.erasing:

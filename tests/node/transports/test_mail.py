@@ -19,7 +19,7 @@ from deskraft.statemachine.commands import (
     MoveBooking,
     encode_batch,
 )
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications, TellReports
+from deskraft.statemachine.commands.delivery import AnnounceReports, ConfirmAddress, SetNotifications
 from deskraft.statemachine.records import CELL_MS
 from deskraft.statemachine.records.delivery import Sink
 from deskraft.statemachine.records.notifications import Language, MailKind
@@ -111,7 +111,7 @@ async def test_the_month_in_numbers_for_whoever_tends_the_desk(post: Post) -> No
     assert await post.do(world.booking("b4", "A1", first, grid=world.grid((first, 2)))) == []
     await post.do(SetNotifications("root@example.com", "en", (), 0, "", 12 * 2027), "root")
     await post.do(ConfirmAddress("root@example.com"), "root")
-    assert world.do(TellReports(12 * 2027 + 1)).ok
+    assert world.do(AnnounceReports(12 * 2027 + 1)).ok
     (mail,) = await post.carry()
     assert (mail.recipient, mail.message["Subject"]) == ("root@example.com", "January 2027 in numbers")
     assert "HQ: 2 bookings, 2 people, 3 hours; no-shows: 0, cancelled: 1" in mail.body("plain")

@@ -21,9 +21,9 @@ from deskraft.statemachine.commands import (
     BookTogether,
     CancelBooking,
     CancelSeries,
+    ChangeConsent,
     CheckIn,
     Command,
-    Consent,
     DayGrid,
     GiveUpDays,
     JoinWaitlist,
@@ -252,7 +252,7 @@ def colleague(
 def zone_keeper(name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
     """What an administrator does about the group for which one seat of the annex is kept."""
     space, rules = state.spaces.by_id[ANNEX], rules_of(state, ANNEX)
-    consent = Consent("", "keep", name)
+    consent = ChangeConsent("", "keep", name)
     if GROUP not in state.accounts.groups:
         return "group", PutGroup(GROUP, GROUP, new=True)
     details = state.spaces.details_of(ANNEX, SEATS[1]) or SeatDetails(ANNEX, SEATS[1], SEATS[1])
@@ -348,7 +348,7 @@ def _space(name: str, state: State, then: OnAffected, dice: random.Random) -> Re
         if day not in closed:
             closing = ((opening_of(day), opening_of(day) + 12 * HOURS),)  # type: ignore[assignment]
     windows = windows_under(rules)
-    consent = Consent("", then, name)
+    consent = ChangeConsent("", then, name)
     return ReviseSpace(
         ANNEX,
         space.revision,
@@ -379,4 +379,4 @@ def _seat(name: str, state: State, then: OnAffected, dice: random.Random) -> Put
     zone = "" if before is None else before.zone
     values = () if before is None else before.values
     details = SeatDetails(ANNEX, seat_id, seat_id, zone, retired=retired, outages=outages, values=values)
-    return PutSeat(state.spaces.by_id[ANNEX].revision, False, details, Consent("", then, name))
+    return PutSeat(state.spaces.by_id[ANNEX].revision, False, details, ChangeConsent("", then, name))

@@ -14,7 +14,7 @@ from msgspec.structs import astuple, replace
 from deskraft.statemachine.commands import (
     BookFor,
     BookSeat,
-    Consent,
+    ChangeConsent,
     DayGrid,
     ImportBookings,
     ImportSeats,
@@ -83,7 +83,7 @@ def quota_keeper(
     of_group = (GroupPolicy(PART_TIME, _policy(dice)),)
     rules = replace(rules_of(state, ANNEX), policy=_policy(dice), group_policies=of_group)
     terms = space.revision, space.name, space.timezone, space.slot_minutes
-    consent = Consent("", "keep", name)
+    consent = ChangeConsent("", "keep", name)
     return "quotas", ReviseSpace(ANNEX, *terms, rules, (), MAX_CELL, consent, windows_under(rules))
 
 
