@@ -200,6 +200,12 @@ def _on_a_terminal() -> bool:
     return sys.stdin.isatty()
 
 
+def _confirm(question: str) -> None:
+    """Abort unless the user agrees. Scripts are not asked."""
+    if not context.wants_json() and _on_a_terminal():
+        click.confirm(question, abort=True, err=True)
+
+
 @cluster.command()
 @click.argument("member_id", metavar="ID")
 @click.option("--raft", required=True, metavar="HOST:PORT", help="Where the other members will reach it.")
@@ -278,9 +284,8 @@ def remove(member_id: str, yes: bool) -> None:
       deskraft cluster remove n4
       deskraft cluster remove n4 --yes
     """
-    if not yes and not context.wants_json() and _on_a_terminal():
-        question = f"Remove {member_id}? It stops. Its data directory stays until you delete it."
-        click.confirm(question, abort=True, err=True)
+    if not yes:
+        _confirm(f"Remove {member_id}? It stops. Its data directory stays until you delete it.")
 
     async def work(client: Client) -> Changed:
         there = await _member(client, member_id) is not None
@@ -310,8 +315,8 @@ def replace(member_id: str, yes: bool) -> None:
     Example:
       deskraft cluster replace n2
     """
-    if not yes and not context.wants_json() and _on_a_terminal():
-        click.confirm(f"Give up the disk of {member_id} for good?", abort=True, err=True)
+    if not yes:
+        _confirm(f"Give up the disk of {member_id} for good?")
 
     async def work(client: Client) -> Changed:
         member = await _member(client, member_id)
@@ -345,8 +350,8 @@ def move(member_id: str, raft: str, api: str, yes: bool) -> None:
     Example:
       deskraft cluster move n2 --raft 10.0.1.2:7001 --api 10.0.1.2:8001
     """
-    if not yes and not context.wants_json() and _on_a_terminal():
-        click.confirm(f"Stop {member_id}, and have it begin anew at {api}?", abort=True, err=True)
+    if not yes:
+        _confirm(f"Stop {member_id}, and have it begin anew at {api}?")
 
     async def work(client: Client) -> Changed:
         seen = await client.cluster()

@@ -64,11 +64,11 @@ def carry_out(change: Change, terms: dict[str, Any], done: str) -> None:
         return await change(premises, {**how, "agreed": Agreed(seen.token, fate)})
 
     made = context.run(work, explain)
-    if dry_run and not context.wants_json():
-        _list_bookings(made.bookings, made.affected)
-        terminal.echo(f"{made.affected} bookings would be affected; nothing was done.")
-        return
-    show_change(made, done)
+    if dry_run:
+        summary = f"{made.affected} bookings would be affected; nothing was done."
+        context.show(made, lambda: _list_bookings(made.bookings, made.affected), summary)
+    else:
+        show_change(made, done)
 
 
 def show_change(change: SpaceChange, done: str) -> None:
