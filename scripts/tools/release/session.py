@@ -31,6 +31,7 @@ from scripts.tools.cluster.cluster import ADMIN_PASSWORD, write_config
 CHEAP = Cost(memory_kib=8, passes=1, lanes=1)  # passwords are no subject here
 REMEMBERED = ("ETag", "Location", "Set-Cookie")
 LEAST = ("minItems", "minLength")  # of what is sent: who sent more is served as before
+RAISED_SECONDS = 30.0
 SHORTEST_NAME = 6  # of what one run makes up
 
 
@@ -69,6 +70,9 @@ async def running_node(folder: Path) -> AsyncIterator[tuple[str, Member]]:
         await web.TCPSite(runner, address.api_host, address.api_port).start()
         assert config.bootstrap is not None
         await give_birth(member, config.bootstrap, app[SERVICES].passwords, ADMIN_PASSWORD)
+        member.leader_tasks_due.set()
+        while member.state.version < member.state.versions[-1]:  # as `/readyz` waits
+            await member.wait_until_applied(member.applied_index + 1, RAISED_SECONDS)
         yield f"http://{address.api}", member
     finally:
         await runner.cleanup()
