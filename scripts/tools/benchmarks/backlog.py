@@ -85,8 +85,9 @@ async def _round(
     loading = asyncio.create_task(load.run())
     try:
         await asyncio.sleep(SETTLE_SECONDS + seconds)
-        started = time.perf_counter()
+        forking = time.perf_counter()
         await asyncio.to_thread(nodes.restart, away)
+        started = time.perf_counter()  # the fork stalls this process, which times the requests
         await until_ready(nodes.addresses[away], CATCH_UP_SECONDS)  # it has answered a linearizable read
         caught_up = time.perf_counter()
     finally:
@@ -94,5 +95,5 @@ async def _round(
         await loading
     violations += load.violations
     return Round(
-        load.phase("before", [(started - seconds, started)]), load.phase("meanwhile", [(started, caught_up)])
+        load.phase("before", [(forking - seconds, forking)]), load.phase("meanwhile", [(started, caught_up)])
     )
