@@ -498,7 +498,7 @@ class Pipeline:
 
     def _hash_state(self, core: Core, view: FrozenState) -> Sequence:
         """Walk the rows for a comparison with the other members. A core that was replaced meanwhile has no use for it."""
-        for state_hash in view.hashing():
+        for state_hash in core.consistency.steps(view):
             if core is not self.core:
                 return
             if state_hash is None:

@@ -17,7 +17,7 @@ majority wrong before any comparison, the right ones are taken for the wrong one
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from deskraft.node.raft.digest_check import DigestCheck
 from deskraft.statemachine.state import FrozenState, State
@@ -25,6 +25,8 @@ from deskraft.statemachine.state import FrozenState, State
 CHECK_EVERY_ENTRIES = 256  # in a small state
 CHECK_AT_REST_SECONDS = 300.0
 SMALL_ROWS = 16_384  # from here on comparisons are rarer, so that each entry pays for at most 64 rows, less than 0.1 ms
+SHORT_WALK_ROWS = 1_024  # about two chunks
+STEPS_PER_CHUNK = 8  # of a longer walk, while it has time
 
 
 def entries_between(state: State) -> int:
@@ -73,6 +75,19 @@ class ConsistencyCheck:
         """The view that is to be walked now; once, and then `walked` is owed."""
         view, self._view = self._view, None
         return view
+
+    def steps(self, view: FrozenState) -> Iterator[bytes | None]:
+        """The walk: None wherever the driver is to pause, and at last the hash.
+
+        All members walk at once, and a write waits for a step on each hop. So steps are short until half of the entries before the next
+        comparison have come, and whole chunks after that.
+        """
+        is_short = sum(table.length for table in view.tables.values()) <= SHORT_WALK_ROWS
+        per_chunk = 1 if is_short else STEPS_PER_CHUNK
+        hurry_from = view.index + entries_between(self._state()) // 2
+        for number, state_hash in enumerate(view.hashing(per_chunk)):
+            if state_hash is not None or number % per_chunk == 0 or self._state().index < hurry_from:
+                yield state_hash
 
     def walked(self, state_hash: bytes) -> None:
         """All rows of the view have been walked. Raises FailStopError."""

@@ -111,7 +111,7 @@ class FrozenState(PreImages):
         yield framed
         for name, table in self.tables.items():
             first = 0
-            for count, rows in _row_pieces(table.runs(), self.version):
+            for count, rows in _row_pieces(table.runs(), self.version, CHUNK_BYTES):
                 if not count:
                     yield b""
                     continue
@@ -126,16 +126,17 @@ class FrozenState(PreImages):
         """A hash over the header and all rows, in order."""
         return next(checksum for checksum in self.hashing() if checksum is not None)
 
-    def hashing(self) -> Iterator[bytes | None]:
+    def hashing(self, steps_per_chunk: int = 1) -> Iterator[bytes | None]:
         """The checksum in small steps: None while there are more rows to walk, and at last the hash."""
         checksum = _Checksum(self._header())
+        step_bytes = CHUNK_BYTES // steps_per_chunk
         tables = size_bytes = 0  # since the last step ended
         for table in self.tables.values():
-            for count, rows in _row_pieces(table.runs(), self.version):
+            for count, rows in _row_pieces(table.runs(), self.version, step_bytes):
                 checksum.add(rows)
                 tables += 1
                 size_bytes += len(rows)
-                if not count or size_bytes >= CHUNK_BYTES or tables >= TABLES_AT_ONCE:
+                if not count or size_bytes >= step_bytes or tables >= TABLES_AT_ONCE:
                     yield None
                     tables = size_bytes = 0
         yield checksum.digest()
@@ -164,7 +165,7 @@ def table_checksums(tables: Tables) -> dict[str, bytes]:
     found = {}
     for name, table in FrozenState(tables).tables.items():
         checksum = blake2b(digest_size=DIGEST_BYTES, person=_SUM_PERSON)
-        for _, rows in _row_pieces(table.runs(), tables.version):
+        for _, rows in _row_pieces(table.runs(), tables.version, CHUNK_BYTES):
             checksum.update(memoryview(rows)[_ARRAY_HEAD:])
         found[name] = checksum.digest()
     return found
@@ -245,8 +246,8 @@ class _Checksum:
         return self._hash.digest()
 
 
-def _row_pieces(runs: Iterator[list[Any]], version: int) -> Iterator[tuple[int, bytes]]:
-    """Rows as msgpack arrays of about CHUNK_BYTES, as that version has them, with the number of those in each.
+def _row_pieces(runs: Iterator[list[Any]], version: int, size_bytes: int) -> Iterator[tuple[int, bytes]]:
+    """Rows as msgpack arrays of about `size_bytes`, as that version has them, with the number of those in each.
 
     The length is looked at after every run of rows, not after each row. An empty run that finds nothing waiting
     is passed on as a piece without rows.
@@ -259,7 +260,7 @@ def _row_pieces(runs: Iterator[list[Any]], version: int) -> Iterator[tuple[int, 
         for row in run:
             _encoder.encode_into(row, piece, -1)
         count += len(run)
-        if len(piece) >= CHUNK_BYTES or not run:
+        if len(piece) >= size_bytes or not run:
             yield count, _array(piece, count)
             count = 0
             del piece[_ARRAY_HEAD:]

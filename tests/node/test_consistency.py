@@ -143,3 +143,17 @@ def test_what_a_lost_disk_told_is_no_vote(monkeypatch: pytest.MonkeyPatch) -> No
     hashes.said("n2", EVERY, b"wrong")
     hashes.reached(EVERY, b"right")
     assert core.alarm == ""
+
+
+def test_a_walk_takes_short_steps_until_the_next_comparison_is_near() -> None:
+    table = Table(1)
+    core = table.born("n1")
+    for number in range(consistency_check.SHORT_WALK_ROWS):
+        table.nodes["n1"].execute(200 + number, register(f"user{number}", "x" * 200), 5.0)
+    table.run(1.0)
+    view = core.state.freeze()
+    *early, early_hash = core.consistency.steps(view)
+    core.state.index += CHECK_EVERY_ENTRIES // 2
+    *late, late_hash = core.consistency.steps(view)
+    assert early_hash == late_hash == view.checksum()
+    assert len(early) > 4 * len(late) > 0
