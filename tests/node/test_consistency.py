@@ -150,6 +150,8 @@ def test_a_walk_takes_short_steps_until_the_next_comparison_is_near() -> None:
     core = table.born("n1")
     for number in range(consistency_check.SHORT_WALK_ROWS):
         table.nodes["n1"].execute(200 + number, register(f"user{number}", "x" * 200), 5.0)
+        if number % 32 == 0:  # a table's segments are small
+            table.run(0.05)
     table.run(1.0)
     view = core.state.freeze()
     *early, early_hash = core.consistency.steps(view)
