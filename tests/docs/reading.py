@@ -15,6 +15,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 from scripts.tools.cluster.cluster import ROOT, free_ports
@@ -85,11 +86,6 @@ def _site_packages() -> list[str]:
     return [path for path in sys.path if path.endswith("site-packages")]
 
 
-def _replaced(pattern: str, value: Callable[[], str], text: str) -> str:
-    """Each match by a value of its own, in which a backslash is only that."""
-    return re.sub(pattern, lambda _: value(), text)
-
-
 @dataclass
 class Reader:
     """Does what the blocks say, and notes what does not go as a reader has to expect."""
@@ -133,12 +129,12 @@ class Reader:
             window.close()
 
     def own_words(self, text: str) -> str:
-        """The text with what this reader has in the place of the examples."""
-        for pattern, value in self.own.items():
-            if re.search(pattern, text):
-                text = _replaced(pattern, value, text)
+        """The text with this reader's values for the examples. In one pass: a random value may look like an example."""
+        values = self.own | {rf"\b{name}\b": partial(str, port) for name, port in self.ports.items()}
+        by_group = {f"own{number}": value for number, value in enumerate(values.values())}
+        examples = "|".join(f"(?P<own{number}>{pattern})" for number, pattern in enumerate(values))
         text = re.sub(r"\b10\.0\.0\.([1-4]):([78])001\b", r"127.0.0.1:\g<2>00\1", text)
-        return re.sub(r"\b[78]00[1-4]\b", lambda port: str(self.ports[port[0]]), text)
+        return re.sub(examples, lambda found: by_group[str(found.lastgroup)](), text)
 
     def type(self, window: Terminal, block: Block) -> None:
         """Type a block of shell, line after line."""

@@ -61,6 +61,12 @@ def test_both_guides_have_the_same_commands() -> None:
     assert commands(RUSSIAN, "ru") == commands("docs/user/guide.en.md", "en")
 
 
+def test_an_id_that_contains_a_port_is_typed_as_it_is(tmp_path: Path) -> None:
+    series_id = "01a2ad06-9f0a-7004-8001-e99b8cb1b835"
+    reader = Reader(tmp_path, {"7004": 27004, "8001": 28001}, {r"\bSERIES\b": lambda: series_id})
+    assert reader.own_words("SERIES 10.0.0.4:7001 :8001") == f"{series_id} 127.0.0.1:27004 :28001"
+
+
 def test_what_is_not_run_is_counted() -> None:
     """docs/internals/testing.md tells how many blocks nobody runs, so that another one does not slip in."""
     reasons = [block for page in BLOCKS.values() for block in page if block.not_run]
