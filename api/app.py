@@ -86,7 +86,7 @@ from deskraft.node.runtime.loop_lag import LoopLag
 from deskraft.node.transport.certificates import Certificates
 
 METRICS_PATH = "/metrics"
-PROBES = ("/livez", "/readyz")  # they say nothing that may not be heard
+PROBES = ("/livez", "/readyz")  # they reveal nothing confidential
 API_CALLS = (
     *sessions.CALLS,
     *browser_session.CALLS,

@@ -1,7 +1,7 @@
 """Health and status endpoints. Answered from the node alone.
 
-Who the members are, who leads and whether the node can serve is for anybody. How busy it is and what happened to it shows an attacker where to push:
-that is for programs on the same machine, for administrators, and, with `metrics` in cluster.yml, for whoever reaches that address.
+Membership, leader and readiness are public. Load and history would help an attacker, so they are limited to local clients,
+administrators and, with `metrics` in cluster.yml, clients of that address.
 """
 
 from __future__ import annotations

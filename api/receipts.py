@@ -1,10 +1,10 @@
 """Receipts: evidence that a client can verify later on any member.
 
-Every answer carries `Deskraft-Index` and, while the node remembers it, `Deskraft-Digest`: the hash of the state's chain at that
-index (`node.raft.digest_history`). A client that keeps the two has a receipt; `GET /api/v1/cluster/receipts/{index}` of any member says what
-the digest at that index is there. And a seat's day can be read as it was at an index, to see what an answer was given on.
+Every response carries `Deskraft-Index` and, while the node retains it, `Deskraft-Digest`: the hash of the state's chain at that index
+(`node.raft.digest_history`). A client that keeps the two has a receipt; `GET /api/v1/cluster/receipts/{index}` of any member returns
+its digest at that index. And a seat's day can be read as it was at an index, to see what a response was based on.
 
-Both reach back as far as the node's memory does. What is further back answers 410 and not a guess.
+Both are limited to what the node retains in memory; older indexes get 410.
 """
 
 from __future__ import annotations

@@ -70,7 +70,7 @@ def is_retired(state: State, space_id: str) -> bool:
 
 
 def seats_shown(state: State, space: Space, reader_id: str) -> Sequence[Seat]:
-    """The seats of a space but for those of zones that are hidden from the reader; "" is anybody."""
+    """The seats of a space except those of zones that are hidden from the reader; "" is an anonymous user."""
     unseen = {name for name, zone in closed_zones(state, reader_id, space.id).items() if zone.hidden}
     if not unseen:
         return space.seats
@@ -79,7 +79,7 @@ def seats_shown(state: State, space: Space, reader_id: str) -> Sequence[Seat]:
 
 
 def space_view(space: Space, state: State, reader_id: str) -> SpaceView:
-    """A space with its rules, and its seats but for those that are hidden from the reader; "" is anybody."""
+    """A space with its rules, and its seats except those that are hidden from the reader; "" is an anonymous user."""
     rules = rules_of(state, space.id)
     usual = Hours(space.opens_minutes, space.closes_minutes)
     week = rules.week or (usual,) * DAYS_OF_WEEK
@@ -282,9 +282,9 @@ def views_of(alternatives: Iterable[Alternative], state: State) -> list[Alternat
 def etag(revision: str, *besides: object) -> tuple[str, str]:
     """The header that names a revision.
 
-    A strong ETag promises equal bytes (RFC 9110, 8.8.1), and some views depend on more than the revision: on time, or on the record
-    of another resource. `besides` are the values of that; where all are empty, the revision says everything. `If-Match` looks at
-    the revision alone (`Exchange.if_match`).
+    A strong ETag promises equal bytes (RFC 9110, 8.8.1), and some views depend on more than the revision: on time, or on the record of
+    another resource. `besides` holds those values; if all are empty, the revision suffices. `If-Match` compares only the revision
+    (`RequestContext.if_match`).
     """
     if not any(besides):
         return "ETag", f'"{revision}"'

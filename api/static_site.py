@@ -198,7 +198,7 @@ class Site:
 
 
 def _is_late(key: str) -> bool:
-    """Whether words are for people who are logged in: `others.js` brings them, which comes as soon as somebody wants to log in."""
+    """Whether a translation is only for logged-in users. Those come with `others.js`, which is loaded when a log-in begins."""
     return key.startswith("problem.") and key.removeprefix("problem.") not in _ANONYMOUS_PROBLEMS
 
 

@@ -5,12 +5,12 @@ once, after those that it imports, and returns what it exports:
 
     const lib_route = (() => { … return { go, hash }; })();
 
-What is understood of a module is what its formatter writes: imports and exports begin a line and end it, and no text goes over several lines.
-What is not understood raises `BundleError`, so it is found by the first test that starts a node. No name is made shorter: that takes
-a parser, and compression gains most of it.
+Only the formatter's output style is supported: imports and exports begin a line and end it, and no string spans several lines.
+Anything else raises `BundleError`, so it is found by the first test that starts a node. Names are not minified: that takes a parser,
+and compression gains most of it.
 
-A bundle may rest on an earlier one, whose modules it imports. Of a dictionary it gets the words that its scripts say; the last one gets all that
-are left.
+A bundle may depend on an earlier one, whose modules it imports. It includes the translations that its scripts use; the last one gets
+all that are left.
 """
 
 from __future__ import annotations

@@ -121,7 +121,7 @@ class Client(
         """End the session on every node. Harmless when there is none."""
         if self._session is None:
             return
-        with contextlib.suppress(Unauthenticated):  # it had ended already, which is what was asked for
+        with contextlib.suppress(Unauthenticated):  # the session had already ended
             await self._done("/api/v1/auth/logout", None, self.make_key(), signed=True)
         self._forget()
 

@@ -28,7 +28,7 @@ SILENT_PENALTY_SECONDS = 2.0
 MAX_PENALTY_SECONDS = 8.0
 MAX_SERVERS = 16
 SAMPLES_KEPT = 4
-NEAR_MS = 5.0  # of a budget of 200: a difference that nobody feels
+NEAR_MS = 5.0  # negligible in a latency budget of 200 ms
 NEAR_SHARE = 0.3
 ROUNDS_TO_MOVE = 2
 
@@ -219,7 +219,7 @@ class NodeSelection:
     def _kept_or_new(self, url: str, member: str) -> _Server:
         server = self._servers.get(url) or _Server(url, given=url in self._given)
         if not server.given and server.member != member:
-            server.met = False  # somebody else lives there now
+            server.met = False  # the address now belongs to another server
         server.member = member
         return server
 

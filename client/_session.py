@@ -71,13 +71,13 @@ class BaseClient:
         self._servers = NodeSelection(given, chance)
         self._caller = Transport(self._servers, chance, attempt_seconds)
         self._deadline_seconds = deadline_seconds
-        # An access token is a log-in that nobody keeps and that cannot be renewed.
+        # An access token acts as a session that is neither stored nor renewed.
         self._session = Session("", token, inf, "", "") if token else session
         self._on_session = None if token else on_session
         self._devices = dict(devices or {})  # device tokens by login
         if session is not None and session.device_token:
             self._devices[session.login] = session.device_token
-        self.make_key = make_key or new_key  # of the writes that are given none
+        self.make_key = make_key or new_key  # for writes without an explicit key
         self._renewing = asyncio.Lock()
         self._ask_code = None if token else ask_code
         self._stepping_up = asyncio.Lock()
@@ -164,7 +164,7 @@ class BaseClient:
         try:
             self._learned(await self._caller.visit(server, LEARN_TIMEOUT_SECONDS))
         except DeskraftError:
-            self._learn_at = 0.0  # nothing is lost but time: the next answer brings the next chance
+            self._learn_at = 0.0  # retry discovery after the next response
             return
         now = time.monotonic()
         if self._servers.urls != known or self._servers.undecided or now >= self._measure_at:
@@ -210,7 +210,7 @@ class BaseClient:
         return decoded(await self._decided(call, signed=True), kind)
 
     async def fetch(self, path: str, query: dict[str, str]) -> bytes:
-        """One signed GET whose answer is no JSON document: its bytes."""
+        """Send an authenticated GET and return the raw response body."""
         return (await self._decided(Call("GET", path, query), signed=True)).body
 
     async def send_no_content(
@@ -236,9 +236,9 @@ class BaseClient:
         return await self._decided(Call("POST", path, body=encoded, key=key), signed)
 
     async def _decided(self, call: Call, signed: bool) -> Answer:
-        """The cluster's answer; a token that has ended is renewed once. Raises what `errors.py` lists.
+        """The cluster's response; an expired token is renewed once. Raises the exceptions of `errors.py`.
 
-        All that it takes, renewing included, is bounded by the one deadline; after a step-up it begins anew.
+        One deadline covers all attempts and the renewal; it restarts after a step-up.
         """
         if not signed:
             return self._accepted(await self._sent(call, self._gives_up_at()))

@@ -1,7 +1,7 @@
 """Reading server-sent events: bytes in, messages out. By the rules of WHATWG HTML, 9.2.6; no I/O.
 
-The stream of a node is read like anybody's: lines may end in any of the three ways, a byte order mark may stand in front,
-unknown fields are ignored, and a message that the connection cut in two is not a message.
+The parser is generic: lines may end in any of the three ways, a byte order mark may come first, unknown fields are ignored, and a
+message truncated by a disconnect is discarded.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import codecs
 
 from msgspec import Struct
 
-MAX_MESSAGE_CHARACTERS = 1024 * 1024  # a node's are a thousandth of it; more is no Deskraft node
+MAX_MESSAGE_CHARACTERS = 1024 * 1024  # a node's messages are a thousandth of this
 
 
 class ServerSentEvent(Struct, frozen=True):

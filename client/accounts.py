@@ -143,7 +143,7 @@ class People:
         return (await self._client.send("GET", f"{_ME}/favourites", None, bookings.FavouritesView)).items
 
     async def set_favourites(self, seats: Sequence[tuple[str, str]], *, key: str | None = None) -> None:
-        """Say which seats one likes, each as (space, seat), and no others. Raises Refused: "unknown-space", "unknown-seat"."""
+        """Replace the caller's favourite seats, each as (space, seat). Raises Refused: "unknown-space", "unknown-seat"."""
         body = {"seats": [{"space_id": space_id, "seat_id": seat_id} for space_id, seat_id in seats]}
         await self._client.send_no_content("PUT", f"{_ME}/favourites", body, key=key)
 
@@ -152,7 +152,7 @@ class People:
         return await self._client.send("GET", f"{_ME}/deputies", None, Deputies)
 
     async def set_deputies(self, logins: Sequence[str], *, key: str | None = None) -> None:
-        """Say who may book for one, and nobody else. Raises Refused: "user-not-found"."""
+        """Replace the list of users who may book for the caller. Raises Refused: "user-not-found"."""
         await self._client.send_no_content("PUT", f"{_ME}/deputies", {"logins": list(logins)}, key=key)
 
     async def colleagues(self) -> Colleagues:
@@ -171,7 +171,7 @@ class People:
         return (await self._client.send("GET", f"{_ME}/visibility", None, bookings.VisibilityView)).shown_to
 
     async def set_visibility(self, shown_to: str, *, key: str | None = None) -> None:
-        """Say who sees it. Raises Refused: "not-yet" while the cluster is being upgraded."""
+        """Set who sees where the caller sits. Raises Refused: "not-yet" while the cluster is being upgraded."""
         await self._client.send_no_content("PUT", f"{_ME}/visibility", {"shown_to": shown_to}, key=key)
 
     async def export(self) -> Export:
@@ -255,7 +255,7 @@ class People:
         await self._act(user_id, "demote")
 
     async def set_staff(self, user_id: str, space_ids: Sequence[str], *, key: str | None = None) -> None:
-        """Say whose front desk a user tends from now on: these spaces' and no others'. Raises Refused: "unknown-space", "person-blocked"."""
+        """Replace the spaces where a user is staff. Raises Refused: "unknown-space", "person-blocked"."""
         path = f"{_USERS}/{quote(user_id, safe='')}/staff"
         await self._client.send_no_content("POST", path, {"staff_of": list(space_ids)}, key=key)
 
@@ -291,7 +291,7 @@ class People:
         language: str = "en",
         key: str | None = None,
     ) -> Invitation:
-        """Let somebody make an account: pass on its `url`, or have it mailed to an address.
+        """Create an invitation: pass on its `url`, or have it mailed to an address.
 
         Raises Refused: "unknown-group", "registration-closed", "no-mail", "too-many-invitations", "address-declined".
         """

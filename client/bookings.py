@@ -104,7 +104,7 @@ class Bookings(BaseClient):
         slots: int | None = None,
         key: str | None = None,
     ) -> Booking:
-        """Give a booking another seat or time; what is left out stays. Refused, it has the old place still."""
+        """Move a booking to another seat or time; omitted values are unchanged. If refused, it stays where it was."""
         given = {"seat_id": seat_id, "starts_at": starts_at, "date": date, "time": clock, "slots": slots}
         body = {name: value for name, value in given.items() if value is not None}
         return await self._write(f"{_booking_path(booking_id)}/move", body, Booking, key=key, signed=True)
@@ -153,7 +153,7 @@ class Bookings(BaseClient):
     async def cancel_series(
         self, series_id: str, *, from_booking_id: str | None = None, reason: str = "", key: str | None = None
     ) -> GivenUp:
-        """Give up what has not begun of a series, or what is left from one of its bookings on."""
+        """Cancel the bookings of a series that have not begun, or those from a given booking on."""
         given = {"from_booking_id": from_booking_id, "reason": reason}
         body = {name: value for name, value in given.items() if value}
         path = f"/api/v1/series/{quote(series_id, safe='')}/cancel"
@@ -169,8 +169,9 @@ class Bookings(BaseClient):
         slots: int | None = None,
         key: str | None = None,
     ) -> list[Moved]:
-        """Give what has not begun of a series another seat or time of day. What cannot move stays, and `code` says why. Raises Refused when
-        nothing can.
+        """Move the future bookings of a series to another seat or time of day.
+
+        One that cannot move stays, with the reason in `code`. Raises Refused if none can move.
         """
         given = {"from_booking_id": from_booking_id, "seat_id": seat_id, "time": clock, "slots": slots}
         body = {name: value for name, value in given.items() if value is not None}
@@ -224,7 +225,7 @@ class Bookings(BaseClient):
         await self._done(path, None, key or self.make_key(), signed=True)
 
     async def check_in(self, booking_id: str, *, key: str | None = None) -> Booking:
-        """Say that one is there. Harmless where nobody has to, and when repeated."""
+        """Check in. Idempotent, and allowed where check-in is not required."""
         return await self._write(f"{_booking_path(booking_id)}/checkin", {}, Booking, key=key, signed=True)
 
     async def set_grace(self, space_id: str, minutes: int, *, key: str | None = None) -> CheckInRule:
@@ -252,8 +253,8 @@ class Bookings(BaseClient):
         limit: int | None = None,
         cursor: str | None = None,
     ) -> BookingPage:
-        """One page of one's bookings; `when` is "upcoming" or "past", `first` and `last` are days on which they begin. With `user_id` of
-        somebody who lets one book for them.
+        """One page of the caller's bookings; `when` is "upcoming" or "past", `first` and `last` are days on which they begin. `user_id`
+        selects a user whose deputy the caller is.
         """
         narrowed = {
             "when": when,

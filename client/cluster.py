@@ -93,7 +93,7 @@ class Membership(BaseClient):
         lapse_days: int | None = None,
         key: str | None = None,
     ) -> Settings:
-        """Say who may make an account: "open", "invitation", "domain" or "closed". None: as before. Raises Refused: "no-mail"."""
+        """Set who may register: "open", "invitation", "domain" or "closed". None: unchanged. Raises Refused: "no-mail"."""
         given = {
             "registration": who,
             "mail_domains": mail_domains,
@@ -170,7 +170,7 @@ class Membership(BaseClient):
         path = "/api/v1/cluster/sightings"
         if server is not None:
             return decoded(await self._get_restricted(server, path), Sightings)
-        try:  # without renewing a token first: this is asked when there is no leader who could
+        try:  # no token refresh first: this must work without a leader
             answer = await self._decided(msgspec.structs.replace(self._who(), path=path), signed=False)
         except Refused:
             if self._session is None:

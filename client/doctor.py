@@ -1,7 +1,7 @@
 """Diagnoses current and imminent cluster problems from the nodes' own reports, and suggests a fix for each.
 
-`examine` asks; `findings` judges, and is a pure function of the answers. A *fault* is felt by people, or the next failure will be; anything else
-is a *warning*.
+`examine` queries the nodes; `findings` is a pure function of the responses. A *fault* affects users now or at the next failure;
+anything else is a *warning*.
 """
 
 from __future__ import annotations

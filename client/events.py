@@ -2,12 +2,12 @@
 
     async for event in client.events():
         if isinstance(event, Reset):
-            ...  # events are missing: read anew what is shown
+            ...  # events are missing: reload your data
         else:
             print(event.type, event.data)
 
-The stream survives whatever a node does: when it ends, stays silent or is cut, it goes on at another node after the last event
-that was given out. So each event is given once, in the order of the log, with none left out; only `Reset` says otherwise.
+When a node closes the stream, times out or disconnects, the stream resumes on another node after the last event yielded. So each event
+is yielded once, in log order, without gaps, unless a `Reset` reports one.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from deskraft.client.errors import BadAnswer, NoNodeAnswers
 from deskraft.wire import events
 
 PATH = "/api/v1/events"
-IDLE_SECONDS = 40.0  # a node says something every 15
+IDLE_SECONDS = 40.0  # a node sends a heartbeat every 15 s
 PATIENCE_SECONDS = 60.0
 PAGE_EVENTS = 200
 

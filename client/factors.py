@@ -52,7 +52,7 @@ class SecondFactors(BaseClient):
         await self.send_no_content("PUT", _POLICY, {"required_of": required_of})
 
     async def reset_factors(self, user_id: str) -> None:
-        """Remove all factors of somebody else, and log them out. For administrators."""
+        """Remove all factors of another user, and log them out. For administrators."""
         await self.send_no_content(
             "POST", f"/api/v1/admin/users/{quote(user_id, safe='')}/reset-factors", None
         )

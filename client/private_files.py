@@ -1,7 +1,7 @@
 """Atomic writes of files that only their owner can read.
 
-What is written lies beside its place under a name that nobody can foresee, made with mode 0600 and refused where something stands already
-(`O_EXCL`), so neither an old file's mode nor a planted link decides who reads it. Then it is synced and takes its name.
+Data goes to a temporary file with a random name in the target's directory, created with mode 0600 and `O_EXCL`, so neither an old
+file's mode nor a planted link decides who can read it. It is then synced and renamed.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class PrivateFile:
             view = view[os.write(self._descriptor, view) :]
 
     def publish(self) -> None:
-        """Make it durable under its name, in the place of whatever stands there."""
+        """Sync the file and rename it, replacing any existing one."""
         os.fsync(self._descriptor)
         self._part.replace(self._path)
         with _opened(self._path.absolute().parent) as folder:

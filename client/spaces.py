@@ -81,8 +81,8 @@ class Browsing(BaseClient):
         zone: str | None = None,
         near: str | None = None,
     ) -> list[Suggestion]:
-        """The best free seats for a local time, or for a `part` of the day, such as "day": first those that one usually has or likes; before
-        them those `near` somebody, by their login, who shows one where they sit.
+        """The best free seats for a local time, or for a `part` of the day, such as "day": first those `near` the user with that login,
+        if their seat is visible to the caller, then the caller's usual and favourite seats.
         """
         query = {
             "date": date, "time": clock, "part": part, "slots": slots, "space_id": space_id,

@@ -100,7 +100,7 @@ class SingleSignOn(BaseClient):
         return await self._read(_MINE, IdentitiesView, signed=True)
 
     async def unlink(self, provider: str, user_id: str = "") -> None:
-        """Undo one's own link, or as an administrator somebody's. Raises Refused: "last-way-in", "forbidden"."""
+        """Unlink the caller's identity or, as an administrator, another user's. Raises Refused: "last-way-in", "forbidden"."""
         path = (
             f"{_ADMIN}/providers/{_part(provider)}/users/{_part(user_id)}"
             if user_id
@@ -128,7 +128,7 @@ class SingleSignOn(BaseClient):
         await self.send_no_content("PUT", f"{_ADMIN}/break-glass", {"logins": list(logins)})
 
     async def approve_applicant(self, applicant_id: str, login: str, *, existing: bool = False) -> None:
-        """Give somebody who waits a new account, or the `existing` one of that login. Raises Refused: "login-taken", "identity-taken"."""
+        """Give an applicant a new account, or the `existing` one of that login. Raises Refused: "login-taken", "identity-taken"."""
         await self.send_no_content(
             "POST",
             f"{_ADMIN}/applicants/{_part(applicant_id)}/approve",
@@ -136,7 +136,7 @@ class SingleSignOn(BaseClient):
         )
 
     async def decline_applicant(self, applicant_id: str) -> None:
-        """Forget somebody who waits."""
+        """Delete a pending applicant."""
         await self.send_no_content("DELETE", f"{_ADMIN}/applicants/{_part(applicant_id)}", None)
 
 

@@ -1,7 +1,7 @@
 """Which commands are still accepted when the members' disks are nearly full: see `node.storage.disk_space`.
 
-Whatever is not named here may make the state grow, so a new command is refused then until somebody has thought about it. What is named
-takes nothing that lasts, gives something back, or is bounded (`statemachine.limits`) and needed by those who do that.
+This is an allowlist: any other command may grow the state, so new commands are refused by default. A listed command stores nothing
+lasting, frees something, or is bounded (`statemachine.limits`) and needed in order to free something.
 """
 
 from __future__ import annotations

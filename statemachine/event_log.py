@@ -4,12 +4,12 @@
 leader change. So every member keeps the same window of events, even right after a restart or a snapshot install, and all agree on what
 follows a position.
 
-**Invariants.** Places rise. Nothing is missing between two events that are kept. Whatever was dropped stood at or before
-`lost_through`; a reader who stands there or later has missed nothing. The window is bounded, and the oldest go first.
+**Invariants.** Positions increase. Nothing is missing between two events that are kept. Every dropped event was at or before
+`lost_through`; a reader at that position or later has missed nothing. The window is bounded, and the oldest go first.
 
-A **place** is (index, position): the entry of the log, and the event within it. Events hold records, not bytes: nothing
-is encoded while an entry is applied. Logins and the ids of sessions are left out of what is kept, and when an account is
-erased its id is taken out of everything that was kept before (`forget`): the places stay, and nobody can be found by them.
+An event's **position** is (index, position): the entry of the log, and the event within it. Events hold records, not bytes: nothing is
+encoded while an entry is applied. Logins and the ids of sessions are left out of what is kept, and when an account is erased its id is
+taken out of everything that was kept before (`forget`): the positions remain, and identify nobody.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class EventLog:
         self._rows: Pages[LoggedEvent] = Pages()
         self.lost_through: EventPosition = BEGINNING
         self.last: EventPosition | None = None  # of the newest event that is kept
-        # Calls of `forget` on this member: events that somebody holds on to may name people no more.
+        # Calls of `forget` on this member: events cached elsewhere may still name erased users.
         self.erasures = 0
 
     def __len__(self) -> int:
@@ -96,7 +96,7 @@ class EventLog:
         return len(self._rows) - self._count_through(place)
 
     def has(self, place: EventPosition) -> bool:
-        """Whether a reader can stand there: at an event, at the beginning, or where the window was cut."""
+        """Whether this is a valid reader position: at an event, at the beginning, or where the window was cut."""
         if place in (BEGINNING, self.lost_through):
             return True
         at = self._count_through(place)
@@ -107,7 +107,7 @@ class EventLog:
         return bisect_right(range(len(rows)), place, key=lambda at: rows.slice(at, 1)[0][:2])
 
     def forget(self, user_id: str) -> None:
-        """Take a user out of what is kept. Looks at all of it: accounts are erased once, and with a password's check."""
+        """Remove a user from the retained events. A full scan is acceptable: erasure happens once and needs a password check."""
         self.erasures += 1
 
         def change(logged: LoggedEvent) -> LoggedEvent:

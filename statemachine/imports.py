@@ -1,9 +1,9 @@
 """The rules of bulk imports of people, seats and bookings from another system or a spreadsheet. Administrators only.
 
-**All or nothing.** Each row is judged as if those before it had been carried out; when one cannot be had, nothing is done, and the answer has
-every such row. The functions that judge change nothing, so a dry run asks the same ones.
+**Atomic.** Each row is validated as if the earlier ones had been applied. If any fails, nothing changes, and the outcome lists every
+failed row. Validation has no side effects, so a dry run uses the same functions.
 
-**Again is harmless.** What is there already (an account, a seat as described, the same booking) is no mistake and stays as it is.
+**Idempotent.** Existing data (an account, an identical seat or booking) is not an error and stays unchanged.
 
 People get no password: an administrator resets it when they come. Bookings may break policies, as all that administrators do, and may not
 overlap. The audit has one record for an import; an event for each booking names its owner.
@@ -129,7 +129,7 @@ def judge_people(tables: Tables, command: ImportPeople) -> list[str]:
 
 
 def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportSeats) -> Outcome:
-    """Add seats, and say what is known of others."""
+    """Add seats and update the details of existing ones."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")

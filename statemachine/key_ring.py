@@ -45,7 +45,7 @@ def verifying_at(ring: Sequence[SigningKey], at_ms: int) -> list[SigningKey]:
 
 
 def add_data_key(tables: Tables, context: ApplyContext, _: Envelope, command: AddDataKey) -> Outcome:
-    """Of two nodes that make one at the same time the first counts. None is ever dropped: something may be encrypted with it."""
+    """Add a data key; of two concurrent ones the first wins. None is ever dropped: something may be encrypted with it."""
     if command.key.id not in tables.data_keys:
         if not is_id(command.key.id) or len(tables.data_keys) >= MAX_DATA_KEYS:
             return context.refuse("malformed")
@@ -54,7 +54,7 @@ def add_data_key(tables: Tables, context: ApplyContext, _: Envelope, command: Ad
 
 
 def rewrap_data_key(tables: Tables, context: ApplyContext, _: Envelope, command: RewrapDataKey) -> Outcome:
-    """It is no event: the key is the same."""
+    """Store a rewrapped data key. Emits no event: the key is the same."""
     key_id = command.before.id
     if tables.data_keys.get(key_id) == command.before:
         tables.data_keys[key_id] = DataKey(key_id, command.wrapped)

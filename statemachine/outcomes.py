@@ -33,20 +33,20 @@ Code = Literal[
     "already-born",  # BirthCluster on a cluster that has been born
     "not-born",  # any other command before BirthCluster
     "deadline-passed",  # log time is past the envelope's deadline: not executed
-    "malformed",  # bytes that are no envelope: not executed
+    "malformed",  # an undecodable envelope: not executed
     "key-reused",  # this idempotency key was used with another request
     "too-many-keys",  # the user's allowance of remembered keys is spent
     "unauthenticated",  # the session has ended, or never was
     "login-taken",
     "credentials-changed",  # the password was changed between verification and log-in
-    "too-many-attempts",  # log-ins under one of the throttle's keys have to wait: no password is looked at
+    "too-many-attempts",  # a throttle key is in backoff: the password is not checked
     "refresh-reused",  # an old refresh token came back: the session has been ended
     "too-many-users",
     "reset-ended",  # the link of a forgotten password was used, or is too old
     "too-many-tokens",
     "token-not-found",  # or another user's
     "registration-closed",  # nobody can make an account
-    "invitation-needed",  # nobody can without one
+    "invitation-needed",  # registration requires an invitation
     "invitation-ended",  # used up, withdrawn, or too old
     "invitation-not-found",
     "too-many-invitations",
@@ -81,7 +81,7 @@ Code = Literal[
     "one-time-password-ended",  # it was made too long ago
     "last-administrator",  # who can be neither demoted nor blocked nor erased
     "user-not-found",
-    "person-blocked",  # somebody whom an administrator keeps out: nobody books for them
+    "person-blocked",  # the user to book for is blocked
     "session-not-found",  # or another user's
     "unknown-group",
     "group-exists",
@@ -110,10 +110,10 @@ Code = Literal[
     "sink-not-found",
     "not-a-webhook",
     "too-many-sinks",
-    "outbox-moved",  # the settlement was worked out from what is over: look again
+    "outbox-moved",  # the settlement is stale: recompute it
     "too-many-notifications",
     "too-many-addresses",  # codes mailed for one user in a day
-    "too-many-codes",  # mailed to one address in a day, whoever asked
+    "too-many-codes",  # daily limit of one address, from all users
     "too-many-from-network",  # codes that one network asked for in a day
     "too-many-registrations",
     "address-declined",  # its owner opted out of codes

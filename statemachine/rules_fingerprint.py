@@ -5,9 +5,9 @@ answers `ok` where the others find the command malformed. So a member and its pe
 
 A released version keeps the text that it was released with (`released.py`); the newest one is open until then.
 
-What can be seen in the types and limits goes into the fingerprint by itself (`schemas`). What cannot is RULES_VERSION: **whoever changes what
-`apply` does to a state, in whatever small way, raises it** until the newest version is released. `tests/statemachine/test_rules.py` replays a
-fixed log and reminds of it. From a release on, `tests/releases` holds the program to what was released.
+Types and limits enter the fingerprint automatically (`schemas`). RULES_VERSION covers behaviour: until the newest version is released,
+**raise it for any change to what `apply` does, however small**. `tests/statemachine/test_rules.py` replays a fixed log to catch an
+omission. After a release, `tests/releases` enforces the released behaviour.
 """
 
 from __future__ import annotations
@@ -34,13 +34,13 @@ _PLAIN = (int, str, bytes, bool, type(None))  # defaults whose text is the same 
 
 
 def fingerprints(versions: range, **more: Any) -> tuple[str, ...]:
-    """Of each of these versions in turn: as it was released, or as it is now while it is not."""
+    """The fingerprint of each version: the released one, or the current one for an unreleased version."""
     return tuple(RELEASED.get(version) or fingerprint(**more) for version in versions)
 
 
 @cache
 def fingerprint(**more: Any) -> str:
-    """Of the newest rules and of the types `more`, in hexadecimal; the same under every version of Python and msgspec."""
+    """The fingerprint of the newest rules and of the types `more`, in hexadecimal; the same under every version of Python and msgspec."""
     text = repr((RULES_VERSION, sorted(schemas(VERSION, **more).items())))
     return blake2b(text.encode(), digest_size=FINGERPRINT_BYTES).hexdigest()
 

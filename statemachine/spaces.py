@@ -1,19 +1,16 @@
 """The rules of making and changing spaces and their seats: administrators only, one command for each change.
 
-**Against an older look.** A change is made from what its maker saw: it names the revision of the space that it was
-worked out from, and another one is `rules-changed`. Every change gives the space a new revision, so a booking whose
-grid was made before it is resolved again.
+**Optimistic concurrency.** A change carries the revision of the space that it was computed from; a mismatch is `rules-changed`. Every
+change gives the space a new revision, so a booking whose grid was made before it is resolved again.
 
-**Accepted bookings.** A change may take away time or a seat that somebody has booked. Such bookings are *affected*:
-confirmed, not over, and on a seat that is retired, in a range of its new outage, or in a range that the new hours close or
-another zone gives other names.
-Hours become ranges outside, where time zones are known, and travel in the command (`closing`); a booking that ends
-beyond `until_cell`, which they do not reach, makes the ranges outdated. The command names the list that its maker has
-seen by a token; when the list of this moment has another, nothing is done (`affected-changed`). So nothing happens to a
-booking that nobody has looked at. Then all of them are kept as they are, valid to their end, or cancelled, each with an
-event that gives the reason.
+**Accepted bookings.** A change may take away time or a seat that somebody has booked. Such bookings are *affected*: confirmed, not
+over, and on a seat that is retired, in a range of its new outage, or in a range that the new hours close or whose local time a new
+time zone changes. Hours become ranges outside, where time zones are known, and travel in the command (`closing`); a booking that ends
+beyond `until_cell`, which they do not reach, makes the ranges outdated. The command carries a token of the list that the administrator
+saw; if the current list differs, nothing is done (`affected-changed`). So no booking is affected unreviewed. Then all of them are kept
+as they are, valid to their end, or cancelled, each with an event that gives the reason.
 
-Overlap is not judged here: nothing here takes a cell.
+Overlap is not checked: nothing here claims a cell.
 """
 
 from __future__ import annotations
@@ -195,7 +192,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
 
 
 def affected_by_revision(tables: Tables, command: ReviseSpace, now_ms: int) -> list[Booking] | None:
-    """The bookings that the change touches, by their start; None when one lies beyond what the change has judged."""
+    """The bookings that the change touches, by their start; None when one lies beyond the range that the command covers."""
     space_id = command.space_id
     retires = command.rules.retired and not rules_of(tables, space_id).retired
     found = []
@@ -331,7 +328,7 @@ def freed_by(tables: Tables, details: SeatDetails, *, listed: bool) -> Ranges:
 
 
 def _refit_values(tables: Tables, rules: SpaceRules) -> None:
-    """Take from the seats of a space what its fields can no longer have. So no seat becomes one that somebody waits for."""
+    """Drop seat values that the space's fields no longer allow. This cannot make a seat match a waitlist entry."""
     for seat_id in tables.occupancy.seat_ids(rules.space_id):
         details = tables.spaces.details_of(rules.space_id, seat_id)
         if details is not None and (values := fitting(rules.seat_fields, details.values)) != details.values:

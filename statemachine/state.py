@@ -1,19 +1,18 @@
 """The replicated state: `apply` takes the entries of the log, in order, and nothing else changes anything.
 
-**Pure.** What `apply` does depends on the state and the payload alone. Time is the batch's stamp, kept from
-running backwards; chance, hashing and time zones happened before the command was made.
+**Pure.** What `apply` does depends on the state and the payload alone. Time is the batch's stamp, kept from running backwards;
+randomness, hashing and time zones are resolved before the command is proposed.
 
-**Refusals are values.** `apply` never raises for anything that a client or a damaged envelope can cause. It raises UnknownVersionError at the
-entry from which on the cluster works by a version that this program does not know (`versions.py`).
-Bytes that are no envelope answer `malformed`; rules look first and change afterwards.
+**Refusals are values.** `apply` never raises for anything that a client or a damaged envelope can cause. It raises UnknownVersionError
+at the entry that raises the cluster to a version that this program does not know (`versions.py`). An undecodable envelope yields
+`malformed`; rules validate first and mutate afterwards.
 
-**Exactly once.** An outcome is remembered under (scope, key) and given again when the key comes back; the
-order of the checks in `_decide` is what makes a retry safe: the memory comes before the deadline, the session
-and the rules, all of which may have changed since the first time.
+**Exactly once.** An outcome is cached under (scope, key) and returned on a retry; the order of the checks in `_decide` is what makes a
+retry safe: the cache lookup comes before the deadline, the session and the rules, all of which may have changed since the first time.
 
-**Digest.** Each entry chains a hash over the one before, the index, the payload, the encoded outcomes and the archive's hash.
-Members whose log or answers differ have different ones from that entry on. A row that changes without an entry does not
-show in it before some outcome depends on that row: `FrozenState.checksum` covers the rows.
+**Digest.** Each entry chains a hash over the one before, the index, the payload, the encoded outcomes and the archive's hash. Members
+whose logs or outcomes differ have different digests from that entry on. A row that changes without an entry does not show in it before
+some outcome depends on that row: `FrozenState.checksum` covers the rows.
 """
 
 from __future__ import annotations
@@ -247,7 +246,7 @@ _NOT_REMEMBERED: frozenset[Code] = frozenset(
     )
 )
 
-# Refusals that another try cannot change: what is not there, or not one's own, and what was never possible.
+# Refusals that a retry cannot change: not found, not the caller's, or never valid.
 _NEVER_OTHERWISE: frozenset[Code] = frozenset(
     (
         "booking-not-found",
@@ -270,7 +269,7 @@ _NEVER_OTHERWISE: frozenset[Code] = frozenset(
 
 _Rule = Callable[[Tables, ApplyContext, Envelope, Any], Outcome]
 
-_RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whether it needs a living session
+_RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whether it needs an active session
     BirthCluster: (users.birth_cluster, False),
     RegisterUser: (registration.register_user, False),
     AddFactor: (factors.add, True),
@@ -384,8 +383,8 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
 class Applied(Struct):
     """The result of applying one entry.
 
-    `results` holds (request_id, scope, key, outcome) for every envelope in order; bytes that are no envelope
-    have request_id 0. `events` holds (position, event) for every change in order.
+    `results` holds (request_id, scope, key, outcome) for every envelope in order; an undecodable one has request_id 0. `events` holds
+    (position, event) for every change in order.
     """
 
     results: list[tuple[int, str, str, Outcome]]
@@ -462,7 +461,7 @@ class State(Tables):
             return context.refuse("not-born")
         if needs_session:
             session = self.accounts.session(envelope.session_id)
-            # Whose key it is must be whose session it is: who acts and whose allowance is spent are one.
+            # The key's scope must be the session's user, so that the actor spends only their own key quota.
             if session is None or session.user_id != scope:
                 return context.refuse("unauthenticated")
             if (
@@ -505,9 +504,9 @@ class State(Tables):
         return outcome
 
     def goes_on_without_keys(self, scope: str, command: Command) -> bool:
-        """Whether a command is carried out although no more keys are remembered for its scope: its own is, for the time of a retry.
+        """Whether a command is exempt from its scope's limit of idempotency keys; its key is then kept only for the retry window.
 
-        What gives back is harmless to repeat for ever; and administrators must be able to act, least of all be locked out by others.
+        Commands that release something are always safe to repeat, and other users must not be able to lock administrators out.
         """
         user = self.accounts.users.get(scope)
         return not grows(command) or (user is not None and user.role == "admin")
@@ -535,7 +534,7 @@ class State(Tables):
         will.
         """
         if self.accounts.erasing:
-            return self.now_ms  # what is left of an erased account goes with the next entries
+            return self.now_ms  # the next entries finish erasing an account
         first = self.timers.first()
         if (mark := self.archive.mark).timed and (first is None or mark.sweep_at_ms < first[0]):
             return mark.sweep_at_ms

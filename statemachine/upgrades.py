@@ -11,9 +11,9 @@ from deskraft.statemachine.versions import HoldUpgrades, RaiseVersion, UnknownVe
 
 
 def raise_version(tables: Tables, context: ApplyContext, _: Envelope, command: RaiseVersion) -> Outcome:
-    """One version up; what is so already stays so.
+    """Raise the cluster version by one; a no-op if it is already reached.
 
-    Raises UnknownVersionError where the program cannot follow: it must not apply what comes next.
+    Raises UnknownVersionError if this program does not support it: it must not apply later entries.
     """
     if command.version <= tables.version:
         return Outcome("ok", context.index, len(context.events))

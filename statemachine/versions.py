@@ -1,13 +1,14 @@
 """The versions of the rules, and what each introduced.
 
-The cluster runs one version at a time, and the state holds it: 1 at bootstrap, raised by an entry of the log (`statemachine.upgrades`) when every
-member can follow the next. So an entry does for ever what it did when it was committed, whichever program replays it: **a rule that changes
-asks `tables.version`**, and behaves as before while that is lower.
+The cluster runs one version at a time, and the state holds it: 1 at bootstrap, raised by an entry of the log (`statemachine.upgrades`)
+when every member supports the next. So a committed entry always has the same effect, whichever program replays it: **a changed rule
+branches on `tables.version`**, and behaves as before while that is lower.
 
-**Format additions are listed in `SINCE`**: commands, tables of the state, and fields of records. A new field comes last and has an empty
-default. So every program reads what an older one has written, and `encode` writes as the cluster's version has it: the log, its digest,
-snapshots and backups are the same bytes whichever program makes them, and an older one may return until the version rises. A command that comes
-too early is refused before the log (`node.member`); one that is there all the same is `malformed` for every program, as it is for the oldest.
+**Format additions are listed in `SINCE`**: commands, tables of the state, and fields of records. A new field comes last and has an
+empty default. So every program reads what an older one has written, and `encode` writes the format of the cluster's version: the log,
+its digest, snapshots and backups are the same bytes whichever program makes them, and an older one may return until the version rises.
+A command that comes too early is refused before the log (`node.member`); one that reaches it anyway is `malformed` for every program,
+as it is for the oldest.
 """
 
 from __future__ import annotations

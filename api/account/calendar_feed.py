@@ -1,12 +1,12 @@
 """Calendar feeds: per-user secret URLs and their content, and a single booking as a file.
 
-An address is a capability: whoever knows it reads the user's bookings, or those of a space or seat, and can do nothing else. Its secret is
-256 bits, derived from the feed's id and the members' secret, so that a repeated request gets the same address without any node keeping it;
-the state holds a SHA-256 of it. A reader's secret is hashed and looked up by that hash: the timing reveals nothing about existing secrets.
+A feed URL is a capability: its holder can read the user's bookings, or those of a space or seat, and can do nothing else. Its secret
+is 256 bits, derived from the feed's id and the members' secret, so that a repeated request gets the same URL without any node storing
+it; the state holds a SHA-256 of it. A reader's secret is hashed and looked up by that hash: the timing reveals nothing about existing
+secrets.
 
-An address ends when its user takes it away or asks for another for the same, erases the account, or for as long as the user is blocked. One
-with the names of others has them for as long as its user is staff of the space.
-A reader without the right address gets 404 and nothing else.
+A URL stops working when its user revokes or replaces it or erases the account, and while the user is blocked. A feed shows other
+people's names only while its user is staff of the space. A wrong URL gets a plain 404.
 """
 
 from __future__ import annotations

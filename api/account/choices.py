@@ -125,7 +125,7 @@ def colleagues_of(state: State, user_id: str) -> list[PersonView]:
 
 
 async def set_colleagues(context: RequestContext, body: ColleaguesBody) -> web.Response:
-    """`PUT /api/v1/me/colleagues`. The answer is the same for somebody who hides and for nobody."""
+    """`PUT /api/v1/me/colleagues`. A hidden user and an unknown one get the same response."""
     try:
         return await _name_people(context, body, Follow)
     except Refusal as refusal:
@@ -144,7 +144,7 @@ async def _name_people(
         for number, login in enumerate(body.logins):
             try:
                 user = state.user_by_login_key(canonical_login(login)[1])
-            except Refusal:  # it can be nobody's
+            except Refusal:  # not a valid login
                 user = None
             if user is None:
                 return None

@@ -1,12 +1,12 @@
 """Bookings as an iCalendar object, those of a user or of a place: RFC 5545, with the properties of RFC 7986 that make it a feed.
 
-How one booking is written, and what readers rely on there, is in `node.delivery.icalendar`. What they rely on besides:
-- A booking that was cancelled, or released because nobody came, stays for CANCELLED_DAYS with `STATUS:CANCELLED`; a reader that
-  only merges, and never deletes what a feed no longer names, would otherwise keep it for ever.
+A single booking is encoded by `node.delivery.icalendar`. Calendar clients also rely on this:
+- A booking that was cancelled, or released as a no-show, stays for CANCELLED_DAYS with `STATUS:CANCELLED`; a reader that only merges,
+  and never deletes what a feed no longer names, would otherwise keep it for ever.
 - The same bookings give the same bytes: `DTSTAMP` is the time of the last change and not of the reading.
 
-Bounded: MAX_EVENTS, of the newest MAX_SCANNED bookings, of which what is over is kept for PAST_DAYS. Of a place: the nearest MAX_EVENTS of
-yesterday and DAYS_AHEAD days ahead; what is given back is simply gone, or it would be a history of people.
+Limits: MAX_EVENTS of the newest MAX_SCANNED bookings; past ones stay for PAST_DAYS. For a space or seat: the nearest MAX_EVENTS from
+yesterday to DAYS_AHEAD days ahead; cancelled bookings are omitted, so that the feed is not a history of people.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ def _event(state: State, booking: Booking, cluster: str, who: str = "") -> list[
 
 
 def _taken(state: State, booking: Booking, cluster: str) -> list[str]:
-    """That a seat is taken. The id of a booking is for those who may see it, so another one stands there."""
+    """An anonymous event for a taken seat. The booking id is private, so a hash replaces it."""
     name = hashlib.blake2b(booking.id.encode(), digest_size=16).hexdigest()
     return _event(state, replace(booking, id=name), cluster)
 

@@ -54,7 +54,7 @@ from deskraft.wire.sso import IdentityView
 MAX_EXPORTED_BOOKINGS = 2_000  # in one answer; the rest follows by its cursor
 MAX_EXPORTED_RECORDS = 2_000  # the newest of the security log, which has a call of its own for all
 EXPORT_SLICE = 200  # bookings, between which others have their turn
-FRESH_LOGIN_MS = 5 * 60 * 1000  # for which a single sign-on stands for the password
+FRESH_LOGIN_MS = 5 * 60 * 1000  # how long a single sign-on can replace the password
 UTC = "UTC"
 
 
@@ -185,7 +185,7 @@ def factors_of(state: State, user_id: str) -> list[FactorView]:
 
 
 async def _series(replica: Replica, user: User, bookings: Sequence[Booking]) -> list[SeriesRecordView]:
-    """The series whose first bookings are among these, which stand newest first."""
+    """The series whose first bookings are among these, which are ordered newest first."""
     ids = {booking.id for booking in bookings}
     found: list[SeriesRecordView] = []
     cursor = None

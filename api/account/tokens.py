@@ -59,7 +59,7 @@ async def make(context: RequestContext, body: TokenBody) -> web.Response:
     made = outcome.result
     assert isinstance(made, AccessToken)
     secret = secrets.of(made)
-    if secret is None:  # repeated after the line of the secret is gone that it was made from
+    if secret is None:  # a retry after the secret file's line that it was derived from was removed
         raise Refusal("token-not-found")
     view = NewAccessTokenView(**asdict(token_view(made)), token=text_of(secret))
     return json_answer(view, outcome.index, status=201)

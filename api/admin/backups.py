@@ -1,14 +1,13 @@
 """Taking a backup: the whole state of this node at one index, as one file streamed over HTTP.
 
-The state is frozen after a linearizable read, so everything acknowledged before the request is in the file. Freezing copies
-nothing; the file is encoded piece by piece between other requests, as fast as the client takes it and no faster than
-PAUSE_SECONDS allow. While it lasts, what changes costs a little memory more (`statemachine.store.frozen_view`), so one backup
-at a time is served, and none for ever.
+The state is frozen after a linearizable read, so everything acknowledged before the request is in the file. Freezing copies nothing;
+the file is encoded incrementally between other requests, as fast as the client takes it and no faster than PAUSE_SECONDS allow.
+Meanwhile each change costs some extra memory (`statemachine.store.frozen_view`), so one backup at a time is served, with a time limit.
 
-It is encrypted piece by piece for the recovery key, which no node has; a node without a backup key in its secret file makes none.
+It is encrypted in chunks for the recovery key, which no node has; a node without a backup key in its secret file makes none.
 
-The answer begins within the time of a request and may go on beyond it. A node that fails in between cuts the connection; the
-file's end then lacks its checksum, so that a part never passes for the whole (`node.storage.backup`).
+The response starts within the request timeout and may outlast it. A node that fails in between cuts the connection; the file's end
+then lacks its checksum, so that truncation is always detected (`node.storage.backup`).
 """
 
 from __future__ import annotations

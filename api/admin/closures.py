@@ -1,12 +1,11 @@
 """Computes the time that a change of hours closes, and the slots that remain for waitlist entries.
 
-The first is the time that is open before it and not after, as ranges of cells. When the zone changes it is all time that was open and that
-clocks show differently from then on: bookings stay at their instants, so a user who booked ten o'clock must be notified of the new local
-time.
+Closed time is open before the change and not after, as ranges of cells. When the zone changes it is all time that was open and whose
+local time changes: bookings stay at their instants, so a user who booked ten o'clock must be notified of the new local time.
 
-Found here, because the log knows no time zones. Only days on which the change makes a difference are looked at; a change of
-the week or of the zone is followed until some time after the last accepted booking, and says so (`until_cell`): the log
-refuses it when a booking has been made beyond that meanwhile, and it is found again.
+Computed here because the state machine has no time zones. Only days that the change affects are scanned. A change of weekly hours or
+time zone is scanned until some time after the last accepted booking (`until_cell`); if a later booking is made meanwhile, the command
+is refused and recomputed.
 """
 
 from __future__ import annotations
@@ -65,9 +64,7 @@ def closing_of(
 
 
 def windows_of_line(state: State, space: Space, after: SpaceRules) -> tuple[tuple[int, int], ...]:
-    """The slots by new rules of the days on which somebody waits, the earliest days if there are very many. `space` is as it
-    will be.
-    """
+    """The new slots of the days with waitlist entries, only the earliest days if there are very many. `space` is the revised one."""
     days: set[date] = set()
     for waiter in line_of(state, space.id):
         day = local_date(space, waiter.want.start_cell) - timedelta(days=1)

@@ -1,10 +1,10 @@
 """Cluster administration: membership, leadership and snapshots.
 
-A change of members is an entry of the log, but no command of the state machine. `recorded_actions.once` frames it with records in the state,
-which make an `Idempotency-Key` hold and leave an audit on all members.
+A membership change is a log entry, but not a state machine command. `recorded_actions.once` wraps it in replicated audit records,
+which also enforce the `Idempotency-Key`.
 
-Whether the asking session is an administrator's is judged after a linearizable read, so that nobody else can spend the log, and again
-by the log when the act is recorded; every decision leaves one line in the node's own log as well (logger `deskraft.audit`).
+The administrator role is checked after a linearizable read, so that other users cannot cause log writes, and again on apply when the
+action is recorded. Every decision is also logged locally (logger `deskraft.audit`).
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     async def carry_out(target: RecordedTarget) -> LeaderView:
         leader_id = replica.status().leader_id
         if body.to is None and leader_id and target.leader not in ("", leader_id):
-            return LeaderView(leader_id)  # somebody else leads since it was asked for
+            return LeaderView(leader_id)  # the leader has changed since the request
         with _audited(user, "transfer", body.to or "-"):
             leader_id = await replica.transfer_leadership(body.to, context.remaining_seconds())
         _note(user, "transfer", leader_id, "ok")
@@ -187,7 +187,7 @@ def _refusal(error: ChangeRefusedError) -> Refusal:
     if error.code == "not-leader":  # the leader changed once more than there was time to ask
         return Refusal("unavailable", error.detail)
     if error.code not in CHANGE_PROBLEMS:
-        # A rule that this table does not know yet is a refusal all the same.
+        # An unmapped code is still a refusal.
         return Refusal("change-refused", f"{error.detail} ({error.code})")
     return Refusal(error.code, error.detail)
 

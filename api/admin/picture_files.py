@@ -81,7 +81,7 @@ def _jpeg(data: bytes) -> Picture:
         if data[at] != 0xFF:
             raise IndexError
         marker = data[at + 1]
-        if marker == 0xFF:  # fill bytes may stand before a marker
+        if marker == 0xFF:  # fill bytes may precede a marker
             at += 1
             continue
         if marker == _END:
@@ -99,7 +99,7 @@ def _jpeg(data: bytes) -> Picture:
 
 
 def _end_of_scan(data: bytes, at: int) -> int:
-    """Where the next marker stands: within a scan, 0xFF is followed by 0 or by the number of a restart."""
+    """The offset of the next marker: within a scan, 0xFF is followed by 0 or by the number of a restart."""
     while True:
         at = data.find(b"\xff", at)
         if at < 0:

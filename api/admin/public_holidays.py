@@ -45,7 +45,7 @@ def rules_with_holidays(days: list[Holiday], rules: SpaceRules, today: date) -> 
 
 @lru_cache(maxsize=64)
 def _found(country: str, region: str, year: int, language: str) -> list[Holiday] | None:
-    import holidays  # a tenth of a second: only where somebody asks
+    import holidays  # lazy: the import takes a tenth of a second
 
     try:
         found = holidays.country_holidays(

@@ -1,16 +1,16 @@
 """Administrative actions outside the state machine (membership, leadership, snapshots, backups): audited on all members, idempotent per key.
 
-Such an act is no command, so the log neither judges nor remembers it. Two records of the audit (`NoteAct`, which is a command) stand
-around it instead:
+Such an action is not a command, so the state machine neither validates nor deduplicates it. Two audit records (`NoteAct`, which is a
+command) bracket it instead:
 
-1. *Asked for*, before anything is done. Whether the session is an administrator's is judged by the log here. It claims the
-   `Idempotency-Key`, so the key with another body is refused (`key-reused`), and it holds what the act aims at.
-2. *Done*, after it. Its key is made of the place of the first record, so of many repetitions one is written, and it holds the answer.
+1. *Asked for*, before anything is done. Applying it checks the administrator role. It claims the `Idempotency-Key`, so the key with
+   another body is refused (`key-reused`), and it holds the action's target.
+2. *Done*, after it. Its key is derived from the position of the first record, so retries write it only once. It holds the response.
 
-A repeated request finds the second record and answers from it, on any member, after any failover. Where only the first is there (a node
-was lost between, or the act was refused) it acts again. That is harmless, because an act says how things should be, and what
-could mean something else by then was fixed when it was asked for first (`RecordedTarget`): the disk that is given up, who led. A refusal is the
-leader's, of that moment, and leaves no second record: to repeat the request is to ask again.
+A retry finds the second record and responds from it, on any member, after any failover. If only the first exists (a node failed in
+between, or the action was refused), the action runs again. That is safe: actions are declarative, and whatever could have changed
+meaning (the disk to replace, the leader) was pinned by the first request (`RecordedTarget`). A refusal depends on the leader's current
+state and writes no second record, so a retry is evaluated again.
 
 So there is no action without a record, and a record without a second one means that it was refused or that its outcome is unknown.
 The records are bounded (`MAX_AUDIT_RECORDS`); if a response is evicted within the 24 hours of its key, the action runs again.

@@ -1,8 +1,8 @@
 """Reading cluster.yml and the secret file again while the node runs: SIGHUP, or `POST /api/v1/cluster/reload`.
 
-Everything is read and made before anything changes, so a wrong file changes nothing. Which settings can be taken up is said in
-`node.config.reload`. Of the secret file all lines are; links between members keep the key that they began with until they are made anew.
-Passwords of `smtp` and `nats` are in the environment, which is that of the start.
+Everything is loaded and validated first, so an invalid file changes nothing. `node.config.reload` lists the reloadable settings. All
+lines of the secret file are reloaded; peer links keep their key until they reconnect. Passwords of `smtp` and `nats` come from the
+environment, which is fixed at start-up.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ log = logging.getLogger("deskraft.node")
 
 async def take_up(services: Services) -> ReloadView:
     """Read both files and apply them. Raises `Refusal` with one line when one of them is wrong; then nothing has changed."""
-    async with services.reloading:  # what was read last is in force last
+    async with services.reloading:  # serialised, so that the latest read wins
         try:
             read, secret, certificates = await asyncio.to_thread(_read, services)
             outbox = with_passwords(read.config.outbox)

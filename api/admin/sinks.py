@@ -1,6 +1,6 @@
 """Administration of all kinds of sinks: inspect, pause, manage dead letters. Webhooks are created in `webhooks.py`.
 
-Every act is one command of the log, judged and recorded there.
+Every action is one command, authorised and audited on apply.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
 
 
 async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Go on from where it stands: after a pause, or after it said that it is gone."""
+    """Resume from the sink's cursor, after a pause or a 410 response."""
     return _shown(context, await context.carry_out(SetSink(_sink_id(context), "active"), body))
 
 

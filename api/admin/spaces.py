@@ -1,7 +1,7 @@
 """Administration of spaces and seats, on any node.
 
-A change is worked out from the space as this node knows it and names that revision, so the log refuses it when the space has
-changed meanwhile, and it is worked out again. `If-Match` asks for the opposite: refuse rather than work it out anew.
+A change is computed from this node's copy of the space and carries that revision. If the space has changed meanwhile, the command is
+refused and recomputed. With `If-Match` the request fails instead.
 
 A change that affects accepted bookings returns their list and a token for it. Repeated with the token and a decision about them, the
 request is applied if the list is unchanged. `?dry_run=true` changes nothing. The administrator role is checked on apply; for dry runs and

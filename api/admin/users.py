@@ -1,8 +1,8 @@
 """User administration: search, block, reset, promote, and read the audit log.
 
-Every act is one command of the log, judged there; its answer has no body, so that a repeated request gets the same one
-without anything being kept. The one-time password of a reset is not kept either: it is made from the cluster's secret and
-the request, so that whoever repeats the request under its key gets it again for as long as it is the user's password.
+Every action is one command, authorised on apply. Its response has no body, so a retry gets the same one without storing anything. The
+one-time password of a reset is not stored either: it is derived from the cluster's secret and the request, so a retry with the same
+key returns it again for as long as it is the user's password.
 """
 
 from __future__ import annotations
@@ -184,7 +184,7 @@ async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> we
 
 
 async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
-    """Say whose front desk a user tends."""
+    """Set the spaces where a user is staff."""
     return await _decided(context, body, SetStaff(_subject(context), body.staff_of))
 
 

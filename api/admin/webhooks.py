@@ -66,7 +66,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     """Deliver events somewhere, from now on."""
-    state, _user = await administrated(context)  # before a name is looked up for anybody
+    state, _user = await administrated(context)  # authorise before any DNS lookup
     _check_spaces(state, body.space_ids)
     _check_security(body.types, is_narrowed=bool(body.space_ids or body.chat))
     tools = context.services.webhooks
@@ -236,7 +236,7 @@ def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
     secret = context.services.webhooks.keys.shown(
         sink.id, sink.webhook.keys[0].name, context.services.replica.state
     )
-    if secret is None:  # a repetition, long after the line of the secret file has gone
+    if secret is None:  # a retry after the secret file's line was removed
         raise Refusal("signing-key-lost")
     view = _view(context.services.replica.state, sink, sink.webhook)
     return WebhookWithSecretView(**msgspec.structs.asdict(view), secret=secret)

@@ -1,7 +1,7 @@
 """Access tokens as programs hold them: `dk_`, 43 letters and digits that are the secret, and 6 that are its checksum.
 
-The prefix and the checksum are for those who look for secrets that were published by mistake: they find these without asking anybody, and mistake
-nothing else for one. A node looks at the checksum before it looks anywhere, so what was mistyped or made up costs nothing.
+The prefix and checksum let secret scanners recognise a leaked token offline, without false positives. A node verifies the checksum
+before any lookup, so a mistyped or invented token costs nothing.
 """
 
 from __future__ import annotations

@@ -1,21 +1,22 @@
-"""Signing in from a page: the session stands in a cookie that no script can read, the page holds short-lived tokens in its memory.
+"""Browser sign-in: the session is in an HttpOnly cookie, and the page keeps short-lived tokens in memory.
 
-Why not tokens in the page's storage: whatever script got into the page could carry them away, and each tab would need a chain of refresh
-tokens of its own. Why not the cookie for everything: then every call could be forged by another site, and nodes on other hosts would not know
-the person.
+Why not tokens in the page's storage: an injected script could steal them, and each tab would need a chain of refresh tokens of its
+own. Why not the cookie for everything: then every call could be forged by another site, and nodes on other hosts would not know the
+person.
 
-**The cookie** is `session.mac`, keyed with the cluster's secret, bound to the replicated session: a log-out, a block or a new password on any
-node ends it on all of them at once. It never changes while the session lives, so tabs cannot outrun each other. It is HttpOnly and
-SameSite=Strict, and `__Host-` and Secure where the page came by HTTPS, which the browser's own `Origin` shows. It opens one door only:
+**The cookie** is `session.mac`, keyed with the cluster's secret, bound to the replicated session: a log-out, a block or a new password
+on any node ends it on all of them at once. It never changes during the session, so tabs cannot race. It is HttpOnly and
+SameSite=Strict, and `__Host-` and Secure where the page came by HTTPS, which the browser's own `Origin` shows. It has one use:
 
-**`POST /api/v1/auth/browser/token`** exchanges it for an access token, as a log-in gives one. The page sends that as a bearer to any member.
-But for binding a key (`hand_over.py`), no other call takes the cookie for a log-in, so there is nothing in them to forge.
+**`POST /api/v1/auth/browser/token`** exchanges it for an access token, as a log-in gives one. The page sends that as a bearer to any
+member. Except for binding a key (`hand_over.py`), no other call accepts the cookie as authentication, so there is nothing in them to
+forge.
 
-**Forgery.** Both calls here refuse whoever is not a page of the cluster: `Origin` must be a member's, or the very host that is asked
-(a proxy's name), and the header `Deskraft-Page` must be there, which a form of another site cannot send and for which a script has to ask
-first (CORS). Cookies pass over ports, so the nodes of one host share one cookie; who may send it is judged by the whole origin.
+**CSRF.** Both calls here accept only the cluster's own pages: `Origin` must be a member's, or the requested host (a proxy's name), and
+the header `Deskraft-Page` must be there, which a form of another site cannot send and for which a script needs a CORS preflight.
+Cookies ignore ports, so the nodes of one host share one cookie; the sender is checked by its full origin.
 
-Nobody being logged in is no error: 204, so that a page can ask without alarming anybody.
+Without a session the response is 204, not an error, so that a page can probe for one quietly.
 """
 
 from __future__ import annotations
@@ -90,12 +91,12 @@ def session_cookie(context: RequestContext) -> str | None:
 
 
 def refuse_foreign_page(context: RequestContext) -> None:
-    """Raises `Refusal("foreign-page")` for what is no page of the cluster."""
+    """Raises `Refusal("foreign-page")` unless the request comes from a page of the cluster."""
     _page_is_secure(context)
 
 
 async def token_answer(context: RequestContext, session: Session, *cookies: tuple[str, str]) -> web.Response:
-    """An access token for a living session. When it is due, the session is prolonged, and `cookies` are set."""
+    """An access token for an active session. When it is due, the session is extended, and `cookies` are set."""
     replica = context.services.replica
     lifetime_ms = idle_ms(replica.state, session.user_id)
     if replica.now_ms() - session.rotated_at_ms < lifetime_ms // PROLONG_SHARE:
@@ -124,7 +125,7 @@ def _session_response(context: RequestContext, session: Session, *cookies: tuple
 
 
 def _page_is_secure(context: RequestContext) -> bool:
-    """Whether the page that asks came by HTTPS. Raises `Refusal("foreign-page")` for what is no page of the cluster."""
+    """Whether the requesting page was served over HTTPS. Raises `Refusal("foreign-page")` for any page but the cluster's."""
     request = context.request
     origin = request.headers.get("Origin", "")
     try:

@@ -66,7 +66,7 @@ async def grant(context: RequestContext, _: None) -> web.Response:
     if not all(covers(token.scopes, each) for each in scopes):
         raise _refusal("invalid_scope", f"Ask for some of these scopes: {' '.join(token.scopes)}.")
     if token.has_role and not replace(token, scopes=tuple(scopes)).has_role:
-        # The log judges by the stored token, so the JWT would be an administrator's without saying so.
+        # `apply` authorises by the stored token, so the JWT would have undeclared administrator rights.
         raise _refusal(
             "invalid_scope", "Keep one of the token's admin: scopes, or use a token that has none."
         )

@@ -1,18 +1,19 @@
 """Log-in throttling: failed log-ins are counted before they happen.
 
-The counts and the delays are the state's (`statemachine/accounts/login_throttle.py`). An attempt is *admitted* before its password is looked
-at, and counts from that moment as if it had failed; a log-in that succeeds forgets the counts. So attempts that arrive together, on one node
-or on all, are admitted no faster than one after the other. (A count that grows only when a check has ended admits every request of a burst.)
+The counts and the delays are replicated (`statemachine/accounts/login_throttle.py`). An attempt is *admitted* before its password is
+checked, and counts from that moment as if it had failed; a successful log-in resets the counts. So attempts that arrive together, on
+one node or on all, are admitted no faster than one after the other. (A count that grows only when a check has ended admits every
+request of a burst.)
 
-- The first attempts under a key (UNCOUNTED) are admitted by the node alone. Most people who mistype do so once or twice, and a log-in that
-  succeeds is one entry of the log. They count on the node, and the next command carries them.
-- Every other attempt is admitted by the log, `CountLogIns`: one command for each password that is looked at, and none for a refused one.
+- The first attempts under a key (UNCOUNTED) are admitted by the node alone. Most people who mistype do so once or twice, and a log-in
+  that succeeds is one entry of the log. They count on the node, and the next command carries them.
+- Every other attempt is admitted by the log, `CountLogIns`: one command for each password that is checked, and none for a refused one.
 
 Keys are keyed hashes of the login and of a coarse address (a /24 of IPv4, a /56 of IPv6), so the state holds neither. The address is
 the one of the connection, or what a trusted proxy reports (`api/core/client_address.py`).
 
-**Devices.** A log-in gives a *device token*, which says that this client has logged in as this user before (OWASP's device
-cookie). With it a client answers for its own failures only, and other clients cannot keep it waiting. It opens nothing.
+**Devices.** A log-in gives a *device token*, which says that this client has logged in as this user before (OWASP's device cookie).
+With it a client is throttled by its own failures only, and other clients cannot keep it waiting. It grants no access.
 """
 
 from __future__ import annotations
@@ -91,7 +92,7 @@ class Attempt:
 
 
 class LoginThrottle:
-    """Admits attempts, refuses them while somebody has to wait."""
+    """Admits log-in attempts, or refuses them during a backoff."""
 
     def __init__(self, replica: Replica, secret: Keyring) -> None:
         self._replica = replica
@@ -153,7 +154,7 @@ class LoginThrottle:
         return Attempt(self, keys, uncounted)
 
     async def _count(self, command: CountLogIns, timeout_seconds: float) -> bool:
-        """Whether the log admits it. Raises UnavailableError: no password has been looked at then, whatever was counted."""
+        """Whether the log admits it. Raises UnavailableError: no password has been checked then, whatever was counted."""
         try:
             outcome = await self._replica.execute(
                 command,

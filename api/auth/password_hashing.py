@@ -1,11 +1,11 @@
-"""Hashing passwords so that it cannot starve the node. What is good enough: `password_strength.py`.
+"""Hashing passwords so that it cannot starve the node. Strength rules: `password_strength.py`.
 
-argon2id with explicit parameters, at the OWASP minimum (Password Storage Cheat Sheet: m=19 MiB, t=2, p=1). A hash
-takes tens of milliseconds of a core, so it runs in a thread of its own (argon2-cffi releases the interpreter lock), and
-the queue before that thread is bounded: beyond the bound the answer is 429, while bookings go on.
+argon2id with explicit parameters, at the OWASP minimum (Password Storage Cheat Sheet: m=19 MiB, t=2, p=1). A hash takes tens of
+milliseconds of a core, so it runs in a thread of its own (argon2-cffi releases the interpreter lock), and the queue before that thread
+is bounded: beyond the bound the answer is 429, while bookings are unaffected.
 
-The queue is fair. Each user who is logged in, each known device and each anonymous address has its turn, and the known ones have
-more turns. When the queue is full, whoever has most in it gives up a place: an address that asks for hundreds of hashes waits for itself.
+The queue is a weighted round-robin over logged-in users, known devices and anonymous addresses; the known sources weigh more. When it
+is full, the source with the most entries loses one, so an address that requests hundreds of hashes delays only itself.
 
 A log-in with an unknown login verifies against a dummy hash, so that the time taken does not reveal whether the login
 exists. Failed log-ins are counted in the state (`login_throttle.py`).
@@ -47,12 +47,12 @@ class Cost:
 class Source(NamedTuple):
     """For whom a hash is computed: fairness is between sources."""
 
-    known: bool  # somebody who is logged in, or comes from a device that has logged in before
+    known: bool  # a logged-in user, or a device that has logged in before
     client: str
 
 
 def source_of(address: str | None, *, known: bool = False) -> Source:
-    """The source of a request by somebody who is not logged in; `known`: with a valid device token."""
+    """The source of an unauthenticated request; `known`: with a valid device token."""
     return Source(known, address_of(address))
 
 
@@ -60,7 +60,7 @@ class _Queue:
     """A fair queue for the hashing thread. Each source has its turn; known ones get KNOWN_TURNS turns for each one of the others."""
 
     def __init__(self) -> None:
-        self._waiting: dict[Source, deque[asyncio.Future[None]]] = {}  # whose turn is next stands first
+        self._waiting: dict[Source, deque[asyncio.Future[None]]] = {}  # in round-robin order
         self._known_turns = 0
         self.count = 0
 
@@ -160,7 +160,7 @@ class PasswordHasher:
     async def verify(
         self, password: str, password_hash: str | None, timeout_seconds: float, source: Source
     ) -> bool:
-        """Whether the password is the one; None stands for an unknown login. Raises `Refusal("overloaded")`."""
+        """Whether the password matches; None stands for an unknown login. Raises `Refusal("overloaded")`."""
         return await self._run(lambda: self._verify(password, password_hash), timeout_seconds, source)
 
     def is_outdated(self, password_hash: str) -> bool:

@@ -1,6 +1,6 @@
-"""A forgotten password: a link by mail, and another password by that link.
+"""Password recovery by a mailed link.
 
-Whether anybody has the login shows nowhere: what is asked for takes the same way through the log and gets the same answer.
+No account enumeration: known and unknown logins take the same path through the log and get the same response.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
     try:
         _, login_key = canonical_login(body.login)
     except Refusal:
-        login_key = ""  # nobody can have it
+        login_key = ""  # not a valid login
     state, now_ms = await context.read_state(), services.replica.now_ms()
     user = state.user_by_login_key(login_key)
     network = services.throttle.name_of_client(context.client.address)

@@ -1,9 +1,9 @@
-"""Which passwords may be used: long enough, and not among the first million that somebody would try.
+"""Which passwords may be used: long enough, and not among the first million guesses of an attacker.
 
-How many guesses a password would take is estimated by `zxcvbn` (Wheeler, "zxcvbn: Low-Budget Password Strength Estimation", USENIX Security
-2016): lists of the most used passwords, names and words, with the usual changes (`Passw0rd!`, `monkey123`), dates, and rows of the keyboard.
-What belongs to the person and the place counts as such a word too: the login, the names of cluster and spaces. Its lists are Latin, so a
-password in Cyrillic is judged as its keys say and as it sounds as well: «пароль» is typed as `gfhjkm`, «наташа» is `natasha`.
+How many guesses a password would take is estimated by `zxcvbn` (Wheeler, "zxcvbn: Low-Budget Password Strength Estimation", USENIX
+Security 2016): lists of the most used passwords, names and words, with the usual changes (`Passw0rd!`, `monkey123`), dates, and rows
+of the keyboard. Context words count too: the login, the names of cluster and spaces. Its lists are Latin, so a password in Cyrillic is
+also checked by keyboard layout and in transliteration: «пароль» is typed as `gfhjkm`, «наташа» is `natasha`.
 
 An attacker who tries online has about 5,760 attempts a day for one login (`login_throttle.py`): MIN_GUESSES are half a year of them.
 """

@@ -23,7 +23,7 @@ def acts_as_staff(state: State, user: User, space_id: str) -> bool:
 
 
 def may_see(state: State, user: User, booking: Booking) -> bool:
-    """Whether it is the caller's, of somebody whose deputy they are, or in a space whose staff they are."""
+    """Whether the caller owns the booking, is its owner's deputy, or is staff of its space."""
     return (
         booking.user_id == user.id
         or booking.user_id in state.accounts.represents.get(user.id, ())

@@ -1,7 +1,7 @@
 """Scopes of access tokens: the scope that each call needs.
 
-It follows from the path, the first row that fits: so a new call has one without anybody thinking of it, and what is for the person alone is never
-open to programs. A test shows all calls with theirs.
+The first row that matches the path decides, so a new call gets a scope automatically, and session-only calls are never open to tokens.
+A test lists all calls with their scopes.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Scope = Literal[
     "admin:cluster",
     "admin:backup",
 ]
-NEVER = "never"  # only for somebody who has logged in
+NEVER = "never"  # needs a log-in session
 ALWAYS = ""
 PART_OF = {"admin:backup": "admin:cluster"}  # the wider scope opens these calls, too
 # Those that a token for some spaces only may have: `space_bounds.py`.

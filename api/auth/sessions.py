@@ -80,13 +80,13 @@ async def log_in(context: RequestContext, body: LoginBody) -> web.Response:
 
 
 async def open_session(context: RequestContext, body: SignInBody, device_token: str | None) -> Session:
-    """The session of somebody who has shown the password. Raises `Refusal`."""
+    """Verify the password and open a session. Raises `Refusal`."""
     services = context.services
-    context.idempotency_key()  # a bad one is refused before a password is looked at
+    context.idempotency_key()  # reject a bad key before checking the password
     try:
         _, login_key = canonical_login(body.login)
     except Refusal:
-        raise Refusal("wrong-credentials") from None  # nobody can have it
+        raise Refusal("wrong-credentials") from None  # not a valid login
     state = await context.read_state()
     known = state.user_by_login_key(login_key)
     now_ms = services.replica.now_ms()

@@ -1,7 +1,7 @@
 """Tokens that are limited to some spaces: which spaces a request is about.
 
-A request that names none is refused, so a new call is closed to such tokens unless its path names a space or something in one. No call moves
-a booking, a series or a waitlist entry to another space, so what is judged here still holds when the command is applied.
+A request that names none is refused, so a new call is closed to such tokens unless its path names a space or something in one. No call
+moves a booking, a series or a waitlist entry to another space, so this check still holds when the command is applied.
 """
 
 from __future__ import annotations

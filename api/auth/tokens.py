@@ -1,17 +1,16 @@
 """Access tokens (JWT), refresh tokens, browser cookies and members' tokens: how they are made and verified.
 
-An **access token** is a JWT (RFC 7519), 15 minutes long. It names a session and its generation; whether that session still
-lives is asked of the replicated state (by `RequestContext.user_of` for reads, by `State._decide` for writes), so that a log-out holds on every node
-at once. So does a refresh: the tokens before it end REFRESH_GRACE_MS later, when requests that were under way with them have arrived. Verifying one
-costs more than the rest of a request, so a verified token is remembered for 30 seconds; its `exp` is looked at every time.
-It is signed by a key of the ring (`api.keys.signing`), or without one by the secret file (HS256). The key decides the algorithm, never the token.
-An EdDSA signature is checked once; after that only whether its key still counts.
+An **access token** is a JWT (RFC 7519), 15 minutes long. It names a session and its generation; the session is validated against the
+replicated state (by `RequestContext.user_of` for reads, by `State._decide` for writes), so that a log-out takes effect on every node
+at once. So does a refresh: earlier tokens expire REFRESH_GRACE_MS later, when in-flight requests have arrived. Verifying one costs
+more than the rest of a request, so a verified token is cached for 30 seconds; its `exp` is checked every time. It is signed by a key
+of the ring (`api.keys.signing`), or without one by the secret file (HS256). The key decides the algorithm, never the token. An EdDSA
+signature is checked once; after that only whether its key is still valid.
 
-A **refresh token** is `session.generation.mac`. Nothing secret is stored: the mac is keyed with the cluster's
-secret, so a lost answer can be given again, letter for letter. A token of an older generation is a reuse, which
-the state machine finds and ends the session for.
+A **refresh token** is `session.generation.mac`. Nothing secret is stored: the mac is keyed with the cluster's secret, so a lost
+response can be reproduced exactly. A token of an older generation is a reuse, on which the state machine ends the session.
 
-A **browser's cookie** is `session.mac`, for as long as the session lives (`browser_session.py`).
+A **browser's cookie** is `session.mac`, valid for the session's lifetime (`browser_session.py`).
 
 A **member's token** shows that its bearer has the secret file. A node that joins has no session; it fetches the membership with this token.
 
@@ -145,7 +144,7 @@ class AccessTokens:
         return self._codec.encode(claims, key.signs, algorithm=key.algorithm, headers={"kid": key.id})
 
     def verify(self, token: str, now_ms: int) -> Identity:
-        """Whose token it is. Raises `Refusal("unauthenticated")`, which never reveals what exactly was wrong."""
+        """Verify the token and return its identity. Raises `Refusal("unauthenticated")`, which never reveals what exactly was wrong."""
         if (
             not 0 <= now_ms - self._turned_ms < VERIFIED_FOR_MS // 2
             or len(self._young) >= MAX_REMEMBERED_TOKENS
@@ -190,7 +189,7 @@ class AccessTokens:
                 algorithms=[key.algorithm],
                 audience=_AUDIENCE,
                 issuer=self._cluster,
-                # Times are judged below, by the cluster's clock instead of this machine's.
+                # Times are checked below, against the cluster's clock instead of this machine's.
                 options={
                     "require": _REQUIRED_CLAIMS,
                     "verify_exp": False,
@@ -214,7 +213,7 @@ class AccessTokens:
 
 
 def _kid_of(token: str) -> str:
-    """The key that a token names; empty for what is no token."""
+    """The key that a token names; empty for a malformed token."""
     return _kid_in(token.partition(".")[0]) if len(token) <= MAX_TOKEN_CHARACTERS else ""
 
 

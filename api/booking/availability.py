@@ -1,12 +1,12 @@
 """A space on one local day: which slot of which seat is free.
 
-This is the most requested view, so it is made cheap. What depends only on the rules of the space and the date
-(slots with their times, the parts of the JSON text around the rows) is prepared once per day and revision, and a
-row is looked up by the seat's occupancy bits, since most seats look alike. The whole is made once for each change of a
-booking on that day and each slot that begins. A user with a booking there gets the same with other rows for their seats.
+This is the most requested view, so it is made cheap. What depends only on the rules of the space and the date (slots with their times,
+the parts of the JSON text around the rows) is prepared once per day and revision, and a row is looked up by the seat's occupancy bits,
+since most seats look alike. The full response is built once for each change of a booking on that day and each slot that begins. A user
+with a booking there gets the same with other rows for their seats.
 
-A slot is `past` once it has begun, whoever has it; else `mine` or `taken`; else `closed` while the seat is out of
-service; else `reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
+A slot is `past` once it has begun, booked or not; else `mine` or `taken`; else `closed` while the seat is out of service; else
+`reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
 """
 
 from __future__ import annotations
@@ -102,7 +102,7 @@ class DayPage:
         self._first: _First | None = None
 
     def content(self, kept: KeptAnswers, state: State, space: Space, reader_id: str, now_ms: int) -> Content:
-        """The page as JSON; "" is anybody."""
+        """The page as JSON; "" is an anonymous user."""
         has_some, changed_index = False, 0
         for day, name_of_day in self._days:
             if reader_id and state.bookings.live_on(reader_id, day):
@@ -170,7 +170,7 @@ class DayPage:
         return parts
 
     def _taken(self, state: State, space_id: str, seat_id: str) -> int:
-        """The cells of a seat that anybody has; bit 0 is the beginning of the window."""
+        """The occupied cells of a seat; bit 0 is the beginning of the window."""
         bits = state.seat_cells(space_id, seat_id, self._first_day)
         shift = CELLS_PER_DAY
         for day in range(self._first_day + 1, self._last_day + 1):

@@ -1,9 +1,9 @@
 """Creates, cancels and reads the caller's bookings under the versioned paths.
 
-`reserve`, `give_back` and `page_of_bookings` are shared with the user's names for the same three (`short_routes.py`).
+`reserve`, `give_back` and `page_of_bookings` are shared with the short aliases (`short_routes.py`).
 
-What can be judged from the body alone (an instant that is no cell) is refused here; everything that depends on the state
-is decided by the log, so that a repeated request meets its first answer and not a changed mind.
+Errors visible in the body alone (an instant off the cell grid) are refused here. Everything that depends on the state is decided on
+apply, so that a retry gets the original outcome.
 """
 
 from __future__ import annotations
@@ -165,7 +165,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 
 async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
-    """The user's bookings, newest first, a page at a time; or those of somebody who lets the user book for them."""
+    """The user's bookings, newest first, a page at a time; or those of a user whose deputy they are."""
     identity = context.identity()
     state = await context.read_state()
     user_id = context.user_of(state, identity).id
@@ -176,7 +176,7 @@ async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
 
 
 async def page_of(context: RequestContext, state: State, user_id: str) -> web.Response:
-    """The bookings of a user that the query asks for. Whether one may see them has been judged."""
+    """The bookings of a user that the query asks for. The caller has checked access."""
     services, reader_id = context.services, context.identity().user_id
     name = (user_id, reader_id, context.request.raw_path)
     changed_index = max(state.changes.of(user_id), state.changes.of(SPACES))
@@ -317,7 +317,7 @@ OF_WHOM = Parameter(
     "user_id",
     "Of somebody who lets me book for them, instead of mine.",
     {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
-    lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one is nobody's
+    lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one matches nothing
 )
 PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
 

@@ -1,14 +1,13 @@
 """The bookable slots of a local day, as instants. `availability.py` determines which are free.
 
-The state machine knows no time zones (members may carry different versions of the database and would diverge). So the
-zone is asked here, and the answer travels in the command as a `DayGrid` of UTC cells with the revision of the rules
-it was made from.
+The state machine knows no time zones (members may carry different versions of the database and would diverge). So the zone is resolved
+here, and the result travels in the command as a `DayGrid` of UTC cells with the revision of the rules it was made from.
 
 How a day is made:
-- It opens at the first instant whose wall clock shows the opening time or later, and closes likewise. So windows
-  of successive days never overlap, and a time that the clock skips becomes the instant of the jump.
-- Its slots are equal pieces of elapsed time from the opening; what is left over at the end is no slot. A day of 23 or 25
-  hours has as many slots as fit.
+- It opens at the first instant whose wall clock shows the opening time or later, and closes likewise. So windows of successive days
+  never overlap, and a time that the clock skips becomes the instant of the jump.
+- Its slots are equal pieces of elapsed time from the opening; a remainder at the end is not bookable. A day of 23 or 25 hours has as
+  many slots as fit.
 - A space open around the clock opens at one local midnight and closes at the next, so its days join up.
 
 Dates outside 2000-2100 are refused: zones of that century have offsets in whole cells, and nobody books outside it.

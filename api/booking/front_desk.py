@@ -122,7 +122,7 @@ async def person(context: RequestContext, _: None) -> web.Response:
         raise Refusal("forbidden", "Only staff and administrators may ask this.")
     try:
         found = state.user_by_login_key(canonical_login(context.request.match_info["login"])[1])
-    except Refusal:  # it can be nobody's
+    except Refusal:  # not a valid login
         found = None
     if found is None:
         raise Refusal("user-not-found")

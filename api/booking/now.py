@@ -49,7 +49,7 @@ def now_view(
     initials: bool = False,
     reader_id: str = "",
 ) -> NowView:
-    """All seats of a space, or one of them, as somebody sees them; "" is anybody."""
+    """All seats of a space, or one of them, as a user sees them; "" is an anonymous user."""
     cell, kept = now_ms // CELL_MS, closed_zones(state, reader_id, space.id)
     # What has begun was released before, if it ever is.
     kept = {name: zone for name, zone in kept.items() if not zone.release_minutes}

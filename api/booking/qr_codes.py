@@ -21,7 +21,7 @@ from deskraft.api.serializers import is_retired
 from deskraft.wire.door import QrCodeView
 
 MAX_REMEMBERED_CODES = 1_024
-# Readers take any of the eight. To find the most even one takes 20 ms instead of 4, in which the node answers nobody.
+# Scanners accept any of the eight masks. Choosing the best would block the event loop for 20 ms instead of 4.
 MASK = 3
 
 

@@ -34,7 +34,7 @@ from deskraft.statemachine.state import State
 from deskraft.wire.fields import Instant
 from deskraft.wire.problems import PlacedView
 
-MAX_RESOLUTIONS = 3  # of a request against rules, or a booking, that change meanwhile
+MAX_RESOLUTIONS = 3  # attempts to resolve a request while its rules or booking change
 RESOLVED_AGAIN: tuple[Code, ...] = ("rules-changed", "booking-changed")
 
 LocalDate = Annotated[str, Meta(description="Local date, as 2026-12-01.", examples=["2026-12-01"])]
@@ -113,7 +113,7 @@ def booking_command(
     return BookSeat(uuid7(replica.now_ms()), space.id, seat_id, start_cell, slots, grid)
 
 
-# Nothing is done, and nothing remembered: a waiter has an id. What is remembered under the key is answered before that is looked at.
+# Always rejected (empty waiter id) and never cached. Sent only so that the idempotency lookup, which comes first, runs.
 _IMPOSSIBLE = JoinWaitlist("", BookSeat("", "", "", 0, 0, DayGrid("", 1, ())))
 
 

@@ -226,7 +226,7 @@ def _seat_near(
 
 
 def _distance(state: State, space_id: str, seat_id: str, other_id: str, order: dict[str, int]) -> Distance:
-    """By the plan, when both stand on that of one floor; else by zone, and by their places in the list of seats."""
+    """By the plan, when both are on the same floor; else by zone, and by their places in the list of seats."""
     seat, other = state.spaces.details_of(space_id, seat_id), state.spaces.details_of(space_id, other_id)
     if seat is not None and other is not None and seat.floor == other.floor:
         if seat.x is not None and seat.y is not None and other.x is not None and other.y is not None:
@@ -247,7 +247,7 @@ def _time_in(context: RequestContext, state: State, space: Space, now_ms: int) -
 def free_seats(
     state: State, space: Space, start_cell: int, slots: int, reader_id: str, wanted: Wanted, now_ms: int
 ) -> Iterator[Seat]:
-    """The seats that somebody could have for some slots, in the order of the space; none when that is no time to book. "" is anybody."""
+    """The seats that a user could book for these slots, in the space's order; none if the time is not bookable. "" is an anonymous user."""
     grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
     if (
         start_cell * CELL_MS <= now_ms

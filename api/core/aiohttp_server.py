@@ -73,7 +73,7 @@ class _Protocol(web.RequestHandler):
             connection.setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, MAX_QUEUED_BYTES)
             super().connection_made(transport)
             return
-        out = cast("asyncio.Transport", transport)  # uvloop's transports are no subclasses of it
+        out = cast("asyncio.Transport", transport)  # uvloop's transports do not subclass it
         out.write(_too_many(self._replica.applied_index))
         out.close()
 

@@ -20,7 +20,7 @@ from deskraft.node.config.web import Network, WebConfig
 
 IPV4_NETWORK, IPV6_NETWORK = 24, 56
 IPV4_CLIENT, IPV6_CLIENT = 32, 64
-MAX_HOPS = 32  # that are looked at; who writes more is no proxy
+MAX_HOPS = 32  # hops examined; no real proxy chain is longer
 MAX_ELEMENT_CHARACTERS = 512  # of `Forwarded`, for one hop
 MAX_CACHED_ADDRESSES = 1_024
 

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 MAX_KEPT_BYTES = 12 << 20  # of one node
 TAG_BYTES = 12
-GZIP_LEVEL = 1  # of a day it leaves a twentieth; the best level leaves little less, for ten times the work
+GZIP_LEVEL = 1  # shrinks a day page to a twentieth; the best level gains little, for ten times the work
 
 FOR_EVER = 1 << 62  # in ms since 1970
 

@@ -74,4 +74,4 @@ class Deadline:
         if not self._late:
             self._deadlines.end(self)
         elif self._task.uncancel() <= self._cancelling and kind is asyncio.CancelledError:
-            raise TimeoutError from error  # else somebody else has cancelled the task as well
+            raise TimeoutError from error  # otherwise the task was also cancelled from outside

@@ -20,7 +20,7 @@ DEFAULT_LIMIT = 50
 MAX_LIMIT = 200
 MAX_CURSOR_CHARACTERS = 200
 PAGE_HEADER = "Deskraft-Page"
-MAX_BODY_BYTES = 64 * 1024  # where a call says nothing else
+MAX_BODY_BYTES = 64 * 1024  # the default for an endpoint
 
 Handler = Callable[..., Awaitable[web.Response]]
 """Takes the `RequestContext` and the decoded body (None for an endpoint without one)."""

@@ -1,9 +1,9 @@
 """JSON bodies, decoded strictly.
 
-The good path is one pass of msgspec. Only when that fails is the body looked at again, to say whether it is broken
-JSON (400) or good JSON of the wrong shape (422, with a JSON Pointer for every wrong field). Repeated keys are refused
-too: two readers of such a body could understand different bookings. So are control characters and bidirectional overrides in texts:
-names and reasons are shown to others, on pages, terminals, in mails and calendars (Unicode Technical Report 36, 2.5).
+The fast path is one pass of msgspec. Only when that fails is the body parsed again, to distinguish malformed JSON (400) from valid
+JSON of the wrong shape (422, with a JSON Pointer for every wrong field). Repeated keys are refused too: two parsers could read such a
+body as different bookings. So are control characters and bidirectional overrides in texts: names and reasons are shown to others, on
+pages, terminals, in mails and calendars (Unicode Technical Report 36, 2.5).
 """
 
 from __future__ import annotations

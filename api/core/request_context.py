@@ -1,8 +1,8 @@
-"""One request on its way through the node: what a handler may ask for.
+"""The per-request context that handlers receive.
 
-The order is always the same. The dispatcher has found the endpoint; a handler gets the decoded body, asks for the
-identity or the state, and answers. A linearizable read takes a read index first and judges the session on that
-state, so that a log-out holds everywhere at once; a write is judged inside `apply`.
+The order is always the same. The dispatcher has found the endpoint; a handler gets the decoded body, asks for the identity or the
+state, and answers. A linearizable read takes a read index first and validates the session against that state, so that a log-out takes
+effect everywhere at once; a write's session is validated inside `apply`.
 
 `state` must not be kept across an `await`: an installed snapshot replaces it.
 """
@@ -204,7 +204,7 @@ class RequestContext:
         return found[1]
 
     def identity(self) -> Identity:
-        """Whom the access token speaks for; whether the session lives is not judged here."""
+        """The identity in the access token. Does not check that the session is still valid."""
         if self._identity is None:
             now_ms, text = self.services.replica.now_ms(), self.bearer_token()
             tokens = self.services.access_tokens
@@ -219,7 +219,7 @@ class RequestContext:
         return self._identity
 
     def _identity_by_token(self, text: str) -> Identity:
-        """Whose program asks. Raises `Refusal` for a token that is none of ours."""
+        """The identity behind a program's access token. Raises `Refusal` for an unknown token."""
         secret_hash = hash_of_token(text)
         if secret_hash is None:
             raise Refusal("unauthenticated")
@@ -283,7 +283,7 @@ class RequestContext:
         return replica.state
 
     def user_of(self, state: State, identity: Identity) -> User:
-        """The user of a living session, who may make this call. Raises `Refusal`."""
+        """Return the user, after checking that the session is active and may make this call. Raises `Refusal`."""
         now_ms = self.services.replica.now_ms()
         session = state.session(identity.session_id, now_ms)
         if session is None or session.user_id != identity.user_id or identity.is_replaced(session, now_ms):
@@ -351,7 +351,7 @@ class RequestContext:
                 raise Refusal("step-up-needed")
 
     def _refuse_replaced(self, identity: Identity) -> None:
-        """The log knows of sessions and not of tokens: whether a refresh has ended this one is judged here. Raises `Refusal`."""
+        """Raise `Refusal` if a refresh has superseded this token. Checked here because `apply` sees only the session."""
         replica = self.services.replica
         session = replica.state.accounts.sessions.get(identity.session_id)
         if session is None or session.generation == identity.generation:
@@ -399,7 +399,7 @@ class RequestContext:
             raise Refusal("too-many-keys", detail, headers={"Retry-After": str(seconds)})
 
     def _fingerprint(self, kid_key: bytes, body: Body) -> bytes:
-        """Of what was sent, not of what this program reads from it: another release that knows more fields finds the same."""
+        """Fingerprint the request as sent, not as decoded, so that a release with more fields computes the same value."""
         path = self.request.rel_url.raw_path.encode()
         text = b"\n".join((self.request.method.encode(), path, _encode(body.sent)))
         return hashlib.blake2b(text, key=kid_key, digest_size=16).digest()

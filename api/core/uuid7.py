@@ -1,6 +1,6 @@
 """Identifiers made on the node: UUIDv7 (RFC 9562), so that ids sort roughly by the time they were made.
 
-They are made outside the state machine, which knows neither chance nor a clock.
+They are made outside the state machine, which has neither randomness nor a clock.
 """
 
 from __future__ import annotations

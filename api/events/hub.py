@@ -34,7 +34,7 @@ HEARTBEAT_SECONDS = 15.0
 STALLED_SECONDS = 20.0  # with a full buffer, before a reader is cut off
 STREAM_BUFFER_BYTES = 16 * 1024  # that wait in a connection before it is given more
 BATCH_EVENTS = 32  # written to a stream at once
-RETRY_MS = 1_000  # what a browser waits before it comes back
+RETRY_MS = 1_000  # a browser's reconnection delay
 LOST_SECONDS = 5.0  # without a leader or hopelessly behind, before readers are sent elsewhere
 TICK_SECONDS = 1.0
 STREAMS_A_TURN = 25  # a request needs a dozen turns of the loop, and waits for so many writes in each
@@ -123,7 +123,7 @@ class EventHub:
         return iter(self._open)
 
     def admit(self, user_id: str) -> None:
-        """Raise `Refusal` when there is no room for one more stream of this user; "" is anybody."""
+        """Raise `Refusal` if another stream of this user would exceed a limit; "" is an anonymous user."""
         if self._closed or self._replica.stopping:
             raise Refusal("unavailable", "This node is stopping. Ask another.")
         mine = self._by_user.get(user_id, {})
@@ -139,7 +139,7 @@ class EventHub:
         try:
             self.admit(stream.view.user_id)
         except Refusal:
-            return  # others were faster since the request was looked at; the reader comes back
+            return  # other streams were opened since admission; the reader reconnects
         self._open[stream] = None
         self._by_user.setdefault(stream.view.user_id, {})[stream] = None
         try:
@@ -166,7 +166,7 @@ class EventHub:
     # --- the task -------------------------------------------------------------------------------------------------
 
     async def _run(self) -> None:
-        """Serve for as long as anybody listens; whatever ends it, nobody is left without a writer."""
+        """Run the writer while streams are open; when it ends for any reason, close them all."""
         try:
             await self._serve_all()
         except Exception:
@@ -258,7 +258,7 @@ class EventHub:
         view = stream.others_view
         if stream.view.user_id in batch.users:
             view = stream.view
-            if not stream.alive():  # what has happened to the user may be that the session ended
+            if not stream.alive():  # the event may have ended the user's session
                 stream.end()
                 return False
         name = (place, view)

@@ -1,9 +1,8 @@
 """`GET /api/v1/events`: the feed of the cluster, as a stream of server-sent events or page by page.
 
-A stream goes on where its reader has got to (`Last-Event-ID`, or `last_event_id` for a page that goes on at another node),
-on whichever node it comes back: every node has the same feed. The position is judged on a state that reflects everything
-acknowledged before the request, so a place that this node does not know is one that no node knows, and not one that it has yet
-to learn. Who sees what: `node/delivery/cloudevents.py`; how streams are written: `hub.py`.
+A stream resumes from its reader's position (`Last-Event-ID`, or `last_event_id` for a page that fails over) on any node: all have the
+same feed. The position is checked after a linearizable read, so an unknown position is unknown to every node, and not the result of
+lag. Visibility: `node/delivery/cloudevents.py`; writing streams: `hub.py`.
 """
 
 from __future__ import annotations

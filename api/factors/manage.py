@@ -1,4 +1,4 @@
-"""One's own factors and recovery codes; for administrators, the policy and the reset of somebody's factors."""
+"""A user's own factors and recovery codes; for administrators, the factor policy and resetting a user's factors."""
 
 from __future__ import annotations
 

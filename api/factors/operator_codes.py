@@ -1,4 +1,4 @@
-"""A recovery code for an administrator that is made from the secret file alone. It adds no power: whoever has that file can act as a member."""
+"""An administrator's recovery code, derived from the secret file alone. It adds no privilege: the file's holder can act as a member."""
 
 from __future__ import annotations
 

@@ -156,7 +156,7 @@ async def proof_of(
         or assertion.user_id not in ("", own.user_id)
     ):
         raise Refusal("wrong-factor")
-    if alone and not passkey.user_verified:  # whoever finds a key without a PIN can give it one
+    if alone and not passkey.user_verified:  # the finder of a key without a PIN could set one
         raise Refusal("wrong-factor")
     host, origins = _host(context), _origins(context)
 

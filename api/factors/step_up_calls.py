@@ -1,8 +1,8 @@
-"""The calls for which somebody who has a second factor must have shown it lately."""
+"""The calls that require step-up: a user with a second factor must have presented it recently."""
 
 from __future__ import annotations
 
-# The node judges these. Access tokens pass: making one needed a step-up, and backups run unattended.
+# Checked by the node. Access tokens pass: creating one needed a step-up, and backups run unattended.
 JUDGED_BY_NODE = frozenset({
     "GET /api/v1/cluster/backup",
     "GET /api/v1/admin/export",

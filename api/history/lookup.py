@@ -48,7 +48,7 @@ async def visible_booking(replica: Replica, user: User, booking_id: str) -> Book
 
 
 async def find_series(replica: Replica, series_id: str) -> Series | None:
-    """None when there is no such one."""
+    """The series, from the state or the archive; None if it does not exist."""
     state = replica.state
     series = state.bookings.series.get(series_id)
     if series is None and state.archive.mark.rows:

@@ -43,7 +43,7 @@ class Listing(Generic[T]):
         return self.positions.pinned.get(self.ids[at], at + self.positions.archived(self.user_id))
 
     def _before(self, cursor: str | None) -> tuple[int, int]:
-        """The position below which a page begins, and how many of `ids` stand there. Raises `Refusal`."""
+        """The position below which a page begins, and how many of `ids` are below it. Raises `Refusal`."""
         ids = self.ids
         total = len(ids) + self.positions.archived(self.user_id)
         if cursor is None:

@@ -11,7 +11,7 @@ from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS, MAX_RE
 from deskraft.wire.fields import Instant
 
 MAX_NAME_CHARACTERS = 64  # no identifier in the state is longer
-MAX_SECRET_CHARACTERS = 64  # of what is in a link, with room for how people copy it
+MAX_SECRET_CHARACTERS = 64  # of a link's secret, with slack for copy and paste
 MAX_ADDRESS_CHARACTERS = 300  # the longest host name, brackets and a port
 
 SlotCount = Annotated[int, Meta(ge=1, le=MAX_SLOTS, description="How many slots in a row.")]

@@ -92,7 +92,7 @@ def _page(context: RequestContext, state: State, party: str, reader_id: str) -> 
 
 
 def _number(text: str) -> int:
-    """0, which no record has, for what is no number."""
+    """Parse a record number; 0, which no record has, for invalid input."""
     return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else 0
 
 

@@ -33,7 +33,7 @@ from deskraft.wire.cluster import ClusterStatus
 
 EXIT_FAILED = 1
 EXIT_USAGE = 2
-JOIN_SECONDS = 60.0  # how long a node asks when nobody answers; its supervisor starts it again
+JOIN_SECONDS = 60.0  # how long to retry without a response; the supervisor then restarts the node
 UNLISTED_SECONDS = 5.0  # a node that answers may not have applied our addition yet
 ASK_SECONDS = 2.5
 PAUSE_SECONDS = 0.5

@@ -184,7 +184,7 @@ async def _open_and_serve(
     if member is None:
         log.info("event=stopped node=%s", node_id)
         return EXIT_STOPPED
-    collector.longest_pause_seconds = 0.0  # while the data was read nobody waited for this node
+    collector.longest_pause_seconds = 0.0  # pauses during loading delayed no request
     fail_on_uncaught(loop, member.fail)
     if watchdog is not None:
         member.failed.add_done_callback(lambda _: watchdog.node_ends())
@@ -327,7 +327,7 @@ def _begin_sso_upkeep(services: Services) -> asyncio.Task[None]:
 
 
 def _has_data(data_dir: Path) -> bool:
-    """Whether a member has lived there: then the administrator's password, which counts at birth alone, is not looked at."""
+    """Whether the directory has a journal. If so, the administrator's bootstrap password is not checked."""
     return any(data_dir.glob("journal-*.seg"))
 
 

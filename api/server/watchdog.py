@@ -27,7 +27,7 @@ EXIT_FAILED = 1
 
 
 def _end_process(why: str) -> NoReturn:
-    """Say why and where every thread is, and end."""
+    """Print the reason and all threads' stacks, and exit."""
     print(f"deskraft node: {why}; this process ends now", file=sys.stderr, flush=True)
     faulthandler.dump_traceback()
     os._exit(EXIT_FAILED)
@@ -57,7 +57,7 @@ class Watchdog:
         self._ending = False
 
     def start(self, loop: asyncio.AbstractEventLoop) -> None:
-        """The loop runs, and has no reason to stand still: data are read on a thread."""
+        """Start watching. The loop is running and should never stall, since data is loaded on a thread."""
         self._beat(loop)
         threading.Thread(target=self._watch, name="watchdog", daemon=True).start()
 

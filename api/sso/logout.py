@@ -1,7 +1,7 @@
-"""A provider says that somebody has logged out there: OpenID Connect Back-Channel Logout 1.0 and Front-Channel Logout 1.0.
+"""Provider-initiated log-out: OpenID Connect Back-Channel Logout 1.0 and Front-Channel Logout 1.0.
 
-The front channel is a frame on the provider's page, which gets no cookie of ours: knowing `sid` is its only proof. Neither channel lets a stranger
-write to the log.
+The front channel is a frame on the provider's page, which gets no cookie of ours: knowing `sid` is its only proof. Neither channel
+lets an unauthenticated caller write to the log.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ async def front_channel(context: RequestContext, _: None) -> web.Response:
 
 
 def _check_type(token: str, *, strict: bool) -> None:
-    """Of a verified token. The standard only recommends `logout+jwt`, so an untyped token passes unless `strict`."""
+    """Check the type of a verified token. The standard only recommends `logout+jwt`, so an untyped token passes unless `strict`."""
     kind = str(jwt.get_unverified_header(token).get("typ", "jwt")).lower().removeprefix("application/")
     if kind != "logout+jwt" and (strict or kind != "jwt"):
         raise SsoError("wrong in the token: typ")

@@ -1,7 +1,7 @@
 """Talking to identity providers: discovery, keys, the exchange of a code, and verifying what they sign (OpenID Connect Core 1.0, 3.1.3.7).
 
-Only asymmetric signatures count, by keys from the issuer's own `jwks_uri`; what a token says about where its key is does not. No redirect is
-followed. Times are judged by the cluster's clock.
+Only asymmetric signatures by keys from the issuer's own `jwks_uri` are accepted; key locations in a token are ignored. No redirect is
+followed. Times are checked against the cluster's clock.
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ class _KeySet(Struct):
 
 @dataclass
 class _Known:
-    """Of one issuer. The lock lets one request ask for all that wait."""
+    """Cached data of one issuer. The lock lets one request fetch for all that wait."""
 
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     metadata: Metadata | None = None

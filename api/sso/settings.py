@@ -1,4 +1,4 @@
-"""Administering single sign-on. No access token may: whoever sets a provider decides who is an administrator."""
+"""Administration of single sign-on. Closed to access tokens, because a provider's settings decide who is an administrator."""
 
 from __future__ import annotations
 

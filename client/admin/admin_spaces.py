@@ -187,7 +187,7 @@ class Premises:
         turn: int | None = None,
         key: str | None = None,
     ) -> SpaceChange:
-        """Add a seat; `turn` says how it stands on the plan of its `floor`: clockwise, in degrees.
+        """Add a seat; `turn` is its rotation on the plan of its `floor`: clockwise, in degrees.
 
         Raises Refused: "seat-exists", "too-many-seats".
         """

@@ -3,7 +3,8 @@
     await client.groups.create("founders", "Founders")
     await client.groups.change("founders", add=[await client.people.find("ada")])
 
-Whose a zone is says its space: `Client.premises.revise(…, zone_rules=…)`. For anybody but administrators each raises Refused "forbidden".
+Zones are assigned to groups in their space: `Client.premises.revise(…, zone_rules=…)`. For non-administrators every method raises
+Refused "forbidden".
 """
 
 from __future__ import annotations

@@ -27,6 +27,6 @@ class Keys(BaseClient):
         revoke: bool = False,
         key: str | None = None,
     ) -> None:
-        """Sign access tokens with a new key; nobody is logged out. What is None stays as it is. `revoke`: earlier keys verify no longer."""
+        """Sign access tokens with a new key; nobody is logged out. None leaves a setting unchanged. `revoke`: earlier keys stop verifying."""
         body = {"algorithm": algorithm, "max_age_days": max_age_days, "revoke": revoke}
         await self.send_no_content("POST", f"{_PATH}/rotate", body, key=key)

@@ -1,7 +1,7 @@
 """Sinks of every kind, for administrators: `Client.sinks` of both clients.
 
-A sink is where events are delivered to: the mail server, the broker, each webhook. What one did not take after all attempts is a dead
-letter, named by the id of its event, until somebody replays or drops it.
+A sink is a destination of events: the mail server, the broker, each webhook. An event that fails all attempts is kept as a dead
+letter, under its id, until it is replayed or dropped.
 
     for sink in await client.sinks.all():
         print(sink.id, sink.state, sink.behind, sink.why)
@@ -9,7 +9,7 @@ letter, named by the id of its event, until somebody replays or drops it.
         print(letter.id, letter.why)
     await client.sinks.replay("mail")
 
-Raises Refused with code "forbidden" for anybody else, and "sink-not-found". Webhooks are made and changed by `Client.webhooks`.
+Raises Refused with code "forbidden" for non-administrators, and "sink-not-found". Webhooks are made and changed by `Client.webhooks`.
 """
 
 from __future__ import annotations
@@ -50,11 +50,11 @@ class Sinks:
         return await self._client.send("POST", f"{_path(sink_id)}/pause", None, Sink, key=key)
 
     async def resume(self, sink_id: str, *, key: str | None = None) -> Sink:
-        """Go on where it stopped, also after the receiver had said that it is gone."""
+        """Resume delivery where it stopped, also after a 410 response."""
         return await self._client.send("POST", f"{_path(sink_id)}/resume", None, Sink, key=key)
 
     async def remove(self, sink_id: str) -> None:
-        """Forget it with all that waits for it. The leader opens "mail", "broker" and "push" anew while its cluster.yml names what they need."""
+        """Delete the sink and its backlog. The leader recreates "mail", "broker" and "push" while its cluster.yml configures them."""
         await self._client.send_no_content("DELETE", _path(sink_id), None)
 
     async def letters(self, sink_id: str) -> AsyncIterator[DeadLetter]:

@@ -81,7 +81,7 @@ class Webhooks:
         return await self._client.send("PATCH", _path(webhook_id), {"state": "paused"}, Webhook)
 
     async def resume(self, webhook_id: str) -> Webhook:
-        """Go on where it stopped, also after the receiver had said that it is gone."""
+        """Resume delivery where it stopped, also after a 410 response."""
         return await self._client.send("PATCH", _path(webhook_id), {"state": "active"}, Webhook)
 
     async def rotate(

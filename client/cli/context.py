@@ -240,7 +240,7 @@ def forget_device(login: str) -> None:
 
 
 def typed(prompt: str) -> str:
-    """The code of a second factor: from a prompt, or a line of standard input when that is no terminal."""
+    """The code of a second factor: from a prompt, or a line of standard input when that is not a terminal."""
     if not sys.stdin.isatty():
         if line := sys.stdin.readline().strip():
             return line
@@ -254,7 +254,7 @@ def typed(prompt: str) -> str:
 
 
 def password(confirm: bool) -> str:
-    """From the environment, a prompt, or a line of standard input when that is no terminal."""
+    """From the environment, a prompt, or a line of standard input when that is not a terminal."""
     if given := os.environ.get(PASSWORD_ENV):
         return given
     if sys.stdin.isatty():

@@ -57,7 +57,7 @@ ANY = "any"  # instead of a seat
 DEFAULT_HISTORY_ITEMS = 50
 MAX_HISTORY_ITEMS = 10_000
 PAGE_ITEMS = 100
-SPACES_SECONDS = 2.0  # what the names of spaces may cost a command that has done its work
+SPACES_SECONDS = 2.0  # timeout for fetching space names once a command has done its work
 
 
 async def _spaces(client: Client) -> dict[str, Space]:
@@ -169,7 +169,7 @@ def book(
                 break
             except Refused as refused:
                 if refused.code == "seat-taken" and number < len(places):
-                    continue  # somebody was quicker: the next best
+                    continue  # taken meanwhile: try the next best
                 spaces.update(await _spaces_if_any(client))
                 raise
         if not context.wants_json():
@@ -190,7 +190,7 @@ def book(
 
 
 async def _whom(client: Client, login: str) -> str:
-    """The id of somebody to book for: for staff anybody, for others who lets them do so."""
+    """The id of the user to book for: any user for staff, otherwise one who has made the caller a deputy."""
     try:
         return (await client.person(login)).id
     except Refused as refused:
@@ -221,7 +221,7 @@ def _explain(
     slots: int,
     whom: str,
 ) -> None:
-    """Free places as commands; for a place that somebody has, also the line to wait in."""
+    """Suggest commands to book the free alternatives and, for a taken seat, to join the waitlist."""
     having = [space.id for space in spaces.values() if any(each.id == seat for each in space.seats)]
     space_id = refused.alternatives[0].space_id if refused.alternatives else chosen or "".join(having[:1])
     here = f" --space {space_id}" if space_id else ""

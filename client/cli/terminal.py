@@ -15,7 +15,7 @@ import click
 from rich.console import Console, ConsoleOptions, RenderableType
 from rich.segment import Segment
 
-PIPE_COLUMNS = 200  # nobody looks at the edge of a pipe; a table cut at 80 would lose its ends
+PIPE_COLUMNS = 200  # a pipe has no width; 80 columns would truncate tables
 
 _INVISIBLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
 
@@ -47,7 +47,7 @@ class _Console(Console):
 
 
 def console() -> Console:
-    """Standard output as it is now; made anew for each use, since tests and pipes replace it."""
+    """A console on the current standard output; not cached, since tests and pipes replace the stream."""
     plain = bool(os.environ.get("NO_COLOR"))
     made = _Console(highlight=False, emoji=False, markup=False)
     columns = None if made.is_terminal or "COLUMNS" in os.environ else PIPE_COLUMNS

@@ -1,12 +1,13 @@
 """The rules of access tokens: users create them for programs, set their scopes and revoke them.
 
-**A token is not a log-in.** It cannot be refreshed, does not count as a session, and cannot do what is for the person alone (NOT_BY_TOKEN):
+**A token is not a log-in.** It cannot be refreshed, does not count as a session, and cannot run session-only commands (NOT_BY_TOKEN):
 a leaked token cannot create tokens or change the password or address. Scopes are checked by the node, as they depend on the call.
 
-**At once, everywhere**, as sessions are: whether a token lives is asked of the state. It ends by its time, when it is revoked, and with all that
-logs a user out everywhere: a block, a change or reset of the password, "log out everywhere", the end of the account.
+**Revocation is immediate on all nodes**, as for sessions: tokens are validated against the state. A token ends when it expires, when
+it is revoked, and with all that logs a user out everywhere: a block, a change or reset of the password, "log out everywhere", account
+erasure.
 
-**The audit** names the token by which an act was done (`AuditRecord.token`), and so does the feed (`TokenActed`).
+**The audit** names the token used for an action (`AuditRecord.token`), and so does the feed (`TokenActed`).
 """
 
 from __future__ import annotations
@@ -171,7 +172,7 @@ def revoke_all(tables: Tables, context: ApplyContext, user_id: str) -> None:
 def note_token_use(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: NoteTokenUse
 ) -> Outcome:
-    """Remember that a token was used. It is no event: nothing follows from it."""
+    """Record that a token was used. Emits no event."""
     token = tables.accounts.tokens.get(command.token_id)
     if token is not None and context.now_ms - token.used_at_ms >= TOKEN_USE_NOTED_MS:
         tables.accounts.put_token(structs.replace(token, used_at_ms=context.now_ms))

@@ -1,12 +1,11 @@
 """Limits on confirmation codes by mail, and opt-outs from them.
 
-A code goes to an address that somebody has typed, who need not be its owner. So three limits hold, each for a day and on all nodes: codes
-that one user asks for, codes to one mailbox whoever asks, and codes that one network asks for. And whoever gets a code without having asked
-can say so, by a link in the same mail: then no code goes there for DECLINED_MS.
+The user who enters an address may not own it. So three daily, cluster-wide limits apply to codes: per user, per mailbox and per
+network. The recipient of an unsolicited code can opt out by a link in the mail, which blocks codes for DECLINED_MS.
 
-A mailbox is known by a hash of its address, so that the state does not keep the address of somebody who wants nothing from it. The hash has
-no key, for it has to outlast the cluster's secret: whoever has the state can find out whether an address is in there. Capitals, dots and
-what follows a `+` make no difference to most mail servers, so they make none here.
+A mailbox is identified by a hash, so that the state does not store the addresses of people who opted out. The hash is unkeyed because
+it must outlast the cluster's secret, so a holder of the state can test for an address. Case, dots and a `+` suffix are ignored, as
+most mail servers do.
 
 Counters are never evicted before their day is over, or an attacker could flush them: at MAX_CODE_ROWS counters no more codes are mailed.
 """

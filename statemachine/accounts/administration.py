@@ -1,17 +1,17 @@
 """The rules of account self-service and user administration.
 
-**At once, everywhere.** A token speaks for a session, and whether that session lives is asked of the state; so blocking,
-resetting and changing a password end sessions here, in the log, and hold on every member from that entry on.
+**Immediate revocation.** A token names a session, which is validated against the state. Blocking, and resetting or changing a
+password, end sessions on apply, so they take effect on every member from that entry on.
 
 **Status.** Exceptional state (blocked, one-time password) is in a separate record. Ordinary users have none, and cost nothing.
 
 **Never without an administrator.** The last one who is not blocked can be neither demoted nor blocked, and cannot
 erase the account (`last-administrator`).
 
-**Erasing** leaves no personal data: the record of the user becomes an empty one (its id stays, so that it is never reused), the login is
-free for anybody, sessions and remembered outcomes go, and bookings stay as statistics that belong to `ERASED`. Live ones are cancelled
-first, with events. Work on bookings is bounded for each entry (ERASE_STEP): a user with more is erased as a person at once, and the rest of
-the bookings follow with the next entries, newest first. The audit has ids and no names, and stays as it is.
+**Erasing** leaves no personal data: the record of the user becomes an empty one (its id stays, so that it is never reused), the login
+is free for anybody, sessions and cached outcomes are deleted, and bookings stay as statistics that belong to `ERASED`. Live ones are
+cancelled first, with events. Work on bookings is bounded for each entry (ERASE_STEP): a user with more is erased as a person at once,
+and the rest of the bookings follow with the next entries, newest first. The audit has ids and no names, and stays as it is.
 """
 
 from __future__ import annotations
@@ -161,7 +161,7 @@ def set_blocked(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     if command.blocked:
         _put_staff(tables, context, actor_id, user.id, ())
         end_all_sessions(tables, context, user.id, "blocked")
-        tables.idempotency.forget([user.id])  # nobody asks again under these keys, and they may be very many
+        tables.idempotency.forget([user.id])  # these keys are never retried, and may be very many
         _stand(tables, context, user.id, blocked_at_ms=blocked_at_ms)
         position = context.record(UserBlocked(user.id, actor_id, context.now_ms))
     else:
@@ -320,7 +320,7 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
 
 
 def erase_bookings(tables: Tables, context: ApplyContext) -> None:
-    """Go on with the bookings of those who have erased their accounts: cancel what is live, make anonymous what is over."""
+    """Process the next bookings of erased accounts: cancel live ones, anonymise past ones."""
     left = ERASE_STEP
     while left and tables.accounts.erasing:
         user_id = next(iter(tables.accounts.erasing))
@@ -403,7 +403,7 @@ def is_last_administrator(tables: Tables, user: User) -> bool:
 
 
 def _drop_own_links(tables: Tables, user_id: str) -> None:
-    """Whoever knew the old password may have linked an identity of their own."""
+    """An attacker who knew the old password may have linked an identity of their own."""
     for identity in tables.sso.identities_of(user_id):
         if identity.by_user:
             tables.sso.drop_identity(identity)
@@ -414,7 +414,7 @@ def end_all_sessions(
 ) -> int:
     """End the sessions and access tokens of a user; the position of the last end, or of the next change when there was none to end."""
     position = len(context.events)
-    tables.accounts.drop_reset(user_id)  # a link that was mailed before is nobody's way in
+    tables.accounts.drop_reset(user_id)  # invalidate any reset link already mailed
     access_tokens.revoke_all(tables, context, user_id)
     for session_id in list(tables.accounts.sessions_by_user.get(user_id, ())):
         if session_id != but:

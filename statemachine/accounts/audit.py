@@ -1,8 +1,7 @@
 """The audit log, in the replicated state: one record per command by an administrator, or by staff on someone's behalf.
 
-**Why in the state.** A line in one node's log is on one disk, and a node that is lost takes it along. A record in
-the state is written by the very command that it describes: there is no action without a record and no record
-without an action, on every member and in every snapshot.
+**Why in the state.** A line in one node's log is on one disk, and is lost with it. A record in the state is written by the very
+command that it describes: there is no action without a record and no record without an action, on every member and in every snapshot.
 
 **Order.** Records are in log order, by the `index.position` of their change. Each also has a `number`, counted from 1 since bootstrap and
 never reused: it is the paging cursor, and gaps show what was evicted.
@@ -56,6 +55,6 @@ def record(
 def record_for_another(
     state: Tables, context: ApplyContext, position: int, actor: str, what: str, booking: Booking
 ) -> None:
-    """Note what somebody did about a booking, unless it is their own."""
+    """Audit an action on a booking, unless the actor owns it."""
     if booking.user_id != actor:
         record(state, context.index, position, actor, what, booking.user_id, booking.id)

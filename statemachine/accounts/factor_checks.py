@@ -1,10 +1,11 @@
-"""When a second factor is needed, and whether a proof counts. A node does the cryptography; replays and guesses are judged here, in log order.
+"""When a second factor is needed, and whether a proof is accepted. A node does the cryptography; replays and guesses are checked here, in
+log order.
 
 **Every session of a user with a factor has shown one.** Each rule that opens a session calls `admit`, and the first factor ends all other sessions
 and tokens. So refresh, cookies and hand-over have nothing to check.
 
-**Right and wrong codes take the same way** through the log, and while the user has to wait both get the same answer. So guesses that arrive together,
-on any nodes, are no faster. Passkeys and recovery codes cannot be guessed and never wait: a guesser locks nobody out.
+**Right and wrong codes take the same path** through the log, and while the user has to wait both get the same answer. So guesses that
+arrive together, on any nodes, are no faster. Passkeys and recovery codes cannot be guessed and never wait: a guesser locks nobody out.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ def must_step_up(tables: Tables, user_id: str, session_id: str, now_ms: int) -> 
 
 
 def next_code_ms(own: UserFactors) -> int:
-    """From when on a code of an authenticator app is looked at."""
+    """The earliest time at which the next TOTP code is checked."""
     if own.failures < FREE_WRONG_CODES:
         return 0
     return own.failed_at_ms + min(

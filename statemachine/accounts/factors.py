@@ -150,7 +150,7 @@ def step_up(tables: Tables, context: ApplyContext, envelope: Envelope, command: 
 
 
 def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: PasskeyLogIn) -> Outcome:
-    """A passkey stands for the password too, so it is no way round single sign-on: it works only where a password would."""
+    """A passkey replaces the password too, so it works only where a password would and cannot bypass single sign-on."""
     proof, user = command.proof, tables.accounts.users.get(command.user_id)
     if not users.is_id(command.session_id) or not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
         return context.refuse("malformed")
@@ -187,7 +187,7 @@ def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: Re
 
 
 def require(tables: Tables, context: ApplyContext, envelope: Envelope, command: RequireFactors) -> Outcome:
-    """Set the policy. Whoever switches it on has a factor that works, so somebody can switch it off again."""
+    """Set the policy. The administrator who enables it must have a working factor, to prevent a lock-out."""
     if not is_administrator(tables, envelope.scope):
         return context.refuse("forbidden")
     policy = [] if command.required_of == "nobody" else [command.required_of]

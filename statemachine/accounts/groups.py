@@ -1,9 +1,8 @@
 """The rules of groups: administrators create them and manage their members.
 
-What a member may do is asked where it counts: who may book in a zone, in `booking/policies.py`. Whose member somebody is stands with
-whatever else is special about them (`AccountStatus.groups`), so it ends with the account.
+Zone access is enforced in `booking/policies.py`. A user's memberships are stored in `AccountStatus.groups`, so they end with the account.
 
-A group that the rules of a space name cannot be removed: what was kept for its members would be everybody's, or nobody's.
+A group that a space's rules refer to cannot be removed: its reserved seats would open to everybody, or to nobody.
 """
 
 from __future__ import annotations
@@ -93,7 +92,7 @@ def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         administration.put_groups(tables, context, user_id, tuple(sorted(groups)))
         _emit(tables, context, actor_id, user_id)
     for user_id in (*gone, *fresh):
-        # what was kept from them, or beyond their limits, may be theirs now
+        # the user's zones or limits may now allow a waitlisted seat
         serve_again(tables, context, user_id)
     return Outcome("ok", context.index, first)
 

@@ -3,19 +3,18 @@
 **Keys.** A failure counts under keys of three classes, identified by the first letter. The rest of a key is a keyed hash made
 by the node, so that the state reveals neither logins nor addresses; whether a login exists makes no difference.
 
-- `d…`: one login from one device that has logged in as it before (OWASP's *device cookies*, "Slow Down Online Guessing
-  Attacks with Device Cookies"). Such a device answers for its own failures only, so attackers cannot lock it out.
+- `d…`: one login from one device that has logged in as it before (OWASP's *device cookies*, "Slow Down Online Guessing Attacks with
+  Device Cookies"). Such a device is throttled by its own failures only, so attackers cannot lock it out.
 - `n…`: one login from one coarse network address, for devices that are not known.
-- `l…`: one login from anywhere, for devices that are not known: what a guesser gains by having many addresses.
-- `a…`: any login from one address, for devices that are not known: what a guesser gains by having many logins ("password
-  spraying"). Its count is not forgotten by a log-in that succeeds, or a guesser would need nothing but an account.
+- `l…`: one login from anywhere, for devices that are not known: limits distributed guessing.
+- `a…`: any login from one address, for devices that are not known: limits password spraying. Its count is not reset by a successful
+  log-in, or a guesser would need nothing but an account.
 
-**Delay.** The first failures are free; from then on each doubles the time until the next attempt, up to a cap that is
-short: an attacker can slow down a user who logs in from a new device, and not lock them out for long. What the caps leave a
-guesser is in `docs/operating/operations.md`. All time is log time.
+**Delay.** The first failures are free; from then on each doubles the time until the next attempt, up to a cap that is short: an
+attacker can slow down a user who logs in from a new device, and not lock them out for long. The resulting guessing rates are in
+`docs/operating/operations.md`. All time is log time.
 
-**Bounded.** MAX_FAILURE_ROWS keys are kept; when another comes, the one that has been quiet for longest is forgotten.
-A key is forgotten by itself FORGET_MS after its last failure.
+**Bounded.** MAX_FAILURE_ROWS keys are kept; a new one evicts the least recently used. A key expires FORGET_MS after its last failure.
 """
 
 from __future__ import annotations

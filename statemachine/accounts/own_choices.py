@@ -3,7 +3,7 @@
 **Deputies** may book for the user who named them, and move, cancel and check in that person's bookings, within that person's limits and zones
 (`booking/policies.py`). Only the person can name them, and revoke it at any time. Whatever a deputy does is in the history of the booking.
 
-**Who is in.** Nobody but staff sees where somebody sits, until they show it to their groups or to everybody with an account. A space can forbid it
+**Visibility.** Only staff sees where a user sits, unless the user shares it with their groups or with all users. A space can forbid it
 (`SpaceRules.anonymous`).
 
 **Colleagues.** A user who can see where another sits can follow their bookings (`delivery/bursts.py`). Users see their followers.
@@ -55,13 +55,13 @@ def set_favourites(
 
 
 def set_deputies(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetDeputies) -> Outcome:
-    """Say who may book for one from now on, and nobody else."""
+    """Replace the list of users who may book for the caller."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     named = command.user_ids
     if len(named) > MAX_DEPUTIES or len(set(named)) < len(named) or user_id in named:
         return context.refuse("malformed")
     users = [tables.accounts.users.get(each) for each in named]
-    if not all(user is not None and user.login_key for user in users):  # nobody, or erased
+    if not all(user is not None and user.login_key for user in users):  # unknown or erased
         return context.refuse("user-not-found")
     before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
     position = len(context.events)
@@ -72,7 +72,7 @@ def set_deputies(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 
 def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: ShowTo) -> Outcome:
-    """Say who sees where one sits."""
+    """Set who sees where the caller sits."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
     position = len(context.events)
@@ -101,7 +101,7 @@ def follow(tables: Tables, context: ApplyContext, envelope: Envelope, command: F
 
 
 def is_shown(tables: Tables, user_id: str, reader_id: str) -> bool:
-    """Whether somebody lets another user see where they sit."""
+    """Whether a user's seats are visible to the reader."""
     chosen = tables.accounts.choices.get(user_id)
     if chosen is None or chosen.shown_to != "groups":
         return chosen is not None and chosen.shown_to == "everybody"

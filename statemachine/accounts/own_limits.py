@@ -1,6 +1,6 @@
 """Per-user overrides of a space's limits, and periods in which a user is barred from having a seat.
 
-An administrator sets all of them at once. What they mean is judged where it counts: `booking/policies.py`. They end with the account.
+An administrator sets all of them at once. They are enforced in `booking/policies.py`. They end with the account.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def set_limits(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLimits) -> Outcome:
-    """Replace all limits that somebody has of their own. What is so already stays so, and leaves no record."""
+    """Replace all of a user's own limits. An unchanged value is a no-op and leaves no record."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")

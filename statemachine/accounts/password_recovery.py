@@ -28,7 +28,7 @@ SECRET_HASH_BYTES = 32
 
 
 def ask_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskReset) -> Outcome:
-    """Mail a link, if there is somebody who can be mailed one. Nobody learns whether there is."""
+    """Mail a reset link if the user exists and can receive one. The outcome does not reveal which."""
     accounts, user_id = tables.accounts, command.user_id
     if (
         not is_id(command.reset_id)

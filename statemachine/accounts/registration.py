@@ -96,7 +96,7 @@ def register_user(
 
 
 def why_not(tables: Tables, secret_hash: bytes) -> Code | None:
-    """Why nobody can register with this invitation (empty: without one); None when somebody can."""
+    """Why registration with this invitation (empty: without one) is refused; None if it is allowed."""
     rule = tables.registration.rule
     if rule.registration == "closed" or tables.sso.break_glass:
         return "registration-closed"
@@ -124,7 +124,7 @@ def network_wait_ms(tables: Tables, network: str, now_ms: int) -> int:
 
 
 def is_good(tables: Tables, invitation: Invitation) -> bool:
-    """Whether who made an invitation, or the setting that it rests on, still stands by it."""
+    """Whether an invitation is still backed by an active administrator or, if self-requested, by the registration rule."""
     if not invitation.by_user_id:
         return is_welcome(tables.registration.rule, invitation.address)
     return administration.is_active_administrator(tables, invitation.by_user_id)
@@ -144,7 +144,7 @@ def is_welcome(rule: RegistrationRule, address: str) -> bool:
 def set_registration(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetRegistration
 ) -> Outcome:
-    """Say who may make an account. What is so already stays so, and leaves no record."""
+    """Set who may register. An unchanged rule is a no-op and leaves no record."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")
@@ -176,7 +176,7 @@ def set_registration(
 
 
 def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: Invite) -> Outcome:
-    """An administrator invites somebody."""
+    """Create an invitation. Administrators only."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")

@@ -267,7 +267,7 @@ def _make_account(tables: Tables, context: ApplyContext, user_id: str, claims: C
 
 
 def _is_protected(tables: Tables, user: User) -> bool:
-    """Whom no provider demotes or deactivates: somebody has to be able to mend its settings."""
+    """Whether providers may not demote or deactivate this user, who is needed to repair their settings."""
     return (
         user.role == "admin" and user.id in tables.sso.break_glass
     ) or administration.is_last_administrator(tables, user)
@@ -301,7 +301,7 @@ def _follow_role(
 def _follow_groups(
     tables: Tables, context: ApplyContext, user_id: str, provider: Provider, claims: Claims
 ) -> None:
-    """Of the groups that the settings name, as far as there is room in them. Other groups stay."""
+    """Sync the user's membership of the mapped groups, within their size limits. Other groups are unchanged."""
     accounts, mapped = tables.accounts, dict(provider.groups)
     before = accounts.groups_of(user_id)
     kept = [each for each in before if each not in mapped or mapped[each] in claims.groups]

@@ -84,7 +84,7 @@ def remove_provider(
 def reseal_secret(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: ResealSecret
 ) -> Outcome:
-    """It is no event: the secret is the same."""
+    """Store a re-encrypted client secret. Emits no event: the secret is the same."""
     provider = tables.sso.providers.get(command.provider_id)
     if provider is not None and provider.secret == command.before:
         tables.sso.put_provider(replace(provider, secret=command.after))

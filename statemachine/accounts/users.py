@@ -178,7 +178,7 @@ def rotate_session(
         command.generation == before.generation - 1
         and context.now_ms - before.rotated_at_ms <= REFRESH_GRACE_MS
     ):
-        # Two requests of one client were under way together, or the answer to the first was lost: both get the same tokens.
+        # Concurrent requests of one client, or a retry after a lost response: both get the same tokens.
         return Outcome("ok", context.index, len(context.events), before)
     if command.generation < before.generation:
         position = end_session(tables, context, before, "refresh-reused")
@@ -203,7 +203,7 @@ def rotate_session(
 def close_session(
     tables: Tables, context: ApplyContext, envelope: Envelope, _command: CloseSession
 ) -> Outcome:
-    """Log out. `State` has made sure that the session lives."""
+    """Log out. `State` has validated the session."""
     session = tables.accounts.sessions[envelope.session_id]
     position = end_session(tables, context, session, "logged-out")
     return Outcome("ok", context.index, position, session)

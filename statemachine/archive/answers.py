@@ -11,7 +11,7 @@ from deskraft.statemachine.records import CELL_MS, LIVE, Booking
 
 
 def answer_to(command: Command, booking: Booking, now_ms: int, *, is_staff: bool) -> Code:
-    """For somebody who may see the booking."""
+    """The outcome code of a command on an archived booking, for a user who may see it."""
     if isinstance(command, AnswerRequest):
         if not is_staff:
             return "forbidden"

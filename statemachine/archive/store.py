@@ -17,7 +17,7 @@ USAGE_KEPT_CELLS = 40 * CELLS_PER_DAY  # the month in which a booking that is st
 
 
 class ArchiveMark(Record, frozen=True):
-    """Where the archive and the sweep stand."""
+    """The progress of the archive and of the sweep."""
 
     rows: int = 0
     bookings: int = 0  # of the rows; the others are series
@@ -52,7 +52,7 @@ class ArchivedUsage(Record, frozen=True):
 class Positions:
     """Keeps each item's position in its user's list, of bookings or of series, while other items leave for the archive.
 
-    An item that is newer than all archived ones stands at its place in memory plus their count. Only the others need an entry in `pinned`.
+    An item that is newer than all archived ones has its index in memory plus their count. Only the others need an entry in `pinned`.
     """
 
     def __init__(self) -> None:

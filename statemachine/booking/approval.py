@@ -1,12 +1,12 @@
 """Bookings that staff has to approve.
 
-An administrator says where: in a space, for a group or a person there, or in a zone (`policies.answer_due_ms`). Whoever books there makes a
-**request**: a live booking of status `requested`. It holds its place as any other, so nobody can be given it meanwhile, counts against limits,
-and the waitlist stands behind it. What staff books, or moves there, is approved by that.
+An administrator requires approval for a space, for a group or user there, or for a zone (`policies.answer_due_ms`). Booking then
+creates a **request**: a live booking of status `requested`. Like any booking it holds its seat, counts against limits, and can be
+waited for. Bookings that staff makes or moves are approved implicitly.
 
-**An answer.** The staff of the space approves or declines it, once: a later, contrary answer is refused. Without an answer it lapses by log
-time (`timers.py`), at its start at the latest, and is `declined` by nobody. What is declined is offered to the waitlist in the same entry;
-the resulting booking is a request again.
+**Decision.** The staff of the space approves or declines it, once: a later, contrary answer is refused. Without an answer it lapses by
+log time (`timers.py`), at its start at the latest, and is `declined` without an actor. A declined seat is offered to the waitlist in
+the same entry; the resulting booking is a request again.
 
 No check-in is expected and no reminder sent before approval. A user who requested the seat while at it is checked in on approval.
 """

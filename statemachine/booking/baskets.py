@@ -37,7 +37,7 @@ RESOLVE_AGAIN: tuple[Code, ...] = (
 def book_together(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: BookTogether
 ) -> Outcome:
-    """Take all places for the session's user. `State` has made sure that the session lives."""
+    """Book all places for the session's user. `State` has validated the session."""
     items = command.items
     if not 0 < len(items) <= MAX_BASKET_ITEMS or len({item.booking_id for item in items}) != len(items):
         return context.refuse("malformed")

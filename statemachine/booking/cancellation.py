@@ -25,7 +25,7 @@ def cancel_booking(
     envelope: Envelope,
     command: CancelBooking,
 ) -> Outcome:
-    """Give a booking back. `State` has made sure that the session lives."""
+    """Cancel a booking. `State` has validated the session."""
     if len(command.reason) > MAX_REASON_CHARS:
         return context.refuse("malformed")
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -83,7 +83,7 @@ def cancel_and_free(
 
 
 def release(tables: Tables, context: ApplyContext, before: Booking) -> None:
-    """Take a live booking from somebody who did not come, and free its cells."""
+    """Release a no-show's live booking and free its cells."""
     booking = _end(tables, context, before, "released", "", "")
     context.record(BookingReleased(booking, context.now_ms))
     offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
@@ -93,7 +93,7 @@ def release(tables: Tables, context: ApplyContext, before: Booking) -> None:
 def decline(
     tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
 ) -> tuple[Booking, int]:
-    """Say no to a request, and free its cells; without `by_user_id` time did it. The booking, and the position of that change."""
+    """Decline a request and free its cells; an empty `by_user_id` means that it expired. Returns the booking and the event's position."""
     booking = _end(tables, context, before, "declined", by_user_id, reason)
     position = context.record(BookingDeclined(booking, by_user_id, context.now_ms, reason))
     offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)

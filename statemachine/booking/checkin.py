@@ -2,10 +2,9 @@
 
 Users can check in from EARLY_MS before the start, in every space, and its staff sees it.
 
-Nobody has to until an administrator sets a grace. A booking that is made (or moved) while a grace is set is then *expected*: somebody
-has to check in until the grace is over, or it is released, by time in the log (`timers.py`), and its seat is
-offered to the waitlist in the same entry. Bookings that were made before the grace was set keep the rules they were made under;
-when it is set to nothing, nobody is released any more.
+Check-in is optional until an administrator sets a grace period. A booking made (or moved) while one is set is *expected*: without a
+check-in by the end of the grace period it is released by log time (`timers.py`), and its seat is offered to the waitlist in the same
+entry. Earlier bookings keep the rules they were made under; clearing the grace period stops all releases.
 """
 
 from __future__ import annotations
@@ -41,7 +40,7 @@ def set_check_in(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 
 def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command: CheckIn) -> Outcome:
-    """Say that one is there. Doing it twice changes nothing."""
+    """Check in to a booking. Idempotent."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     booking = booking_for(tables, user_id, command.booking_id)
     if booking is None:

@@ -30,7 +30,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def book_for(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookFor) -> Outcome:
-    """Take a seat for somebody, and write on the booking. `State` has made sure that the session lives."""
+    """Book a seat for a user or guest, with the booking's details. `State` has validated the session."""
     want, guest, note = command.want, command.guest, command.note
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     for_user_id = GUEST if guest else "" if command.user_id == actor_id else command.user_id
@@ -70,7 +70,7 @@ def book_for(tables: Tables, context: ApplyContext, envelope: Envelope, command:
 
 
 def write_note(tables: Tables, context: ApplyContext, envelope: Envelope, command: WriteNote) -> Outcome:
-    """Change what stands on a booking, as its user or as staff; the subject as its user alone. The same again changes nothing."""
+    """Set a booking's note (owner or staff) or subject (owner only). Idempotent."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     booking = booking_for(tables, user_id, command.booking_id)
     if booking is None:

@@ -1,9 +1,8 @@
 """The history of a booking: every place and state that it has had.
 
-A booking's record says how it is; what it was is kept as steps, which are only ever added. A booking that its own user has made, and at
-most given back without a word, has none: its record says all there is to say, but for the revision under
-which it was made. Any other change brings two at first, the one it replaces and its own. Nothing is decided by the steps but whether
-somebody has checked in: they are there to be read.
+A booking's record holds its current state; its history is an append-only list of steps. A booking that its own user made, and at most
+cancelled without a reason, has no steps: the record holds everything except its original revision. Any other first change adds two
+steps, the replaced state and the new one. Rules read the steps only to see whether the user has checked in.
 """
 
 from __future__ import annotations
@@ -53,7 +52,7 @@ def steps_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
 
 
 def is_checked_in(tables: Tables, booking: Booking) -> bool:
-    """Whether somebody has said that the booking's user is there, at the time that it has now."""
+    """Whether the booking has a check-in for its current time."""
     for step in reversed(tables.bookings.steps_of(booking)):
         if step.start_cell != booking.start_cell:
             return False

@@ -1,15 +1,15 @@
 """Moves a booking atomically to another seat or time.
 
-The booking keeps its id, its user and its history. Nobody can come between giving the old place up and getting the new one,
-because both happen in one command; when the new place is not to be had, the old one was never lost. Going back is moving back.
+The booking keeps its id, its user and its history. One command releases the old place and claims the new one; if the new one is
+unavailable, the old one is kept. To undo a move, move back.
 
-**What has begun** stays where it is, but for staff, who may give somebody another seat for the same time: their own may be broken.
+**A booking that has begun** cannot move, except that staff may assign another seat for the same time, such as when one is broken.
 
 **Approval** (`approval.py`) is checked as for a new booking. An approved booking may move to another seat of its zone at the same time; any
 other move to a place that needs approval makes it a request again. A move by staff counts as approval.
 
-**What stays was accepted before.** Slots, hours and policies may have changed since the booking was made. Another seat at the same time
-is therefore judged by the seat alone, and a policy only by what the move adds (`policies.py`).
+**Unchanged parts are not revalidated.** Slots, hours and policies may have changed since the booking was made. Another seat at the
+same time is therefore checked for the seat alone, and policies apply only to what the move adds (`policies.py`).
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, command: MoveBooking) -> Outcome:
-    """Give a booking another place. `State` has made sure that the session lives."""
+    """Move a booking. `State` has validated the session."""
     want = command.want
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, user_id, want.booking_id)
     if before is None:
         return context.refuse(why_not_found(tables, want.booking_id))
     if before.user_id != user_id and not policies.may_act_for(tables, user_id, before.user_id, want.space_id):
-        return context.refuse("forbidden")  # into a space where they are nobody
+        return context.refuse("forbidden")  # no rights in the target space
     stays = (before.space_id, before.start_cell, before.end_cell) == (
         want.space_id,
         want.start_cell,

@@ -1,7 +1,7 @@
 """The placement rules that all ways of booking share.
 
-Whether a request fits the opening hours is judged against the grid that came with it, whose revision proves
-that it was made from the present rules. Whether the seat is free is judged by occupancy alone.
+Whether a request fits the opening hours is checked against the grid that came with it, whose revision proves that it was made from the
+present rules. Whether the seat is free is decided by occupancy alone.
 """
 
 from __future__ import annotations
@@ -37,9 +37,7 @@ def book_seat(
     *,
     begun: bool = False,
 ) -> Outcome:
-    """Take a seat for the session's user, or for somebody else; `begun`: it may have begun. `State` has made sure that the session
-    lives.
-    """
+    """Book a seat for the session's user or another; `begun` allows a slot that has begun. `State` has validated the session."""
     fault = validate_placement(tables, context, command, begun=begun)
     if fault is not None:
         return context.refuse(fault)
@@ -208,7 +206,7 @@ def end_waits(tables: Tables, context: ApplyContext, user_id: str, got: BookSeat
 
 
 def would_take(tables: Tables, waiter: WaitlistEntry, seat_id: str) -> bool:
-    """Whether a seat of the space is one that somebody waits for."""
+    """Whether a seat of the space matches a waitlist entry."""
     if waiter.want.seat_id or not (waiter.attributes or waiter.conditions):
         return waiter.want.seat_id in ("", seat_id)
     details = tables.spaces.details_of(waiter.want.space_id, seat_id)

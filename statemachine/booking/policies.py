@@ -1,23 +1,23 @@
 """Booking policies of a space: zones, horizon, duration, counts, daily, weekly and monthly quotas, gaps, and the cancellation cutoff.
 
-Every limit is off until an administrator sets it, and administrators themselves are above all of them: they may break
-policy, and nobody may overlap. A change of policy never touches bookings that were accepted before it.
+Every limit is off until an administrator sets it, and administrators are exempt from all of them, though never from the overlap check.
+A change of policy never touches bookings that were accepted before it.
 
-Staff and deputies (`accounts/own_choices.py`) book within the limits of whom they book for. Until when a booking may be given back does not
-bind staff, for that protects the space which it stands for.
+Staff and deputies (`accounts/own_choices.py`) book within the limits of the user they book for. Staff is exempt from the cancellation
+cutoff, which protects the space that they represent.
 
 On a move, limits apply only to what the move adds. A user who is already over a limit may change places but not take more.
 
-**Zones** may be for groups (`ZoneRules`): their members book there as anywhere, everybody else only what the members have left shortly before it
-begins. Staff of the space may at any time. A seat is in the zone where it stands now, and somebody in the groups that they are in now.
+**Zones** can be restricted to groups (`ZoneRules`): members book there as usual, others only the seats still free shortly before the
+start. Staff of the space can book at any time. Checks use the seat's current zone and the user's current groups.
 
-**For whom.** The members of a group may have other limits in a space than everybody (`GroupPolicy`), and one person other ones than both
-(`OwnLimits`): the closest one counts, whole. One person can also be barred from having a seat for a time, wherever.
+**Precedence.** A user's limits (`OwnLimits`) override their group's (`GroupPolicy`), which override the space's; sets are not merged.
+A user can also be barred from all spaces for a period.
 
-Limits count within their space, but for `one_seat_everywhere`: whoever sits in such a space sits in no other one meanwhile, in whichever they
-booked first. "That day" is the local day on which the booking begins, which is one window of the grid that came with the request; the grid also
-says which week and month that is. A cancelled booking does not count, even when it had begun; what waits to be approved (`approval.py`) counts.
-Horizons and cutoffs are elapsed time in log time.
+Limits apply per space, except `one_seat_everywhere`: a booking in such a space excludes simultaneous ones in any other, whichever was
+made first. "That day" is the local day on which the booking begins, which is one window of the grid that came with the request; the
+grid also says which week and month that is. A cancelled booking does not count, even when it had begun; a pending request
+(`approval.py`) counts. Horizons and cutoffs are elapsed time in log time.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ def is_administrator(tables: Tables, user_id: str) -> bool:
 
 
 def is_staff(tables: Tables, user_id: str, space_id: str) -> bool:
-    """Whether somebody tends the front desk of a space; administrators tend all of them."""
+    """Whether a user is staff of a space; administrators are staff everywhere."""
     if is_administrator(tables, user_id):
         return True
     standing = tables.accounts.standings.get(user_id)
@@ -74,18 +74,18 @@ def is_staff(tables: Tables, user_id: str, space_id: str) -> bool:
 
 
 def tends_some_desk(tables: Tables, user_id: str) -> bool:
-    """Whether somebody is staff anywhere."""
+    """Whether a user is staff of any space."""
     standing = tables.accounts.standings.get(user_id)
     return is_administrator(tables, user_id) or (standing is not None and bool(standing.staff_of))
 
 
 def may_act_for(tables: Tables, actor_id: str, owner_id: str, space_id: str) -> bool:
-    """Whether somebody may book, move and give back for another person in a space: its staff, and whom that person has named."""
+    """Whether the actor may book, move and cancel for another user in a space: its staff and that user's deputies may."""
     return owner_id in tables.accounts.represents.get(actor_id, ()) or is_staff(tables, actor_id, space_id)
 
 
 def whose_zones(tables: Tables, actor_id: str, owner_id: str, space_id: str) -> str:
-    """Whose groups say in which zones a booking may be: those of whom it is for, but staff gives seats to whom it likes."""
+    """The user whose groups decide zone access: the booking's owner, except that staff may seat anybody anywhere."""
     return actor_id if actor_id == owner_id or is_staff(tables, actor_id, space_id) else owner_id
 
 
@@ -94,7 +94,7 @@ Places = Sequence[tuple[int, int]]  # half-open, of cells
 
 
 def closed_zones(tables: Tables, user_id: str, space_id: str) -> dict[str, ZoneRules]:
-    """The zones of a space that are for groups which a user is not in, by name. "" is anybody."""
+    """The zones of a space that are for groups which a user is not in, by name. "" is an anonymous user."""
     rules = tables.spaces.rules.get(space_id)
     if rules is None or not rules.zones or (user_id and is_staff(tables, user_id, space_id)):
         return {}
@@ -114,7 +114,7 @@ def release_ms(zone: ZoneRules, start_cell: int) -> int:
 def reserving(
     tables: Tables, closed: Mapping[str, ZoneRules], space_id: str, seat_id: str, start_cell: int
 ) -> ZoneRules | None:
-    """Of the zones that are closed to somebody, the one that keeps a place from them at this moment, or None."""
+    """The zone, among those closed to a user, that currently bars them from this place, or None."""
     details = tables.spaces.details_of(space_id, seat_id) if closed else None
     zone = None if details is None else closed.get(details.zone)
     return None if zone is None or 0 < release_ms(zone, start_cell) <= tables.now_ms else zone
@@ -131,10 +131,10 @@ def check_booking_policy(
 ) -> Breach | None:
     """The policy the actor would break by a place that fits its grid, or None. `for_user_id`: whose booking it will be, when not the actor's.
 
-    The limit says when time alone ends the breach, or from which start on a place would keep to it.
+    The returned limit gives the time when the breach expires, or the earliest start that would comply.
 
-    `leaving` is a booking that is given up for it and does not count; the place is then for that booking's user, and where it is
-    no more than that booking had, it was accepted before. `beside` are places that the same command takes as well.
+    `leaving` is the booking being replaced, which does not count; the place is then for that booking's user, and what that booking
+    already covered is not rechecked. `beside` are the other places that the same command books.
     """
     user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     policy = policy_for(tables, user_id, want.space_id)
@@ -286,7 +286,7 @@ def answer_due_ms(
     """The approval deadline of a place that the actor books for a user; 0: no approval is needed. Approval is possible until the booking
     starts, or until it ends if the user is already at the seat.
 
-    `leaving` is a booking that is given up for it: where that was confirmed for this time in this zone, the place was approved before.
+    `leaving` is the booking being replaced: where that was confirmed for this time in this zone, the place was approved before.
     """
     space_id = want.space_id
     rules = tables.spaces.rules.get(space_id)
@@ -321,8 +321,8 @@ def check_cancel_policy(
 ) -> Breach | None:
     """The policy the actor would break by cancelling a booking or moving it away, or None.
 
-    `instead` is the place that it is moved to: when that has all of the booking's time, none is given back. What nobody has approved can be
-    given back at any time.
+    `instead` is the target of a move: if it covers all of the booking's time, nothing counts as cancelled. An unapproved request can
+    be cancelled at any time.
     """
     if booking.status != "confirmed":
         return None

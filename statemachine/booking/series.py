@@ -1,11 +1,11 @@
 """Recurring bookings: created in one log entry, and cancellable together.
 
 The rule was expanded into days outside (`api/booking/recurrence.py`), with the grid of each; here each day is a request like any
-other. The caller chooses between all of them or none, and whatever is free, with an answer for each. The bookings are
-ordinary ones: each can be moved or cancelled by itself, and the series only remembers which they were.
+other. The caller chooses between all of them or none, and whatever is free, with an answer for each. The bookings are ordinary ones:
+each can be moved or cancelled individually, and the series only remembers which they were.
 
-**Together** they can be changed as well: each booking gets its new place if that is to be had and keeps the old one if not, with an answer for
-each. And all that one has on some days, of series or not, can be given up at once.
+**Bulk changes.** A series can be moved: each booking gets its new place if available and otherwise keeps the old one, with a result
+for each. All of a user's bookings on given days, in a series or not, can be cancelled at once.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookSeries) -> Outcome:
-    """Take the places of a series for the session's user. `State` has made sure that the session lives."""
+    """Book the places of a series for the session's user. `State` has validated the session."""
     items = command.items
     if (
         not 0 < len(items) <= MAX_SERIES_BOOKINGS
@@ -107,7 +107,7 @@ def _book_item(tables: Tables, context: ApplyContext, user_id: str, item: BookSe
 def cancel_series(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: CancelSeries
 ) -> Outcome:
-    """Give up what has not begun of a series, or what is left from one of its bookings on."""
+    """Cancel the bookings of a series that have not begun, or those from a given booking on."""
     if len(command.reason) > MAX_REASON_CHARS:
         return context.refuse("malformed")
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -130,7 +130,7 @@ def cancel_series(
 def _given_up(
     tables: Tables, context: ApplyContext, user_id: str, bookings: list[Booking], reason: str
 ) -> Outcome:
-    """Cancel those that may still be given back; the answer has them all."""
+    """Cancel the bookings that policy still allows to be cancelled; the outcome lists all of them."""
     results: list[ItemResult] = []
     for before in bookings:
         breach = policies.check_cancel_policy(tables, context, user_id, before)
@@ -177,8 +177,9 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
 
 
 def give_up_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: GiveUpDays) -> Outcome:
-    """Give up all that begins on some days and has not begun yet. Waiting for a place on those days ends first: what is given back is not for
-    who gives it.
+    """Cancel the user's future bookings that start on the given days.
+
+    Their waitlist entries for those days end first, so that the freed seats are not offered back to them.
     """
     days = {space_id: (first, last) for space_id, first, last in command.ranges}
     if (

@@ -1,9 +1,9 @@
 """Fires the timers that are due.
 
-Time comes only from the log: timers fire on an entry's timestamp, never on a local clock. The leader makes an
-empty entry when something is due and no other entry comes (`node/raft/core.py`), and `carry_out` does what is due at the stamp of *any*
-entry, before its commands: so it happens once, on every member at the same index, under any leader. At most MAX_DUE_PER_ENTRY
-timers fire in one entry; what is left is due still, and the leader makes another one.
+Time comes only from the log: timers fire on an entry's timestamp, never on a local clock. The leader makes an empty entry when
+something is due and no other entry comes (`node/raft/core.py`), and `carry_out` fires the timers due at the stamp of *any* entry,
+before its commands: so each fires once, on every member at the same index, under any leader. At most MAX_DUE_PER_ENTRY timers fire in
+one entry; the rest stay due, and the leader proposes another entry.
 """
 
 from __future__ import annotations

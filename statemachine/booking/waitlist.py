@@ -1,15 +1,15 @@
 """The waitlist for taken seats.
 
-**No gap.** Whatever frees cells (cancelling, moving, releasing; a change of the space, by `waitlist_refit.py`) offers them to the line in
-the same entry, before anything else can be decided. Nobody can be quicker than the line, however fast their program is.
+**No gap.** Whatever frees cells (cancelling, moving, releasing; a change of the space, by `waitlist_refit.py`) offers them to the
+waitlist in the same entry, before anything else can be decided. No client can get ahead of the waitlist.
 
-**Order.** First come, first served; the order is that of the log, so every member promotes the same person. A user whose request does not
-fit what became free, or whom a policy forbids the booking at that moment, keeps their place and is skipped; they are checked again when
-something of theirs ends that may have been in the way, such as another booking. What ends by time alone (a booking that is over counts no
-more, a day comes within the horizon, a seat is kept for a group no longer) has its moment, noted when a free place could not be given to
-them (`Postponed`), and `timers.py` checks only them then. A user who joins while the place is free gets it at once, unless somebody ahead
-of them may have it by now: what forbade it (a quota, a block) may be over. A place that stays free because none of those who wait for it
-may have it can be booked by anybody.
+**Order.** First come, first served; the order is that of the log, so every member promotes the same person. A user whose request does
+not fit what became free, or whom a policy forbids the booking at that moment, keeps their place and is skipped; they are checked again
+when something of theirs ends that may have been in the way, such as another booking. If the obstacle expires with time (a booking
+ends, a day enters the horizon, a group's reservation lapses), the skipped entry gets a timer (`Postponed`), and `timers.py` rechecks
+only that entry. A user who joins while the place is free gets it at once, unless somebody ahead of them may have it by now: what
+forbade it (a quota, a block) may be over. A place that stays free because none of those who wait for it may have it can be booked by
+anybody.
 
 **Expiry.** An entry expires when its time begins (`timers.py`). One that no longer fits the space's hours is skipped, and shown to its
 owner as outdated (`waitlist_refit.py`).
@@ -48,7 +48,7 @@ _NEVER: tuple[Code, ...] = (
 def join_waitlist(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: JoinWaitlist
 ) -> Outcome:
-    """Wait for a place, or get it when it is free. `State` has made sure that the session lives."""
+    """Join the waitlist, or book the place at once if it is free. `State` has validated the session."""
     want = command.want
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     fault = _validate_join(tables, context, command)
@@ -69,14 +69,14 @@ def join_waitlist(
     for other in mine:
         if other.status == "waiting" and _same(other, waiter):
             position = len(context.events)
-            serve(tables, context, other)  # already in the line, further ahead
+            serve(tables, context, other)  # already waiting, further ahead
             return Outcome("ok", context.index, position, tables.waitlist.by_id[other.id])
     full = _fullness(tables, waiter, sum(each.status == "waiting" for each in mine))
     if full is not None:
         return context.refuse(full)
     for other in mine if len(mine) >= MAX_WAITING_PER_USER else ():
         if other.status == "promoted":
-            tables.waitlist.drop(other)  # what is kept only to be looked at makes room
+            tables.waitlist.drop(other)  # evict an entry kept only for display
     position = context.record(WaitingBegun(waiter, context.now_ms))
     tables.waitlist.put(waiter)
     around = tables.waitlist.around(want.space_id, want.start_cell, waiter.end_cell)
@@ -164,7 +164,7 @@ def leave_waitlist(
 
 
 def forget_user(tables: Tables, context: ApplyContext, user_id: str) -> None:
-    """Take everything of a user out of the line: for the erasing of a person."""
+    """Remove all of a user's waitlist entries, on account erasure."""
     for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
         waiter = tables.waitlist.by_id[waiter_id]
         tables.waitlist.drop(waiter)
@@ -193,7 +193,7 @@ def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
 
 
 def serve_postponed(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
-    """Time has ended what kept a waiter from a free place. Whom it has freed for the same place as well is asked in the order of the line."""
+    """Recheck a postponed entry whose obstacle has expired, in queue order with others that became eligible for the same place."""
     around = tables.waitlist.around(waiter.want.space_id, waiter.want.start_cell, waiter.end_cell)
     for each in sorted(around, key=lambda each: each.place_in_line):
         postponed = tables.waitlist.postponed.get(each.id)
@@ -218,7 +218,7 @@ def serve(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
 
 
 def _wanted_seats(tables: Tables, waiter: WaitlistEntry) -> list[str]:
-    """The seats that are looked at for a waiter."""
+    """The candidate seats of a waitlist entry."""
     if waiter.want.seat_id:
         return [waiter.want.seat_id]
     seats = (each.id for each in tables.spaces.by_id[waiter.want.space_id].seats)
@@ -269,7 +269,7 @@ def _with_seat(want: BookSeat, seat_id: str) -> BookSeat:
 
 
 def position_of(tables: Tables, waiter: WaitlistEntry) -> int:
-    """How many in the line would be asked before this one for some place that could serve both, and one: 1 is the next."""
+    """The entry's queue position among those that compete with it for some place; 1 is next."""
     around = tables.waitlist.around(waiter.want.space_id, waiter.want.start_cell, waiter.end_cell)
     return 1 + sum(
         rivals(waiter, other)

@@ -1,13 +1,13 @@
 """Refits waitlist entries to a changed space, in the same log entry as the change.
 
-**Fit.** A request is judged by the grid that came with it, whose revision proves that it was made from the present rules. A change
-that leaves the slots as they are (a name, a policy, a seat) takes the grids along to the new revision. One of zone, hours, slot
-length or exceptions comes with the new slots of the days on which somebody waits (`ReviseSpace.windows`: zones are known outside
-only); an entry that is a run of those gets them as its grid. The others are outdated: they keep their place in the line and are passed
-over, until they leave, their time begins, or another change makes them fit again.
+**Fit.** A request is checked against its own grid, whose revision proves that it was built from the current rules. A change that
+leaves the slots alone (a name, a policy, a seat) restamps the grids with the new revision. A change of time zone, hours, slot length
+or exceptions carries the new slots of the days with waitlist entries (`ReviseSpace.windows`: the state machine has no time zones); an
+entry that matches consecutive new slots gets them as its grid. The others are outdated: they keep their position and are skipped until
+they leave, their time begins, or another change makes them fit again.
 
-**Served.** What a change gives back (a new seat, one that is no longer retired or out of service, time that is open again, a
-space that is back, a policy that forbids less) is offered to the line here, before anything else can be decided.
+**Promotion.** Capacity that a change frees (a new seat, one that is no longer retired or out of service, time that is open again, a
+restored space, a relaxed policy) is offered to the waitlist here, before anything else can be decided.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ def are_windows_sound(windows: Windows) -> bool:
 
 
 def refit(tables: Tables, before: Space, was: SpaceRules, windows: Windows) -> list[WaitlistEntry]:
-    """Fit the line of a space that was just revised; those who may be served now and could not before, in their order."""
+    """Refit the waitlist of a revised space. Returns the entries that may have become eligible, in queue order."""
     space, rules = tables.spaces.by_id[before.id], tables.spaces.rules[before.id]
     same_slots = (before.timezone, before.slot_minutes, was.week, was.special_days) == (
         space.timezone, space.slot_minutes, rules.week, rules.special_days,
@@ -85,12 +85,12 @@ def refit(tables: Tables, before: Space, was: SpaceRules, windows: Windows) -> l
             for each in tables.waitlist.by_id.values()
             if each.status == "waiting" and each.want.space_id != space.id
         ]
-        anew.sort(key=lambda each: each.place_in_line)  # whoever sits here may have a seat elsewhere, too
+        anew.sort(key=lambda each: each.place_in_line)  # users booked here may now have a seat elsewhere too
     return anew
 
 
 def rebase_waiters(tables: Tables, before: Space) -> None:
-    """Fit the line of a space of which only a seat was changed."""
+    """Restamp the entries' grids with the space's new revision after a seat-only change."""
     revision = tables.spaces.by_id[before.id].revision
     for waiter in line_of(tables, before.id):
         if is_fit(waiter, before):
@@ -106,7 +106,7 @@ def serve_all(tables: Tables, context: ApplyContext, waiters: list[WaitlistEntry
 def offer_seat(
     tables: Tables, context: ApplyContext, details: SeatDetails, freed: Sequence[tuple[int, int]]
 ) -> None:
-    """Ranges of cells of a seat can be had again: the line is asked, the first in it first."""
+    """Offer a seat's freed cell ranges to the waitlist, in queue order."""
     if not freed:
         return
     for waiter in line_of(tables, details.space_id):
@@ -122,7 +122,7 @@ def _with_grid(waiter: WaitlistEntry, grid: DayGrid) -> WaitlistEntry:
 
 
 def _fitted(waiter: WaitlistEntry, space: Space, windows: Windows, firsts: list[int]) -> WaitlistEntry | None:
-    """The entry for the same time on the new grid; None when that time is no run of its slots."""
+    """The entry for the same time on the new grid; None when that time does not match consecutive slots."""
     want, step = waiter.want, space.slot_cells
     slots, rest = divmod(waiter.end_cell - want.start_cell, step)
     first = max(0, bisect_right(firsts, want.start_cell) - 1)

@@ -76,7 +76,7 @@ class BirthCluster(Record, frozen=True, tag=1):
 
 
 class RegisterUser(Record, frozen=True, tag=2):
-    """Refused with `login-taken` when `login_key` is somebody's. `invitation` is the hash of its secret; empty: nobody has invited them."""
+    """Refused with `login-taken` when `login_key` is in use. `invitation` is the hash of its secret; empty: no invitation."""
 
     user_id: str
     login: str
@@ -155,7 +155,7 @@ class BookFor(Record, frozen=True, tag=39):
 
 
 class CancelBooking(Record, frozen=True, tag=7):
-    """Give a booking of one's own back (an administrator: anybody's). Cancelling twice answers the same.
+    """Cancel one's own booking (an administrator: any). Cancelling twice gives the same outcome.
 
     The history keeps the reason. With a revision, refused with `booking-changed` when the booking has another one by now.
     """
@@ -197,10 +197,10 @@ class CreateSpace(Record, frozen=True, tag=8):
 
 
 class ReviseSpace(Record, frozen=True, tag=9):
-    """How a space is from now on, all but its seats, worked out from its revision `base_revision`.
+    """A space's new settings, except its seats, computed from its revision `base_revision`.
 
-    `closing` is the time that is open before the change and not after it, as ranges of cells up to `until_cell`. `windows`
-    are the slots after it, `(start_cell, slot_count)` in rising order, of the days on which somebody waits.
+    `closing` is the time that is open before the change and not after it, as ranges of cells up to `until_cell`. `windows` are the
+    slots after it, `(start_cell, slot_count)` in rising order, of the days with waitlist entries.
     """
 
     space_id: str
@@ -233,7 +233,7 @@ class SeatsOfSpace(Record, frozen=True):
 
 
 class ImportSeats(Record, frozen=True, tag=81):
-    """Add seats, and say what is known of others: all of it or nothing. It takes no seat and no time away from anybody."""
+    """Add seats and update the details of existing ones, atomically. Never affects a booking."""
 
     spaces: tuple[SeatsOfSpace, ...]
 
@@ -256,7 +256,7 @@ class BookSeries(Record, frozen=True, tag=33):
 
 
 class CancelSeries(Record, frozen=True, tag=34):
-    """Give up what has not begun of a series; with `from_booking_id` only what begins no earlier than that booking."""
+    """Cancel the bookings of a series that have not begun; with `from_booking_id`, only that one and later ones."""
 
     series_id: str
     from_booking_id: str
@@ -264,7 +264,7 @@ class CancelSeries(Record, frozen=True, tag=34):
 
 
 class MoveSeries(Record, frozen=True, tag=41):
-    """Give bookings of a series other places, each as its command says; what is not to be had stays where it is."""
+    """Move bookings of a series, each by its own command; one whose target is unavailable stays."""
 
     series_id: str
     moves: tuple[MoveBooking, ...]
@@ -287,7 +287,7 @@ class SetCheckIn(Record, frozen=True, tag=37):
 
 
 class CheckIn(Record, frozen=True, tag=38):
-    """Say that one is there."""
+    """Check in to a booking."""
 
     booking_id: str
 
@@ -386,11 +386,11 @@ Command = (
 
 
 class Envelope(Record, frozen=True):
-    """One command with its delivery terms.
+    """One command with its request metadata.
 
-    `request_id` is made anew for every request and only pairs it with its outcome on the node that took it.
-    `scope` is whose key it is: a user id, or `"login:…"` where nobody is logged in yet. `session_id` is empty
-    for commands that need no log-in. `fingerprint` is empty for a key that a node made.
+    `request_id` is unique per request and only pairs it with its outcome on the node that received it. `scope` is the namespace of the
+    idempotency key: a user id, or `"login:…"` before authentication. `session_id` is empty for commands that need no log-in.
+    `fingerprint` is empty for a key that a node made.
     """
 
     request_id: int

@@ -112,7 +112,7 @@ class ShowTo(Record, frozen=True, tag=77):
 
 
 class Follow(Record, frozen=True, tag=79):
-    """Of whose bookings the session's user wants to hear from now on."""
+    """Set the users whose bookings the session's user follows."""
 
     user_ids: tuple[str, ...]
 
@@ -160,7 +160,7 @@ class CountLogIns(Record, frozen=True, tag=27):
 
 
 class NoteAct(Record, frozen=True, tag=28):
-    """Record an administrative act that is no command of the state, such as a change of members."""
+    """Record an administrative action that is not a state machine command, such as a change of members."""
 
     what: str
     subject: str

@@ -1,7 +1,7 @@
 """The outbox: commands 60 to 79 of the log.
 
-`OpenSink` and `Settle` have no session: they are made by the member that leads, for the sinks of cluster.yml and for what its transports have found
-out. Administrators make and tend webhooks and dead letters; everybody says what they want to hear.
+`OpenSink` and `Settle` have no session: the leader proposes them, for the sinks of cluster.yml and for delivery results.
+Administrators manage webhooks and dead letters; users set their notification preferences.
 """
 
 from __future__ import annotations
@@ -125,8 +125,8 @@ class DropLetters(Record, frozen=True, tag=68):
 class SetNotifications(Record, frozen=True, tag=70):
     """Set the notification preferences of the session's user. A new address has to be confirmed.
 
-    `network` names where the request came from: a keyed hash, "" when it is not known. `report_month` is the present month for whoever wants a
-    report of each month; 0: none. `more`: what else to hear of, besides one's own bookings.
+    `network` names where the request came from: a keyed hash, "" when it is not known. `report_month` is the current month if the user
+    wants monthly reports; 0: none. `more`: topics besides the user's own bookings.
     """
 
     address: str

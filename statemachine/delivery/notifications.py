@@ -1,16 +1,16 @@
 """Booking notifications: user settings, and the recipients of each event by mail and push.
 
-**Consent.** Nothing is mailed to an address before somebody has shown the code that was mailed to it, so nobody can subscribe another person.
-The code is a keyed hash of user and address that a node makes and verifies (`node/delivery/address_confirmation.py`); the state keeps only that it
-was shown. How many codes are mailed, and to whom none: `address_consent.py`.
+**Consent.** Nothing is mailed to an address before the user has entered the code that was mailed to it, so nobody can subscribe
+another person. The code is a keyed hash of user and address that a node makes and verifies (`node/delivery/address_confirmation.py`);
+the state keeps only that it was confirmed. Rate limits and opt-outs: `address_consent.py`.
 
 **Reports** of a month are for staff that has asked for them. The leader says when a month is over, as the log knows no calendar.
 
 **Colleagues and requests** are batched for some minutes: `bursts.py`.
 
-**Reminders** are made by time in the log (`timers.py`), for those who asked for them only, so others cost no entries.
+**Reminders** are triggered by log time (`timers.py`), for those who asked for them only, so others cost no entries.
 
-What happened before a user's settings were made or changed is not mailed: `addressee` compares the places.
+What happened before a user's settings were made or changed is not mailed: `addressee` compares log positions.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ _KINDS: dict[type, MailKind] = {
 def set_notifications(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetNotifications
 ) -> Outcome:
-    """Say what one wants to hear. The same address again, while it is not confirmed, asks for another code."""
+    """Set the user's notification preferences. Repeating an unconfirmed address requests another code."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     if not _is_sound(command):
         return context.refuse("malformed")

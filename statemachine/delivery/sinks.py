@@ -4,15 +4,17 @@
 redeliver the last few events (at least once): each has a stable id, its position.
 
 **Invariants.**
-- Every event after a sink's cursor is still to be looked at; every event at or before it was delivered, was not wanted, is held back,
-  is a dead letter, or is counted in `missed`, `dropped`, or was dropped by an administrator. So the cursor and the rows move in one command.
-- A settlement names the turn that it was worked out from. Of two leaders that both believe to lead only one can settle a turn, and what a
-  deposed one sends late changes nothing (`outbox-moved`).
-- No cursor stands before `feed.lost_through`: what falls out of the feed before a sink has taken it is counted as missed, in the entry
+- Every event after a sink's cursor is still to be processed; every event at or before it was delivered, was not wanted, is held back,
+  is a dead letter, or is counted in `missed`, `dropped`, or was dropped by an administrator. So the cursor and the rows move in one
+  command.
+- A settlement names the turn that it was computed from. Of two nodes that both consider themselves leader, only one can settle a turn,
+  and what a deposed one sends late changes nothing (`outbox-moved`).
+- No cursor is before `feed.lost_through`: what falls out of the feed before a sink has taken it is counted as missed, in the entry
   that pushed it out.
-- All tables are bounded. A full table of held events stops the cursor of its own sink, by the runner's choice and by `outbox-moved` here.
+- All tables are bounded. A full table of held events stops the cursor of its own sink, by the runner's choice and by `outbox-moved`
+  here.
 
-What is delivered when, and when again, is the runner's to decide (`node/delivery/outbox.py`): a pause and its jitter travel in the command.
+The runner schedules deliveries and retries (`node/delivery/outbox.py`): the backoff and its jitter travel in the command.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Events about sinks and notification settings.
 
-A *settlement* of the outbox is no event: it would have to be delivered, and that be settled, for ever. What it brings is counted in the
-record of the sink.
+An outbox *settlement* emits no event: delivering it would need another settlement, endlessly. Its results are counted in the sink's record.
 """
 
 from __future__ import annotations

@@ -22,8 +22,8 @@ CELLS_PER_DAY = 86_400 // CELL_SECONDS
 
 # Instead of a hash: nobody can log in before an administrator has reset the password.
 NO_PASSWORD = "!"  # noqa: S105 - it is none
-ERASED = "erased"  # whose bookings are those of erased accounts; no id is a word
-GUEST = "guest"  # whose bookings staff has made for people without an account
+ERASED = "erased"  # replaces the user id of an erased account; real ids are UUIDs, so it cannot clash
+GUEST = "guest"  # the user id of bookings that staff makes for people without an account
 NOBODY = frozenset((ERASED, GUEST))
 
 Role = Literal["user", "admin"]
@@ -96,8 +96,9 @@ class AccountStatus(Record, frozen=True):
 
 
 class Device(Record, frozen=True):
-    """A browser that receives notifications about a user's bookings (Web Push). `endpoint` is where its maker takes messages for it, `public_key` and
-    `auth` are what they are encrypted with, `kid` names the line of the members' secret that signs them. It receives the events after `revision`.
+    """A browser that receives notifications about a user's bookings (Web Push). `endpoint` is its push service URL, `public_key` and
+    `auth` are what they are encrypted with, `kid` names the line of the members' secret that signs them. It receives the events after
+    `revision`.
     """
 
     id: str
@@ -124,7 +125,7 @@ class OwnChoices(Record, frozen=True):
 
 
 class Group(Record, frozen=True):
-    """People who may book what others may not, or not yet. Whose member somebody is stands in their `AccountStatus`."""
+    """Users with exclusive or early access to some seats. A user's memberships are stored in their `AccountStatus`."""
 
     id: str
     name: str
@@ -183,7 +184,7 @@ class BookingDetails(Record, frozen=True):
     """A booking's free text: a note, and a guest's name, which is forgotten at `forget_at_ms` (0: no guest). Its user alone
     writes the `subject`, and nobody else is shown it.
 
-    It stands beside the booking, not in it: so no event, no outcome and no webhook holds it.
+    Stored apart from the booking, so that no event, outcome or webhook contains it.
     """
 
     booking_id: str
@@ -275,7 +276,7 @@ class Imported(Record, frozen=True, tag="imported"):
 
 
 class CheckInRule(Record, frozen=True, tag="check-in"):
-    """How long after the start of a booking its seat is kept for somebody who has not checked in; 0: for ever."""
+    """How long after a booking's start its seat is held without a check-in; 0: no limit."""
 
     space_id: str
     grace_minutes: int

@@ -20,7 +20,7 @@ class CalendarFeed(Record, frozen=True, tag="calendar"):
     revision: str
     space_id: str = ""  # empty: of the user's own bookings
     seat_id: str = ""  # empty: of all seats
-    names: bool = False  # of who has the seats, for as long as the user is staff there
+    names: bool = False  # show occupants' names, while the user is staff there
 
 
 class OpenCalendar(Record, frozen=True, tag=50):

@@ -112,7 +112,7 @@ class PasskeyLogIn(Record, frozen=True, tag=164):
 
 
 class ResetFactors(Record, frozen=True, tag=165):
-    """An administrator removes all factors of somebody else."""
+    """An administrator removes all factors of another user."""
 
     user_id: str
 

@@ -1,6 +1,6 @@
 """A kiosk, which is a screen at the door: the record, the commands 52 and 53 of the log, and their events.
 
-Whoever has its key sees which seats are free, and can do nothing. The state keeps a hash of the key, as it does for calendar feeds
+Its key grants read-only access to seat availability. The state keeps a hash of the key, as it does for calendar feeds
 (`records/calendar_feed.py`).
 """
 
@@ -10,7 +10,7 @@ from deskraft.statemachine.records import Record
 
 
 class Kiosk(Record, frozen=True, tag="kiosk"):
-    """A screen that shows a space, or one of its seats. It belongs to the space, not to whoever set it up."""
+    """A screen that shows a space, or one of its seats. It belongs to the space, not to its creator."""
 
     id: str
     space_id: str

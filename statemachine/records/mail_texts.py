@@ -35,7 +35,7 @@ class MailText(Record, frozen=True):
 
     @property
     def key(self) -> TextKey:
-        """Whose text it is."""
+        """The space, language and kind that identify this text."""
         return self.space_id, self.language, self.kind
 
 

@@ -35,7 +35,7 @@ class AddressReplaced(Record, frozen=True, tag="address-replaced"):
 
 
 class AskReset(Record, frozen=True, tag=120):
-    """Somebody has forgotten a password. `user_id` is empty when nobody has that login; `network` is as in `SetNotifications`."""
+    """Request a password reset. `user_id` is empty for an unknown login; `network` is as in `SetNotifications`."""
 
     reset_id: str
     secret_hash: bytes

@@ -15,8 +15,8 @@ Registration = Literal["open", "invitation", "domain", "closed"]
 class RegistrationRule(Record, frozen=True):
     """Who may register: anybody, invited people, owners of an address at one of the `domains`, or nobody.
 
-    `by_mail`: also where anybody may, they show first that they read mail at some address.
-    Each off at 0: `per_network` accounts a day from one network, a proof of work of `proof_bits`, erasure after `lapse_days` without use.
+    `by_mail`: open registration also requires a confirmed email address. Each off at 0: `per_network` accounts a day from one network,
+    a proof of work of `proof_bits`, erasure after `lapse_days` without use.
     """
 
     registration: Registration = "open"
@@ -58,8 +58,8 @@ class DeleteAccount(Record, frozen=True, tag=202):
 class Invitation(Record, frozen=True, tag="invitation"):
     """A holder of the secret may make an account with this role in these groups, `uses_left` times.
 
-    `by_user_id` is the administrator who invites; "": somebody has asked for it, who has to read it at `address`. An account that is made with
-    an invitation which was mailed has that address. The state holds a SHA-256 of the secret.
+    `by_user_id` is the administrator who invites; "": self-requested, and mailed to `address`. An account that is made with an
+    invitation which was mailed has that address. The state holds a SHA-256 of the secret.
     """
 
     id: str
@@ -82,7 +82,7 @@ class SetRegistration(Record, frozen=True, tag=100):
 
 
 class Invite(Record, frozen=True, tag=101):
-    """An administrator invites somebody; with an address the invitation is mailed there."""
+    """An administrator creates an invitation; with an address it is mailed there."""
 
     invitation_id: str
     secret_hash: bytes
@@ -101,7 +101,7 @@ class WithdrawInvitation(Record, frozen=True, tag=102):
 
 
 class AskToRegister(Record, frozen=True, tag=103):
-    """Somebody without an account wants one, and says where they read mail. `network` is as in `SetNotifications`."""
+    """Request a registration link for an email address. `network` is as in `SetNotifications`."""
 
     invitation_id: str
     secret_hash: bytes

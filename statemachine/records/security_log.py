@@ -31,10 +31,10 @@ class ChainHead(Record, frozen=True):
 
 
 class SecurityRecord(Record, frozen=True):
-    """`what` happened to `subject`, by `actor` (empty: nobody who was logged in), `count` times.
+    """`what` happened to `subject`, by `actor` (empty: unauthenticated), `count` times.
 
-    `index.position` is the event that it belongs to. `hash` covers all before it but `origin`, which can be erased, and `session_id`, which is
-    never shown.
+    `index.position` is the event that it belongs to. `hash` covers all preceding fields except `origin`, which can be erased, and
+    `session_id`, which is never shown.
     """
 
     number: int
@@ -80,7 +80,7 @@ class NoteFailures(Record, frozen=True, tag=200):
 
 
 class DisownRecord(Record, frozen=True, tag=201):
-    """The session's user says that a record of theirs was somebody else's doing."""
+    """The session's user reports that one of their records was not their own action."""
 
     number: int
 

@@ -61,7 +61,7 @@ class Policy(Record, frozen=True):
     daily_minutes: int = 0
     weekly_minutes: int = 0
     monthly_minutes: int = 0
-    one_seat_everywhere: bool = False  # who sits here sits in no other space at that time
+    one_seat_everywhere: bool = False  # a booking here excludes simultaneous ones in other spaces
     notice_minutes: int = 0  # before the start, by when it has to be booked
     approval_minutes: int = 0  # for which staff can approve a booking; 0: it has not to
 
@@ -98,7 +98,7 @@ class OwnPolicy(Record, frozen=True):
 
 
 class OwnLimits(Record, frozen=True, tag="own-limits"):
-    """The limits that somebody has of their own. They have no seat in `barred`, a half-open range of cells."""
+    """A user's own limits. The user can have no seat in `barred`, a half-open range of cells."""
 
     user_id: str
     policies: tuple[OwnPolicy, ...] = ()
@@ -114,10 +114,10 @@ class DayPart(Record, frozen=True):
 
 
 class SpaceRules(Record, frozen=True, tag="space-rules"):
-    """The rules of a space beyond those it was made with. `week` begins with Monday; an empty one stands for the
-    hours of `Space` on every day. `special_days` are in order and do not overlap. `zones` are in the order of their names; a zone that
-    is not there is for everybody. Of `group_policies` the first counts whose group somebody is in. `day_parts` are in the order in which they
-    are shown, and may overlap. `anonymous`: nobody is shown who sits here, whatever people have chosen.
+    """The rules of a space beyond those it was made with. `week` begins with Monday; an empty one stands for the hours of `Space` on
+    every day. `special_days` are in order and do not overlap. `zones` are in the order of their names; an unlisted zone is open to
+    everybody. The first of `group_policies` that matches a user's groups applies. `day_parts` are in the order in which they are
+    shown, and may overlap. `anonymous`: occupants are hidden, regardless of their own settings.
     """
 
     space_id: str
@@ -178,10 +178,11 @@ class Affected(Record, frozen=True, tag="affected"):
 
 
 class Limit(Record, frozen=True, tag="limit"):
-    """The cause of a refusal: the limit, in the unit of its policy (0: there is no number), and what would do.
+    """The cause of a refusal: the limit, in the unit of its policy (0: there is no number), and what would be allowed.
 
-    `until_ms`: when time alone ends the refusal; 0: never. `next_cell`: the first start for which this limit does not forbid the same; 0: there is
-    none. `left`: how much of the limit is left, where it is an amount of time. `groups`: whose the seat is, until then.
+    `until_ms`: when time alone ends the refusal; 0: never. `next_cell`: the first start for which this limit does not forbid the same;
+    0: there is none. `left`: how much of the limit is left, where it is an amount of time. `groups`: the groups that the seat is
+    reserved for until then.
     """
 
     value: int

@@ -13,9 +13,9 @@ WaiterStatus = Literal["waiting", "promoted"]
 
 
 class WaitlistEntry(Record, frozen=True, tag="waiter"):
-    """A user who wants a place that somebody has. `want.seat_id` may be empty: any seat of the space that has all `attributes` and meets all
-    `conditions`; `want.booking_id` is the id that the booking gets. `index` and `position` name the change by which they began to wait: the
-    order of the line.
+    """A user waiting for a taken seat. `want.seat_id` may be empty: any seat of the space that has all `attributes` and meets all
+    `conditions`; `want.booking_id` is the id that the booking gets. `index` and `position` identify the change that created the entry,
+    and set the queue order.
     """
 
     id: str

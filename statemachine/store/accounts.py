@@ -20,7 +20,7 @@ from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.sso import SsoStore
 
-STALE_ENDS_KEPT = 1_000  # places of ended sessions that may wait in the heap beyond the number of living ones
+STALE_ENDS_KEPT = 1_000  # stale heap entries allowed beyond the number of active sessions
 
 
 class Sessions(dict[str, Session]):
@@ -51,7 +51,7 @@ class AccountStore:
         self.standings: dict[str, AccountStatus] = {}  # by user, in the order of their revisions
         # By throttle key, quiet for longest first.
         self.login_failures: OrderedDict[str, LoginFailures] = OrderedDict()
-        self.calendars: dict[str, dict[str, CalendarFeed]] = {}  # by user and id; nobody has an empty one
+        self.calendars: dict[str, dict[str, CalendarFeed]] = {}  # by user and id; no empty inner dicts
         self.guests_forgotten: list[int] = []  # when that happened last
         self.own_limits: dict[str, OwnLimits] = {}  # by user, in the order in which they were set
         self.choices: dict[str, OwnChoices] = {}  # by user, in the order in which they were made
@@ -63,7 +63,7 @@ class AccountStore:
         self.users_by_login: dict[str, str] = {}
         # Of each group that has some, in the order of `standings`.
         self.members: dict[str, dict[str, None]] = {}
-        # By deputy: whom they may book for; nobody has an empty one.
+        # By deputy: whom they may book for; no empty inner dicts.
         self.represents: dict[str, dict[str, None]] = {}
         # By colleague: who wants to hear of their bookings; the same.
         self.followers: dict[str, dict[str, None]] = {}
@@ -76,7 +76,7 @@ class AccountStore:
         self.calendars_by_hash: dict[bytes, CalendarFeed] = {}
         self.resets_by_hash: dict[bytes, PendingReset] = {}
         self.tokens_by_hash: dict[bytes, AccessToken] = {}
-        self.tokens_by_user: dict[str, dict[str, None]] = {}  # nobody has an empty one
+        self.tokens_by_user: dict[str, dict[str, None]] = {}  # no empty inner dicts
         self._first_token_end_ms = 0  # no token ends before it
         self.erasing: dict[str, None] = {}  # erased, and still have bookings; by the order of the erasures
 

@@ -204,7 +204,7 @@ class BookingStore:
             self.steps.forget(step)
 
     def remove(self, booking: Booking, at: int) -> None:
-        """Drop an archived booking, which stands at that place in its user's list. The caller sees to its cells and to `ids`."""
+        """Drop an archived booking, found at that index in its user's list. The caller updates its cells and `ids`."""
         for view in self._views.all():
             view.bookings_before.setdefault(booking.id, booking)
         if booking.status in LIVE:

@@ -1,11 +1,11 @@
 """The log index of the last change to each view, by which a node validates cached responses.
 
-**Names.** A space on a UTC day (`day_name`), for its live bookings. A user, for their bookings and what is written on them. SPACES, for spaces and
-their seats, rules and pictures, and what groups are called. Two things of the same name do no harm: each counts as changed when the other is.
+**Names.** A space on a UTC day (`day_name`), for its live bookings. A user, for their bookings and their details. SPACES, for spaces
+and their seats, rules and pictures, and group names. A name collision is harmless: each counts as changed when the other is.
 
-**Bounded, and no part of the state.** Two generations of NAMES_KEPT names are kept in memory only. What is forgotten counts as changed when the last
-one was that is forgotten, and a restored state as changed by the entry that it was restored as of. So the answer is sometimes too late and never
-too early. Members may differ in it, so no rule may look here.
+**Bounded, and not replicated.** Two generations of NAMES_KEPT names are kept in memory only. An evicted name reports the latest index
+among evicted names, and a restored state reports its snapshot's index. So the result may be too high, but never too low. Members may
+differ in it, so rules must not read it.
 """
 
 from __future__ import annotations

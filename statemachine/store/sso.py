@@ -25,7 +25,7 @@ class SsoStore:
         self.applicants: dict[tuple[str, str], Applicant] = {}  # the same, oldest first
         self.sessions: dict[str, ProviderSession] = {}
         self.used: OrderedDict[str, UsedFlow] = OrderedDict()  # oldest first
-        # Derived from here on; nobody has an empty one.
+        # Derived from here on; no empty inner dicts.
         self.by_user: dict[str, dict[str, LinkedIdentity]] = {}  # and provider
         self.by_sid: dict[tuple[str, str], dict[str, None]] = {}  # ids of sessions, by provider and sid
 
@@ -58,7 +58,7 @@ class SsoStore:
             del self.by_user[identity.user_id]
 
     def add_applicant(self, applicant: Applicant) -> None:
-        """Let somebody wait, unless they do: what an administrator has read under an id never changes. The oldest makes room."""
+        """Add an applicant unless already present, so that what an administrator reviews never changes. Evicts the oldest when full."""
         self.applicants.setdefault((applicant.claims.provider_id, applicant.claims.subject), applicant)
         if len(self.applicants) > MAX_APPLICANTS:
             del self.applicants[next(iter(self.applicants))]

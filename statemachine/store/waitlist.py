@@ -19,7 +19,7 @@ class WaitlistStore:
         self.waiting_by_day: dict[str, dict[str, None]] = {}  # by `day_name` of the space; not the promoted
 
     def put(self, waiter: WaitlistEntry) -> None:
-        """Add somebody who waits, or replace the record."""
+        """Add or replace a waitlist entry."""
         before = self.by_id.get(waiter.id)
         if before is not None:
             self._leave_line(before)
@@ -33,7 +33,7 @@ class WaitlistStore:
         self._timers.set(WAITER_DUE + waiter.id, waiter.begins_ms)
 
     def drop(self, waiter: WaitlistEntry) -> None:
-        """Forget somebody who waited."""
+        """Remove a waitlist entry."""
         self._leave_line(waiter)
         self.drop_postponed(waiter.id)
         del self.by_id[waiter.id]
@@ -44,12 +44,12 @@ class WaitlistStore:
             del self.by_user[waiter.user_id]
 
     def put_postponed(self, postponed: Postponed) -> None:
-        """Ask somebody who waits again."""
+        """Schedule a recheck of a waitlist entry."""
         self.postponed[postponed.waiter_id] = postponed
         self._timers.set(POSTPONED_DUE + postponed.waiter_id, postponed.due_ms)
 
     def drop_postponed(self, waiter_id: str) -> None:
-        """Time ends nothing for somebody who waits."""
+        """Cancel the recheck of a waitlist entry."""
         if self.postponed.pop(waiter_id, None) is not None:
             self._timers.cancel(POSTPONED_DUE + waiter_id)
 

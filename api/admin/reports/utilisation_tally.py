@@ -1,9 +1,9 @@
 """Counting how seats are used: taken and open cells of a space's local days, by hour, day and seat.
 
-Read from the bitmaps of the state and the archive, so what counts is what is taken by bookings that were not given back, completed ones included.
-A local day is cut into the hours that its wall clock shows: one that the clock skips is empty, one that it shows twice is
-as long as two. *Open* are the cells within the opening hours by the rules of today, times the seats that are listed
-today, without those out of service. So taken may exceed open where hours or seats have been taken away since.
+Read from the bitmaps of the state and the archive, so it counts bookings that were not cancelled or released, completed ones included.
+A local day is cut into the hours that its wall clock shows: one that the clock skips is empty, one that it shows twice is as long as
+two. *Open* are the cells within the opening hours by the current rules, times the seats that are listed today, without those out of
+service. So taken may exceed open where hours or seats have been removed since.
 
 The work is done in slices of SLICE_SECONDS between other requests. Each seat is read at one moment; seats that are read later may
 show later bookings. Days that are over do not change.

@@ -134,7 +134,7 @@ def read_table(text: str, what: What) -> list[Row]:
 
 
 def _heading(lines: list[str], what: What) -> tuple[int, str, list[str]]:
-    """The number of the line with the names of the columns, its delimiter, and the names. A title or Excel's `sep=;` may stand above it."""
+    """The header's line number, delimiter and column names. A title or Excel's `sep=;` may precede it."""
     nearest = (1, NEEDED[what])  # the line that lacks the fewest columns, and these
     for number, line in enumerate(lines[:_HEADING_LINES], 1):
         delimiter = max(_DELIMITERS, key=line.count)
@@ -153,7 +153,7 @@ def _heading(lines: list[str], what: What) -> tuple[int, str, list[str]]:
 
 
 def _places(heading: list[str], what: What) -> dict[str, int]:
-    """Where the columns stand that are asked for."""
+    """The indexes of the wanted columns."""
     known = {_column_key(name): at for at, name in reversed(list(enumerate(heading)))}
     return {
         name: known[called]

@@ -53,7 +53,7 @@ from deskraft.wire.tables import ImportView
 
 MAX_LINES_SHOWN = 100
 MAX_IMPORT_BYTES = 512 * 1024  # of a body: 200,000 characters, most of them of two bytes
-_ENVELOPE_BYTES = 1024  # what stands around a command
+_ENVELOPE_BYTES = 1024  # overhead of a command's envelope
 _SEAT_ID = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,31}")
 _LIST = re.compile(r"[,;]")
 
@@ -328,7 +328,7 @@ def _whose(state: State, row: Row) -> tuple[str, str]:
     for text in (login, who, who.partition(" (")[0]):
         try:
             user = state.user_by_login_key(canonical_login(text)[1]) if text else None
-        except Refusal:  # it can be nobody's
+        except Refusal:  # not a valid login
             user = None
         if user is not None:
             return user.id, ""

@@ -28,7 +28,7 @@ from deskraft.statemachine.state import State
 from deskraft.wire.spaces import Clock
 
 MAX_EXPORTED = 20_000  # rows: some tenths of a second of work
-SCANNED_A_TURN = 2_000  # users that are looked at before others have their turn
+SCANNED_A_TURN = 2_000  # users scanned before yielding to the event loop
 
 COLUMNS: dict[str, tuple[str, ...]] = {
     "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id"),

@@ -48,7 +48,7 @@ def _places(
 def wish_of(
     spaces: dict[str, Space], space_id: str | None, seat: str, date: str, time: str, slots: int
 ) -> Wish:
-    """A wish in the space that is named, or in the only one that has the seat."""
+    """A booking request in the named space, or in the only one that has the seat."""
     having = [space.id for space in spaces.values() if any(each.id == seat for each in space.seats)]
     chosen = space_id or (having[0] if len(having) == 1 else None)
     if chosen is None:

@@ -1,7 +1,7 @@
 """`deskraft cluster …`: status and membership changes, for operators.
 
-Changes are asked of any node and carried out by the leader, one at a time. A refusal says what to do next. Two of them only mean
-"not yet" and are waited for: another change that is under way (a moment), and a learner that has not caught up (`promote --wait`).
+Changes are sent to any node and carried out by the leader, one at a time. A refusal says what to do next. Two of them only mean "not
+yet" and are waited for: another change in progress (brief), and a learner that has not caught up (`promote --wait`).
 """
 
 from __future__ import annotations
@@ -359,7 +359,7 @@ def move(member_id: str, raft: str, api: str, yes: bool) -> None:
         before = {member.id: member for member in members}.get(member_id)
         if before is not None and (before.raft, before.api) == (raft, api):
             return Changed(0, False)
-        # What would refuse the second step has to be known before the first one.
+        # Check the second step's preconditions before taking the first.
         taken = {
             address: other.id
             for other in members
@@ -388,7 +388,7 @@ def move(member_id: str, raft: str, api: str, yes: bool) -> None:
 
 
 async def _until_stopped(client: Client, url: str, member_id: str) -> None:
-    """Wait for the end of a removed node. Added again before that, it would go on at its old place."""
+    """Wait for a removed node to exit. If added again earlier, it would keep running at its old address."""
     give_up_at = time.monotonic() + STOP_SECONDS
     while time.monotonic() < give_up_at:
         try:
