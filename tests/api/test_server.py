@@ -23,15 +23,10 @@ from deskraft.node.errors import StorageError
 from deskraft.node.member import Member
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.loading import Loaded, load
+from scripts.tools.ports import free_port
 from tests.api.conftest import BOOTSTRAP, CONFIG
 
 ENV = BOOTSTRAP.admin_password_env
-
-
-def _free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
 
 
 @pytest.fixture
@@ -39,7 +34,7 @@ def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Config:
     monkeypatch.setenv(ENV, "correct horse battery")
     Keyring.create(tmp_path / "secret")
     nodes = {
-        name: NodeAddress("127.0.0.1", _free_port(), "127.0.0.1", _free_port()) for name in ("n1", "n2", "n3")
+        name: NodeAddress("127.0.0.1", free_port(), "127.0.0.1", free_port()) for name in ("n1", "n2", "n3")
     }
     return replace(CONFIG, nodes=nodes, secret_file=tmp_path / "secret")
 
@@ -158,7 +153,7 @@ async def test_a_lone_node_is_not_ready_and_ends_gracefully_at_a_signal(
 
 async def test_a_node_listens_where_it_is_told_to(config: Config, tmp_path: Path) -> None:
     """Its addresses are those of others, as of a container that is reached through its machine."""
-    raft, api = _free_port(), _free_port()
+    raft, api = free_port(), free_port()
     known = replace(config.nodes["n1"], bind_raft=("0.0.0.0", raft), bind_api=("0.0.0.0", api))
     running = asyncio.create_task(
         serve(replace(config, nodes=config.nodes | {"n1": known}), "n1", tmp_path / "n1")

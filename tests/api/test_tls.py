@@ -18,7 +18,7 @@ from deskraft.api.services import Services
 from deskraft.node.config.authority import Authority
 from deskraft.node.config.tls import TlsConfig, TlsMode
 from deskraft.node.transport.certificates import Certificate, Certificates, trusting
-from scripts.tools.members.mesh import free_port
+from scripts.tools.ports import free_port
 from tests.api.conftest import CHEAP, CONFIG, PASSWORD, SECRET, expect_problem, give_birth
 from tests.api.fake_replica import FakeReplica
 

@@ -18,7 +18,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
-from scripts.tools.cluster.cluster import ROOT, free_ports
+from scripts.tools.cluster.cluster import ROOT
+from scripts.tools.ports import free_ports
 from tests.docs.terminal import Terminal
 
 PASSWORD = "a long pass phrase"

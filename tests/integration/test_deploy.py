@@ -16,8 +16,9 @@ from typing import Any
 import aiohttp
 import yaml
 
-from scripts.tools.cluster.cluster import ROOT, ProcessCluster, die_with_parent, free_ports, running_cluster
+from scripts.tools.cluster.cluster import ROOT, ProcessCluster, die_with_parent, running_cluster
 from scripts.tools.cluster.raw import Raw
+from scripts.tools.ports import free_ports
 from scripts.tools.servers.installed import program
 
 PROMETHEUS = ROOT / "deploy" / "prometheus"

@@ -25,11 +25,11 @@ from scripts.tools.cluster.cluster import (
     JoiningProcess,
     NodeProcess,
     ProcessCluster,
-    free_ports,
     running_cluster,
 )
 from scripts.tools.cluster.load import Load, under_load
 from scripts.tools.cluster.raw import Raw, slot
+from scripts.tools.ports import free_ports
 from scripts.tools.seeds import seed_of_run
 
 pytestmark = pytest.mark.skipif(

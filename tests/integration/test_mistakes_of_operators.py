@@ -26,9 +26,10 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft.membership import Introduction
 from deskraft.node.storage.wal import HEADER_BYTES
 from deskraft.node.transport.handshake import Hello
-from scripts.tools.cluster.cluster import LOG_LINE, NodeProcess, ProcessCluster, free_ports, running_cluster
+from scripts.tools.cluster.cluster import LOG_LINE, NodeProcess, ProcessCluster, running_cluster
 from scripts.tools.cluster.load import under_load
 from scripts.tools.cluster.raw import Raw, slot
+from scripts.tools.ports import free_ports
 from scripts.tools.seeds import seed_of_run
 
 FAILED, USAGE = 1, 2  # docs/operating/operations.md, "Exit codes"

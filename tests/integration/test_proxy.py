@@ -23,9 +23,9 @@ from scripts.tools.cluster.cluster import (
     ROOT,
     ProcessCluster,
     die_with_parent,
-    free_ports,
     running_cluster,
 )
+from scripts.tools.ports import free_ports
 from scripts.tools.servers.installed import program
 
 NAME = "desks.example.org"

@@ -22,7 +22,8 @@ from deskraft.node.delivery.transports import Delivered, Retry
 from deskraft.node.delivery.transports.syslog import SyslogTransport
 from deskraft.statemachine.versions import VERSION
 from deskraft.wire.security_log import SecurityRecordView
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, free_ports, running_cluster
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
+from scripts.tools.ports import free_ports
 from scripts.tools.servers.nats_server import nats_server
 from scripts.tools.servers.receiver import receiving
 from scripts.tools.servers.syslog_server import received, rsyslog

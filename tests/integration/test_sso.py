@@ -19,9 +19,9 @@ from scripts.tools.cluster.cluster import (
     SPACES,
     ProcessCluster,
     die_with_parent,
-    free_ports,
     running_cluster,
 )
+from scripts.tools.ports import free_ports
 from tests.api.identity_provider import OIDC, Visitor
 from tests.integration.test_reload import NEW, reloaded_by_signal
 

@@ -22,10 +22,10 @@ from scripts.tools.cluster.cluster import (
     LEADER_SECONDS,
     NodeProcess,
     ProcessCluster,
-    free_ports,
     running_cluster,
 )
 from scripts.tools.cluster.network import Wire, on_a_network
+from scripts.tools.ports import free_ports
 
 HERE = "127.0.0.1"
 HOURS = range(8, 22)

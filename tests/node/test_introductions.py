@@ -19,11 +19,11 @@ from scripts.tools.members.mesh import (
     WELCOME,
     Net,
     answer_bytes,
-    free_port,
     hello_bytes,
     said_before_closing,
     until,
 )
+from scripts.tools.ports import free_port
 
 
 @pytest.fixture

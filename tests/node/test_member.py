@@ -32,6 +32,7 @@ from deskraft.statemachine.commands import CancelBooking, Command
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import BIRTH, register
+from scripts.tools.ports import free_ports
 
 BOUND_SECONDS = 20.0
 SECRET = "0123456789" * 5
@@ -42,17 +43,6 @@ async def until(condition: Callable[[], object], what: str) -> None:
     while not condition():
         assert asyncio.get_running_loop().time() < deadline, f"not in time: {what}"
         await asyncio.sleep(0.01)
-
-
-def free_ports(count: int) -> list[int]:
-    probes = [socket.socket() for _ in range(count)]
-    try:
-        for probe in probes:
-            probe.bind(("127.0.0.1", 0))
-        return [probe.getsockname()[1] for probe in probes]
-    finally:
-        for probe in probes:
-            probe.close()
 
 
 class Trio:

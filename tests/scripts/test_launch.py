@@ -22,7 +22,8 @@ from deskraft.demo import SAMPLE
 from deskraft.demo_world import CLOSED_AFTER_DAYS, EXAMPLE
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
-from scripts.tools.cluster.cluster import SPACES, free_ports
+from scripts.tools.cluster.cluster import SPACES
+from scripts.tools.ports import free_ports
 
 START_SECONDS = 60.0
 PASSWORD = "a pass phrase for the demo"

@@ -6,10 +6,8 @@ They are started as `scripts/run` starts them, signalled by their own pid only, 
 from __future__ import annotations
 
 import os
-import random
 import secrets
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -24,9 +22,9 @@ from deskraft import demo as launch
 from deskraft.client._async_client import Client
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
+from scripts.tools.ports import free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
-FIRST_PORT, LAST_PORT = 10_000, 32_000  # below the ports that the kernel gives to outgoing connections
 PASSWORD_ENV = "DESKRAFT_BENCH_ADMIN_PASSWORD"
 REFERENCE_TURNS = 500
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
@@ -45,24 +43,6 @@ def resident_mb(pid: int) -> float:
     """What a process has in memory."""
     pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
     return pages * os.sysconf("SC_PAGE_SIZE") / 1e6
-
-
-def free_ports(count: int) -> list[int]:
-    """Distinct loopback ports that nobody uses now; all are held until the last is found."""
-    held: list[socket.socket] = []
-    try:
-        while len(held) < count:
-            probe = socket.socket()
-            try:
-                probe.bind(("127.0.0.1", random.randint(FIRST_PORT, LAST_PORT)))
-            except OSError:
-                probe.close()
-            else:
-                held.append(probe)
-        return [probe.getsockname()[1] for probe in held]
-    finally:
-        for probe in held:
-            probe.close()
 
 
 def write_cluster(

@@ -38,7 +38,8 @@ from scripts.tools.chaos.packets import missing as missing_spaces
 from scripts.tools.chaos.people import SPACE_RULES, Diary, Person, Storm
 from scripts.tools.chaos.report import write_report
 from scripts.tools.chaos.wires import Network, on_wires
-from scripts.tools.cluster.cluster import ProcessCluster, free_ports, running_cluster
+from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
+from scripts.tools.ports import free_ports
 
 NETWORKS = ("proxies", "namespaces")
 WATCH_SECONDS = 0.1

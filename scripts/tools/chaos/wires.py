@@ -18,7 +18,8 @@ from typing import Any, Protocol
 
 import yaml
 
-from scripts.tools.cluster.cluster import ProcessCluster, free_ports
+from scripts.tools.cluster.cluster import ProcessCluster
+from scripts.tools.ports import free_ports
 
 PIECE_BYTES = 1 << 14
 LATE_SECONDS = 0.05  # so much of a proxy's own lateness is made up for

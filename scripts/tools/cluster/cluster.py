@@ -16,18 +16,14 @@ from __future__ import annotations
 
 import asyncio
 import ctypes
-import functools
-import itertools
 import os
-import random
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from http import HTTPStatus
 from pathlib import Path
@@ -40,6 +36,7 @@ import yaml
 from deskraft.api.auth.tokens import MemberTokens
 from deskraft.client.models import Cluster
 from deskraft.node.config.keyring import Keyring
+from scripts.tools.ports import free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
 CLUSTER = "test"  # its name
@@ -55,8 +52,6 @@ ENDS_NOW = "; this process ends now"  # the last words of `api.server.watchdog`
 PR_SET_PDEATHSIG = 1  # linux/prctl.h
 NODE_COMMAND = (sys.executable, "-m", "deskraft.console", "node")
 LOG_LINE = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3} (DEBUG|INFO|WARNING) ")
-FIRST_PORT, LAST_PORT = 10_000, 32_000  # below the ports that the kernel gives to outgoing connections
-PORTS_OF_A_PROCESS = 200
 
 SPACES: list[dict[str, Any]] = [
     {
@@ -445,40 +440,6 @@ class ProcessCluster:
         return "\n".join(
             f"=== {node.id} (exit status {node.exit_status})\n{node.tail()}" for node in self.everybody
         )
-
-
-@functools.cache
-def _own_ports() -> Iterator[int]:
-    """Ports for this process alone, again and again.
-
-    Whoever holds the first port of a range owns the range, so that tests in other processes never take the port of a member that is down.
-    """
-    ranges = list(range(FIRST_PORT, LAST_PORT, PORTS_OF_A_PROCESS))
-    random.shuffle(ranges)
-    for first in ranges:
-        claim = socket.socket()
-        try:
-            claim.bind(("127.0.0.1", first))
-        except OSError:
-            claim.close()
-            continue
-        claim.detach()  # held until the process ends
-        return itertools.cycle(range(first + 1, first + PORTS_OF_A_PROCESS))
-    raise RuntimeError(f"all ports from {FIRST_PORT} to {LAST_PORT} are taken")
-
-
-def free_ports(count: int) -> list[int]:
-    """Distinct loopback ports that nobody uses now."""
-    found: list[int] = []
-    while len(found) < count:
-        port = next(_own_ports())
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        found.append(port)
-    return found
 
 
 def write_config(

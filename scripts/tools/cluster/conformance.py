@@ -38,7 +38,8 @@ import schemathesis
 from schemathesis.config import SchemathesisConfig
 from schemathesis.engine import events, from_schema
 
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, free_ports, running_cluster
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
+from scripts.tools.ports import free_ports
 
 Role = Literal["admin", "user", "nobody", "leaver"]
 ROLES: tuple[Role, ...] = get_args(Role)

@@ -13,7 +13,8 @@ from typing import Any
 
 import yaml
 
-from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, free_ports
+from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
+from scripts.tools.ports import free_ports
 
 PIECE_BYTES = 1 << 16
 

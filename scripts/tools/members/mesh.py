@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import secrets
-import socket
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -19,18 +18,12 @@ from deskraft.node.transport import handshake
 from deskraft.node.transport.certificates import Certificate
 from deskraft.node.transport.handshake import Hello, HelloReply
 from deskraft.node.transport.mesh import Mesh
+from scripts.tools.ports import free_port
 
 LINES = ["one " + "0" * 40, "two " + "1" * 40, "three " + "2" * 40]
 BOUND_SECONDS = 4.0
 WELCOME = Verdict("", final=False, index=7)
 STRANGER = Verdict("not-a-member", final=True, index=7)
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port: int = probe.getsockname()[1]
-        return port
 
 
 async def until(condition: Callable[[], object], seconds: float = BOUND_SECONDS) -> None:

@@ -12,7 +12,8 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from scripts.tools.cluster.cluster import die_with_parent, free_ports
+from scripts.tools.cluster.cluster import die_with_parent
+from scripts.tools.ports import free_ports
 from scripts.tools.servers.installed import program
 
 START_SECONDS = 20.0

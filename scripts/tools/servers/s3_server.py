@@ -15,7 +15,8 @@ import urllib3
 from minio import Minio
 from minio.error import MinioException
 
-from scripts.tools.cluster.cluster import ROOT, die_with_parent, free_ports
+from scripts.tools.cluster.cluster import ROOT, die_with_parent
+from scripts.tools.ports import free_ports
 
 BUCKET, KEY_ID, SECRET = "backups", "deskraft", "the-secret-of-the-bucket"
 START_SECONDS = 120.0

@@ -17,7 +17,8 @@ from typing import Any
 from scripts.tools.benchmarks import cases
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.goals.table import DELAYS_MS
-from scripts.tools.benchmarks.processes import Nodes, free_ports
+from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.ports import free_ports
 
 PER_SECOND = 47  # no multiple of a round trip or a heartbeat
 PIECE_BYTES = 1 << 16
