@@ -37,8 +37,8 @@ async def booked(cluster: ProcessCluster) -> dict[str, str]:
     """A few bookings, one of them given back, by somebody new: status by id."""
     start = (datetime.now(UTC) + timedelta(days=3)).replace(hour=9, minute=0, second=0, microsecond=0)
     async with Client(cluster.urls) as client:
-        await client.register("ada", "a long pass phrase")
-        await client.login("ada", "a long pass phrase")
+        await client.register("ada-lovelace", "a long pass phrase")
+        await client.login("ada-lovelace", "a long pass phrase")
         made = [await client.book("hq", f"A{number}", start) for number in (1, 2, 3)]
         await client.cancel(made[0].id)
         return {booking.id: booking.status async for booking in client.history()}
@@ -69,14 +69,14 @@ async def test_backup_destroy_restore(tmp_path: Path) -> None:
         code, said = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
         assert code == 0, said
         assert backup.stat().st_mode & 0o777 == 0o600
-        assert not any(secret in backup.read_bytes() for secret in (b"ada", b"argon2", b"confirmed"))
+        assert not any(secret in backup.read_bytes() for secret in (b"ada-lovelace", b"argon2", b"confirmed"))
         code, said = await deskraft(cluster, "cluster", "verify", str(backup), home=home)
         assert code == 1 and "undamaged" in said and "NOT PROVED" in said, said
         code, said = await deskraft(cluster, "cluster", "verify", str(backup), *identity, "--json", home=home)
         assert code == 0 and json.loads(said)["examined"][0]["bookings"] == 3, said
 
         async with Client(cluster.urls) as client:  # after the backup: lost with the cluster
-            await client.login("ada", "a long pass phrase")
+            await client.login("ada-lovelace", "a long pass phrase")
             kept_session = client.session
             await client.register("late", "a long pass phrase")
         cluster.kill_all()
@@ -97,7 +97,7 @@ async def test_backup_destroy_restore(tmp_path: Path) -> None:
         assert index > INDEX_STRIDE
 
         async with Client(cluster.urls, session=kept_session) as client:
-            again = await client.login("ada", "a long pass phrase")
+            again = await client.login("ada-lovelace", "a long pass phrase")
             assert kept_session is not None and again.access_token != kept_session.access_token
             assert {booking.id: booking.status async for booking in client.history()} == before
             assert (await compare(client)).proved
@@ -123,7 +123,7 @@ async def test_backup_destroy_restore(tmp_path: Path) -> None:
 
         await cluster.wait_until(refused, 20, "the old member is not refused")
         async with Client([node.url for node in rest]) as client:
-            await client.login("ada", "a long pass phrase")
+            await client.login("ada-lovelace", "a long pass phrase")
             assert {booking.id: booking.status async for booking in client.history()} == before
         stranger.kill()
         shutil.rmtree(stranger.data_dir)
@@ -140,7 +140,7 @@ async def test_proof_of_running_members_and_of_their_files(tmp_path: Path) -> No
     async with running_cluster(tmp_path, extra={"snapshot_every_entries": 6}) as cluster:
         await booked(cluster)
         async with Client(cluster.urls) as client:
-            await client.login("ada", "a long pass phrase")
+            await client.login("ada-lovelace", "a long pass phrase")
             index, digest = client.last_receipt
         await cluster.wait_until_equal()
         code, said = await deskraft(cluster, "cluster", "verify", home=home)

@@ -59,7 +59,7 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
         assert (await cluster.wait_until_equal())[0] > INDEX_STRIDE
         start = (datetime.now(UTC) + timedelta(days=4)).replace(hour=9, minute=0, second=0, microsecond=0)
         async with Client(cluster.urls) as client:
-            await client.login("ada", "a long pass phrase")
+            await client.login("ada-lovelace", "a long pass phrase")
             assert {booking.id: booking.status async for booking in client.history()} == before
             before[(await client.book("hq", "A4", start)).id] = "confirmed"
             assert (await compare(client)).proved
@@ -85,6 +85,6 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
 
         await cluster.wait_until(refused, 20, "the dead member is not refused")
         async with Client([node.url for node in rest]) as client:
-            await client.login("ada", "a long pass phrase")
+            await client.login("ada-lovelace", "a long pass phrase")
             assert {booking.id: booking.status async for booking in client.history()} == before
         cluster.assert_no_traceback()

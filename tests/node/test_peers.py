@@ -109,13 +109,14 @@ async def test_a_hello_for_another_member_is_of_no_use(net: Net) -> None:
     assert "n1" not in two.up
 
 
+HELLO = hello_bytes()
 WRONG_HELLOS: dict[str, bytes] = {
     "nothing": b"",
     "an HTTP request": b"GET / HTTP/1.1\r\nHost: x\r\n\r\n" + bytes(600),
     "zeros": bytes(2000),
     "a length over the limit": (MAX_HELLO_BYTES + 1).to_bytes(2, "little"),
     "no msgpack": (4).to_bytes(2, "little") + b"\xc1\xc1\xc1\xc1" + bytes(32),
-    "a wrong signature": hello_bytes()[:-1] + b"\0",
+    "a wrong signature": HELLO[:-1] + bytes([HELLO[-1] ^ 1]),
     "another secret": hello_bytes(secret=Keyring(LINES[1:2])),
     "another key id": hello_bytes(kid="0" * 12),
     "a text that is none": (4).to_bytes(2, "little") + b"\x96\x02\xa1\xff" + bytes(32),

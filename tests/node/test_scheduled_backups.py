@@ -147,7 +147,9 @@ async def test_what_does_not_read_back_is_no_backup(
 ) -> None:
     """The disk has kept something else than was written."""
     write = scheduled_backups._write
-    monkeypatch.setattr(scheduled_backups, "_write", lambda to, data: write(to, data[:-1] + b"x"))
+    monkeypatch.setattr(
+        scheduled_backups, "_write", lambda to, data: write(to, data[:-1] + bytes([data[-1] ^ 1]))
+    )
     backups = made(ground, KEY)
     await backups.turn()
     assert "no whole backup" in backups.trouble
