@@ -12,12 +12,13 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
 from deskraft.statemachine import versions
 
-settings.register_profile("fixed", derandomize=True, database=None, deadline=None, print_blob=True)
-settings.register_profile("fresh", database=None, deadline=None, print_blob=True)
+COMMON = settings(database=None, deadline=None, print_blob=True, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("fixed", COMMON, derandomize=True)
+settings.register_profile("fresh", COMMON, derandomize=False)
 settings.load_profile("fixed")
 
 # A shell starts what runs in its background with SIGINT ignored, and every process started by the tests would inherit

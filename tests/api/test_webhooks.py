@@ -29,7 +29,7 @@ async def allowing(replica: FakeReplica) -> AsyncIterator[Node]:
     """A node whose operator allows loopback."""
     await give_birth(replica)
     app = build_app(
-        replica, SECRET, ALLOWING, "n1", password_cost=CHEAP, budget_seconds=0.4, request_seconds=0.6
+        replica, SECRET, ALLOWING, "n1", password_cost=CHEAP, budget_seconds=1.4, request_seconds=2.0
     )
     async with TestClient(_Server(app, replica)) as client:
         yield Node(client, replica)

@@ -18,11 +18,12 @@ from tests.browser.people import PASSWORD, Person
 
 CLUSTER = {"extra": {"outbox": {"webhook_allow": ["127.0.0.1"]}}}
 MOSCOW = timezone(timedelta(hours=3))
+BEGUN = datetime.now(MOSCOW)  # read once: midnight may pass during a test
 
 
 def in_days(days: int, hour: int = 10) -> datetime:
     """An hour of a coming day in Moscow."""
-    return (datetime.now(MOSCOW) + timedelta(days=days)).replace(hour=hour, minute=0, second=0, microsecond=0)
+    return (BEGUN + timedelta(days=days)).replace(hour=hour, minute=0, second=0, microsecond=0)
 
 
 async def a_space(admin: Person, space_id: str, *seats: str) -> None:

@@ -268,7 +268,7 @@ async def test_own_cells_move_and_cancel_and_repeat(cluster: ProcessCluster, ope
     """One's own cell moves, back too, and is cancelled; a weekly series says what became of each date."""
     (node, other, _) = cluster
     bob = await Person.registered(cluster, "bystander", other)
-    await bob.book("A11", at(10, day_after(10)))
+    await bob.book("A11", at(10, DAY + timedelta(weeks=1)))
     person = await Person.registered(cluster, "owner")
     await person.book("A12", at(10), slots=2)
     page = await visit(open_page, node, "owner")

@@ -41,7 +41,7 @@ SOUND = Diagnosis(
     unknown_timezones=[],
     secrets=["aa"],
     backup_keys=1,
-    certificates=[CertificateView("tls", NOW + timedelta(days=60))],
+    certificates=[CertificateView("tls", datetime.now(UTC) + timedelta(days=60))],  # for the command too
     public_url="",
 )
 
