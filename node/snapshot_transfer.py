@@ -3,6 +3,7 @@
 The consensus core never sends a snapshot: it only notices that a peer needs one (F11), and does not see that peer until it has it. The receiver
 asks anew with each piece that has arrived, so the transfer paces itself, and goes on where it stopped after a cut. As much is on its way as the
 link carries in about WINDOW_SECONDS: more would hold up heartbeats, and a slow link would be taken for dead. Less would leave a distant one idle.
+On a fast link MAX_BYTES_PER_SECOND is the limit.
 
 What a peer is fetching stays what it is offered, and is held: its file is not removed and the log behind it is not trimmed (within bounds), or
 a peer that is slower than two snapshots of ours would restart for ever. The receiver verifies the file whole, replaces its own journal and
@@ -29,6 +30,9 @@ CHUNK_BYTES = 256 << 10  # the largest piece, and the first
 MIN_CHUNK_BYTES = 8 << 10
 MAX_CHUNKS_UNDER_WAY = 4
 WINDOW_SECONDS = 0.5
+# On a fast link, reading and signing pieces would take all of the leader's event loop. The receiver loads a snapshot more slowly than this.
+MAX_BYTES_PER_SECOND = 32 << 20
+BURST_SECONDS = 0.002
 # After the first offer that nobody answers; doubled for each further one, up to the most.
 OFFER_AGAIN_SECONDS = 1.0
 MAX_OFFER_AGAIN_SECONDS = 16.0
@@ -48,6 +52,8 @@ class _Fetch:
         self.next_offset_bytes = offset_bytes
         self._arrived_bytes = offset_bytes
         self._window_bytes = CHUNK_BYTES
+        self.throttled = False  # the next piece waits for `paced_until`, not for the peer
+        self.paced_until = now
         # Those on their way: where each ends, and when it was sent.
         self._pieces: deque[tuple[int, float]] = deque()
 
@@ -78,6 +84,7 @@ class _Fetch:
     def sent(self, size_bytes: int, now: float) -> None:
         """The next piece is on its way."""
         self.next_offset_bytes += size_bytes
+        self.paced_until = max(self.paced_until, now) + size_bytes / MAX_BYTES_PER_SECOND
         self._pieces.append((self.next_offset_bytes, now))
 
     @property
@@ -123,13 +130,15 @@ class SnapshotSender:
         return fetch.name if core.journal.first_index <= snapshot_files.index_of(fetch.name) else names[-1]
 
     def tick(self, core: Core, now: float) -> None:
-        """Offer a snapshot to each peer that needs one and is not fetching."""
+        """Offer a snapshot to each peer that needs one and is not fetching, and send pieces that have waited for the rate limit."""
         for peer_id in sorted(core.guard.needs_snapshot):
             if peer_id not in core.linked:
                 self._offers.pop(peer_id, None)  # no transfer is in progress
                 continue
             offer = self._offers.get(peer_id)
             if offer is not None and now < offer.again_at:
+                if (fetch := self._fetches.get(peer_id)) and fetch.throttled:
+                    self._send_pieces(core, peer_id, fetch, now)
                 continue
             names = snapshot_files.published(self._disk)
             if not names:
@@ -142,6 +151,7 @@ class SnapshotSender:
             self._offers[peer_id] = _Offer(now + waits, waits)
             if peer_id in self._fetches:
                 self._fetches[peer_id].offered_again = True
+                self._fetches[peer_id].throttled = False
             name = self._name_for(core, peer_id, names)
             self._send(
                 peer_id,
@@ -163,19 +173,25 @@ class SnapshotSender:
             fetch = self._fetches[peer_id] = _Fetch(message.name, message.offset_bytes, now)
         fetch.want(message.offset_bytes, now)
         self._offers[peer_id] = _Offer(now + OFFER_AGAIN_SECONDS, OFFER_AGAIN_SECONDS)
+        self._send_pieces(core, peer_id, fetch, now)
+
+    def _send_pieces(self, core: Core, peer_id: str, fetch: _Fetch, now: float) -> None:
         while piece_bytes := fetch.next_piece_bytes():
+            fetch.throttled = fetch.paced_until > now + BURST_SECONDS
+            if fetch.throttled:
+                return
             try:
-                data = self._disk.read(message.name, fetch.next_offset_bytes, piece_bytes)
+                data = self._disk.read(fetch.name, fetch.next_offset_bytes, piece_bytes)
             except FileNotFoundError:
                 del self._fetches[peer_id]  # dropped this moment, on the journal's thread: another is offered
                 return
             if not data:
                 break
-            self._send(peer_id, SnapshotChunk(message.name, fetch.next_offset_bytes, data))
+            self._send(peer_id, SnapshotChunk(fetch.name, fetch.next_offset_bytes, data))
             fetch.sent(len(data), now)
         if fetch.complete:
             del self._fetches[peer_id]
-            core.snapshot_shipped(peer_id, snapshot_files.index_of(message.name))
+            core.snapshot_shipped(peer_id, snapshot_files.index_of(fetch.name))
 
 
 class SnapshotFetcher:

@@ -35,7 +35,7 @@ from deskraft.node.raft.membership import ENTRY_PREFIX, Configuration, Configura
 Entry = tuple[bytes, int, int]  # (command, index, term): PySyncObj's order
 
 # One message of entries is closed once it holds so much: small enough that heartbeats and probes do not wait long behind it on a slow link.
-MESSAGE_ENTRIES = 1_024
+MESSAGE_ENTRIES = 128
 MESSAGE_BYTES = 256 << 10
 # A frame is closed once it holds one part in so many of the largest that a segment takes: 1 MiB.
 FRAME_TARGET_SHARE = 4
@@ -209,9 +209,11 @@ class RaftLog:
         """`trim_to` that index, but keep the last entries below it: at most so many, and no more than `max_bytes` of them."""
         first = max(index - max_entries, self.first_index)
         kept_bytes = 0
-        while index > first and kept_bytes + len(self.entry_at(index - 1)[0]) <= max_bytes:
+        for entry in reversed(self.entries[first - self.first_index : max(0, index - self.first_index)]):
+            kept_bytes += len(entry[0])
+            if kept_bytes > max_bytes:
+                break
             index -= 1
-            kept_bytes += len(self.entry_at(index)[0])
         self.trim_to(index)
 
     def _forget(self, start: int, end: int) -> None:

@@ -146,6 +146,7 @@ def throttled(monkeypatch: pytest.MonkeyPatch) -> tuple[Table, Core, Core]:
     """A table, its leader, and a follower that has just come back."""
     monkeypatch.setattr(backlog_throttle, "BACKLOG_BYTES_PER_SECOND", RATE)
     monkeypatch.setattr(backlog_throttle, "MESSAGE_BYTES", MESSAGE)
+    monkeypatch.setattr(backlog_throttle, "ENTRY_OVERHEAD_BYTES", ENTRY // 100)
     table = Table()
     leader, away = behind(table)
     table.heal()
@@ -178,6 +179,17 @@ def test_a_short_log_is_sent_no_faster_than_needed(
     monkeypatch.setattr(backlog_throttle, "BACKLOG_BYTES_PER_SECOND", 10 * RATE)
     monkeypatch.setattr(backlog_throttle, "MIN_BYTES_PER_SECOND", RATE // 10)
     assert 0.5 < write_until_caught_up(*throttled, 10) / backlog_throttle.WHOLE_LOG_SECONDS < 1.5
+
+
+def test_small_entries_are_paced_by_their_number() -> None:
+    """By bytes alone all of these would leave at once, also the last message's worth."""
+    log, throttle = RaftLog(), backlog_throttle.BacklogThrottle()
+    for index in range(2, 1_000):
+        log.add(b"x" * 100, index, 1)
+    count = throttle.admitted(log.entries[1:], log, log.last_index, 0.0)
+    assert 0 < count <= backlog_throttle.MESSAGE_BYTES // backlog_throttle.ENTRY_OVERHEAD_BYTES
+    tail = log.entries[-backlog_throttle.TAIL_ENTRIES :]
+    assert throttle.admitted(tail, log, log.last_index, 0.0) == len(tail)
 
 
 def test_a_follower_that_the_quorum_needs_is_not_throttled(throttled: tuple[Table, Core, Core]) -> None:

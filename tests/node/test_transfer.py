@@ -94,7 +94,9 @@ class _Pair:
 
 
 @pytest.fixture
-def pair(tmp_path: Path) -> _Pair:
+def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> _Pair:
+    """Without the rate limit: no time passes while messages are carried."""
+    monkeypatch.setattr(snapshot_transfer, "MAX_BYTES_PER_SECOND", float("inf"))
     return _Pair(tmp_path)
 
 
@@ -134,6 +136,28 @@ def test_a_cut_goes_on_where_it_stopped_though_newer_snapshots_were_written(pair
     pair.publish(5_000)
     pair.drop_old()
     assert snapshot_files.published(pair.disks[SENDER]) == [snapshot_name(4_000), snapshot_name(5_000)]
+
+
+@pytest.mark.parametrize("cut_after", [0, 2, PIECES - 1])
+def test_a_fast_link_gets_a_piece_for_each_tick(tmp_path: Path, cut_after: int) -> None:
+    """A peer that has everything sent so far is not taken for one that has the file."""
+    pair = _Pair(tmp_path)
+    data = pair.publish(1_000)
+    for number in range(PIECES):
+        if number == cut_after:
+            pair.cut(snapshot_transfer.OFFER_AGAIN_SECONDS)
+        assert len(chunks_of(pair.carry(100))) == 1
+        assert pair.shipped == []
+        pair.now += 0.01
+    while not pair.fetcher.ready:
+        assert pair.carry(100)
+        pair.now += 0.01
+    assert pair.disks[FETCHER].read(snapshot_name(1_000) + ".part") == data
+    pair.fetcher.installed()
+    pair.carry(100)
+    pair.now += 0.01
+    pair.carry(100)
+    assert pair.shipped == [1_000]
 
 
 def test_what_nobody_asks_for_any_more_is_not_held(pair: _Pair) -> None:
