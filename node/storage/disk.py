@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Protocol
 
 from deskraft.node.errors import StorageError
+from deskraft.node.storage.reclaim import Reclaimer
 
 ZERO_BLOCK_BYTES = 512 << 10
 WRITEBACK_BYTES = 128 << 10
@@ -125,6 +126,7 @@ class RealDisk:
         path.mkdir(mode=0o700, parents=True, exist_ok=True)  # its owner's alone: not even names for others
         _sync_parents(path)
         self._path = path
+        self._reclaimer = Reclaimer(lambda: sync_directory_of(path))
         self.read_bytes = 0  # so far, for progress reports
         self._lock = os.open(path / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
@@ -142,10 +144,11 @@ class RealDisk:
 
     def close(self) -> None:
         """Give the directory free for another process."""
+        self._reclaimer.close()
         os.close(self._lock)
 
     def names(self) -> list[str]:
-        return sorted(entry.name for entry in self._path.iterdir())
+        return sorted(os.listdir(self._path))
 
     def size_bytes(self, name: str) -> int:
         return (self._path / name).stat().st_size
@@ -189,10 +192,12 @@ class RealDisk:
         return RealFile(os.open(self._path / name, os.O_RDWR | os.O_CLOEXEC))
 
     def rename(self, old: str, new: str) -> None:
-        (self._path / old).rename(self._path / new)
+        with self._reclaimer.deleting(self._path / new):
+            (self._path / old).rename(self._path / new)
 
     def remove(self, name: str) -> None:
-        (self._path / name).unlink(missing_ok=True)
+        with self._reclaimer.deleting(self._path / name):
+            (self._path / name).unlink(missing_ok=True)
 
     def sync_directory(self) -> None:
         sync_directory_of(self._path)
