@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -91,6 +91,7 @@ class ArchiveStore:
         self.erased: list[str] = []  # users who had rows
         self.cutoffs: dict[str, int] = {}  # by space
         self.usage: dict[int, dict[str, ArchivedUsage]] = {}  # by period, then space and user
+        self._shared_periods: set[int] = set()  # of `usage`, with a frozen view: copied before a change
         self._pending: list[Row] = []
         self._redaction = Redaction(0, frozenset(), {})
 
@@ -135,9 +136,19 @@ class ArchiveStore:
 
     def put_usage(self, usage: ArchivedUsage) -> None:
         """Add or replace a row."""
-        self.usage.setdefault(usage.starts[0] // USAGE_PERIOD_CELLS, {})[
-            seat_name(usage.space_id, usage.user_id)
-        ] = usage
+        rows = self._writable(usage.starts[0] // USAGE_PERIOD_CELLS)
+        rows[seat_name(usage.space_id, usage.user_id)] = usage
+
+    def frozen_usage(self) -> list[Collection[ArchivedUsage]]:
+        """The rows of each period; they stay as they are now. Copies none."""
+        self._shared_periods = set(self.usage)
+        return [rows.values() for rows in self.usage.values()]
+
+    def _writable(self, period: int) -> dict[str, ArchivedUsage]:
+        if period in self._shared_periods or period not in self.usage:
+            self._shared_periods.discard(period)
+            self.usage[period] = self.usage.get(period, {}).copy()
+        return self.usage[period]
 
     def _usage_of(self, user_id: str, space_id: str, period: int) -> ArchivedUsage:
         return self.usage.get(period, {}).get(seat_name(space_id, user_id)) or ArchivedUsage(
@@ -175,6 +186,6 @@ class ArchiveStore:
     def forget_usage(self, user_id: str, space_ids: Iterable[str]) -> None:
         """The user is erased."""
         for space_id in space_ids:
-            for rows in self.usage.values():
-                rows.pop(seat_name(space_id, user_id), None)
+            for period in self.usage:
+                self._writable(period).pop(seat_name(space_id, user_id), None)
         self.usage = {period: rows for period, rows in self.usage.items() if rows}

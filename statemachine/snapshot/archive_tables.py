@@ -7,7 +7,7 @@ from typing import Any
 
 from deskraft.statemachine.archive.store import ArchivedCount, ArchivedUsage, Positions
 from deskraft.statemachine.snapshot.frames import require
-from deskraft.statemachine.store.frozen_view import FrozenTable, listed, nested, pairs
+from deskraft.statemachine.store.frozen_view import FrozenTable, joined, listed, pairs
 from deskraft.statemachine.store.pre_images import PreImages
 from deskraft.statemachine.store.tables import Tables
 
@@ -44,7 +44,7 @@ AFTER_SERIES: dict[str, Entry] = {
     "archive_segments": (bytes, lambda tables, _: listed(tables.archive.starts), _load_start),
     "archive_erased": (str, lambda tables, _: listed(tables.archive.erased), _load_erased),
     "archive_cutoffs": _numbers(lambda tables: tables.archive.cutoffs),
-    "archive_usage": (ArchivedUsage, lambda tables, _: nested(tables.archive.usage), _load_usage),
+    "archive_usage": (ArchivedUsage, lambda tables, _: joined(tables.archive.frozen_usage()), _load_usage),
     "archived_bookings": _counts(lambda tables: tables.booking_positions),
     "archived_series": _counts(lambda tables: tables.series_positions),
     "booking_positions": _numbers(lambda tables: tables.booking_positions.pinned),

@@ -16,7 +16,7 @@ A view is walked on the thread that applies; between two steps of a walk anythin
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from itertools import chain, islice
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
@@ -66,6 +66,11 @@ def pairs(rows: dict[str, int]) -> FrozenTable[tuple[str, int]]:
 def nested(rows: Mapping[Any, Mapping[Any, Row]]) -> FrozenTable[Row]:
     """A small table whose rows are spread over several dictionaries."""
     return listed(chain.from_iterable(each.values() for each in rows.values()))
+
+
+def joined(parts: list[Collection[Row]]) -> FrozenTable[Row]:
+    """A table whose parts no longer change."""
+    return FrozenTable(sum(map(len, parts)), lambda: _runs_of(chain.from_iterable(parts)))
 
 
 def paged(view: _Paged[Row]) -> FrozenTable[Row]:

@@ -113,6 +113,20 @@ def test_limits_still_count_the_past(world: World, policy: Policy, code: str) ->
     assert not world.state.archive.usage and not world.state.bookings.by_id
 
 
+def test_a_frozen_view_keeps_its_usage(world: World) -> None:
+    booking = world.booked()
+    after(world, 9)
+    archive, views = world.state.archive, []
+    for change in (
+        lambda: archive.add_usage(booking),
+        lambda: archive.add_usage(replace(booking, user_id="another")),
+        lambda: archive.forget_usage(booking.user_id, [booking.space_id]),
+    ):
+        views.append((world.state.freeze(), world.state.checksum()))
+        change()
+        assert all(view.checksum() == checksum != world.state.checksum() for view, checksum in views)
+
+
 def test_a_series_leaves_with_its_last_booking(world: World) -> None:
     items = (world.booking("b1"), world.booking("b2", start=LATER, grid=world.grid((LATER, 1))))
     assert world.do(BookSeries("s1", "rule", True, items), session="s-ann").ok
