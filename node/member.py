@@ -57,6 +57,7 @@ LATE_SECONDS = 0.125  # a future whose effect has not come that long after its d
 # How long after its request gave up a command may take effect; within KEEP_NODE_KEY_MS.
 DEADLINE_SLACK_MS = 5_000
 PROBE_SECONDS = 1.0
+REST_PROBE_SECONDS = 3.0  # while nothing is written
 LAG_LIMIT_ENTRIES = 1_000
 HAND_OVER_SECONDS = 2.0
 SILENT_SECONDS = 1.0  # of the disk, after which this node takes no requests that rest on it
@@ -83,6 +84,7 @@ class Member:
         self._applied_waiters: list[tuple[int, asyncio.Future[None]]] = []
         self.leader_tasks_due = asyncio.Event()
         self._read_works_at = float("-inf")
+        self._probe_seconds = PROBE_SECONDS  # from then until the next probe
 
     @classmethod
     async def open(
@@ -464,7 +466,7 @@ class Member:
         lag = core.guard.commit_index - core.applied_index
         if lag > LAG_LIMIT_ENTRIES:
             return f"this node is {lag} entries behind"
-        if time.monotonic() - self._read_works_at > 3 * PROBE_SECONDS:
+        if not self._reads_work(time.monotonic()):
             return "no linearizable read has succeeded lately"
         index_is_overdue = (
             not self.archive.has_redacted(core.state)
@@ -476,6 +478,13 @@ class Member:
             return "this node still has to forget who was erased while it was away"
         return None
 
+    def _reads_work(self, now: float) -> bool:
+        """A probe at rest counts for longer only while the leader is heard: one without a quorum steps down."""
+        core = self._driver.core
+        is_led = core.guard.leading or core.elections.hears_leader(now, PROBE_SECONDS)
+        period_seconds = self._probe_seconds if is_led else PROBE_SECONDS
+        return now - self._read_works_at <= period_seconds + 2 * PROBE_SECONDS
+
     async def _probe(self) -> None:
         """Keep knowing whether reads work here, for `not_ready_because`."""
         while not self.failed.done():
@@ -485,7 +494,8 @@ class Member:
                 await asyncio.sleep(PROBE_SECONDS / 10)
             else:
                 self._read_works_at = time.monotonic()
-                await asyncio.sleep(until_next(PROBE_SECONDS))
+                self._probe_seconds = REST_PROBE_SECONDS if self._driver.core.rests else PROBE_SECONDS
+                await asyncio.sleep(until_next(self._probe_seconds))
 
     def use_certificate(self, certificate: Certificate) -> list[str]:
         """See `Replica.use_certificate`."""

@@ -67,6 +67,9 @@ FIRST_SNAPSHOT_ENTRIES = 1
 SNAPSHOT_PAUSE_SECONDS = 0.002  # between two pieces, so that writing one never holds up the loop
 FULL_PIECE_BYTES = 64 << 10
 FULL_PIECE_PAUSE_SECONDS = 0.004  # so that a snapshot takes about a quarter of the loop's time
+WALK_BESIDE_SNAPSHOT_SECONDS = 0.02  # between the steps of a state comparison: the snapshot comes first
+MAX_PAUSE_SECONDS = 0.007
+GAP_POLL_SECONDS = 0.001
 LARGE_SNAPSHOT_BYTES = 1 << 20  # removing one takes milliseconds, for which the journal must not wait
 
 
@@ -155,7 +158,6 @@ class Pipeline:
         self.archive = ArchiveKeeper(port, disk, self.room, lambda: self.core, self._send_now, monotonic)
         self._installing: SnapshotReceiver | None = None
         self.stopped = False
-        self.rests = False  # nothing was written lately: see `node.runtime.keepalive`
         self.halted = False  # a snapshot is being installed: the core stands still
         self._gate: deque[tuple[int, list[Effect]]] = deque()
         self._submitted = self._synced = 0  # numbers of frames
@@ -193,11 +195,13 @@ class Pipeline:
             self.fail(error)
 
     def skip_turn(self, now: float) -> bool:
-        """Let time pass without a turn. False when one is needed: something came in, waits for the disk, or the disk is to be probed."""
+        """Let time pass without a turn. False when one is needed: something came in, or waits for the disk."""
         if self._turn_due or self.halted or self._synced != self._submitted:
             return False
         self.fail_stop(self._watch.tick, now)
-        return not (self.stopped or (self.core.guard.leading and self._watch.idle_seconds >= PROBE_SECONDS))
+        if not self.stopped:
+            self.fail_stop(self._probe_disk, self.core)
+        return not self.stopped
 
     def _take_turn(self, core: Core) -> None:
         applied_before = core.applied_index
@@ -376,10 +380,13 @@ class Pipeline:
         if self.log.wants_spare() and not self._preparing:
             self._preparing = True
             self._port.run(self._prepare_spare())
-        if core.guard.leading and self._watch.idle_seconds >= PROBE_SECONDS:
-            self._submit(core, b"", 0)
+        self._probe_disk(core)
         if self._watch.silent_seconds >= DOUBT_SECONDS:
             self._resting_on = self._submitted
+
+    def _probe_disk(self, core: Core) -> None:
+        if core.guard.leading and self._watch.idle_seconds >= PROBE_SECONDS:
+            self._submit(core, b"", 0)
 
     def _prepare_spare(self) -> Sequence:
         yield OnThread(self.log.try_to_prepare_spare)
@@ -423,7 +430,7 @@ class Pipeline:
     def _check_disk_space(self, core: Core) -> None:
         """Check the free disk space, and report to peers whether the reserve is intact."""
         now = self._monotonic()
-        if now >= self._space_checked_at + MEASURE_SECONDS * (4 if self.rests else 1):
+        if now >= self._space_checked_at + MEASURE_SECONDS * (4 if core.rests else 1):
             self._space_checked_at = float("inf")
             self._port.run(self._measure_room())
         core.reserves.said(core.node_id, self.room.low, now, self.room.free_bytes >> 20)
@@ -475,7 +482,7 @@ class Pipeline:
         while (piece := writer.next_piece()) is not None:
             if piece:
                 yield OnThread(partial(writer.write, piece))
-            yield Pause(
+            yield from self._pause(
                 FULL_PIECE_PAUSE_SECONDS if len(piece) >= FULL_PIECE_BYTES else SNAPSHOT_PAUSE_SECONDS
             )
             if self.halted:
@@ -502,9 +509,20 @@ class Pipeline:
             if core is not self.core:
                 return
             if state_hash is None:
-                yield Pause(SNAPSHOT_PAUSE_SECONDS)
+                yield from self._pause(
+                    WALK_BESIDE_SNAPSHOT_SECONDS if self._writing else SNAPSHOT_PAUSE_SECONDS
+                )
             else:
                 core.consistency.walked(state_hash)
+
+    def _pause(self, seconds: float) -> Sequence:
+        """Between two steps of background work on the loop. The next step waits a little longer for a gap between writes."""
+        until = self._monotonic() + MAX_PAUSE_SECONDS
+        yield Pause(seconds)
+        for _ in range(round((MAX_PAUSE_SECONDS - seconds) / GAP_POLL_SECONDS)):
+            if self.core.applied_index == self.core.journal.last_index or self._monotonic() >= until:
+                return
+            yield Pause(GAP_POLL_SECONDS)
 
     def _drop_unheld(self, held: Collection[int]) -> Sequence:
         yield OnJournal(lambda: data_directory.drop_old_snapshots(self._disk, held))

@@ -65,6 +65,7 @@ from deskraft.statemachine.state import Applied, State
 from deskraft.statemachine.versions import UnknownVersionError
 
 HEARTBEAT_SECONDS = 0.2
+REST_DELAY_SECONDS = 0.3  # more for a member at rest: every second turn has one
 EXPIRE_SECONDS = 0.05  # how often commands past their deadline are looked for
 LINK_SILENCE_SECONDS = 1.5  # a peer that sent nothing for so long is not reachable
 APPLY_COMMANDS_PER_STEP = 500  # then the driver gets a turn
@@ -129,6 +130,7 @@ class Core:
             lambda peer_id, term: self.guard.engine.adopt_term(peer_id, term),
         )
         self._heard_at: dict[str, float] = {}
+        self.rests = False  # nothing was written lately: see `node.runtime.keepalive`
         self._wall_ms = wall_ms
         self._term_start_index = 0
         self.guard = Guard(
@@ -538,7 +540,7 @@ class Core:
             self.requests.expire(now)
             self._effects.extend(Fail(request_id, failure) for request_id, failure in self.requests.failed)
             self.requests.failed.clear()
-        if now >= self._heartbeat_at:
+        if now >= self._heartbeat_at + (REST_DELAY_SECONDS if self.rests else 0.0):
             self._heartbeat_at = now + HEARTBEAT_SECONDS
             self._heartbeat()
 

@@ -79,9 +79,9 @@ class Elections:
         self._grants.clear()
         self._campaigns = 0
 
-    def hears_leader(self, now: float) -> bool:
-        """Whether the leader spoke so recently that no election is near."""
-        return now - self._leader_heard_at < ELECTION_SECONDS[0] / 2
+    def hears_leader(self, now: float, within_seconds: float = 0.0) -> bool:
+        """Whether the leader spoke within that time; by default so recently that no election is near."""
+        return now - self._leader_heard_at < (within_seconds or ELECTION_SECONDS[0] / 2)
 
     def leader_lost(self, now: float) -> None:
         """The connection from the leader broke (F12)."""

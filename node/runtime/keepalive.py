@@ -1,6 +1,6 @@
 """Heartbeats of a cluster at rest that cost no turn.
 
-When nothing has been written for a while, two of three idle ticks of the leader only send a *keepalive*: an AppendEntries without entries, of
+When nothing has been written for a while, three of four idle ticks of the leader only send a *keepalive*: an AppendEntries without entries, of
 sequence 0. A follower that would write the very same bytes agrees on term, log and commit index, so it resets its election timer and does nothing
 else. Any other follower handles the message as usual. To consensus this is a repeated heartbeat whose answer is lost.
 """
@@ -15,7 +15,8 @@ if TYPE_CHECKING:
     from deskraft.node.pipeline import Pipeline
 
 REST_AFTER_SECONDS = 2.0  # without a new entry
-SKIP_SECONDS = 0.25  # after a turn: the next tick or keepalive is a turn again
+# After a turn: the next tick or keepalive is a turn again. Answers then come twice in the time after which a leader steps down.
+SKIP_SECONDS = 0.35
 
 
 class Keepalive:
@@ -36,13 +37,13 @@ class Keepalive:
         elif not self.payload and now >= self._rests_from:
             message = m.AppendEntries(term, 0, index, index, core.journal.last_term, [])
             self.payload = m.encode(message, core.state.version)
-        self._pipeline.rests = bool(self.payload)
+        self._pipeline.core.rests = bool(self.payload)
         waits = core.reads.is_under_way or core.leader_reads.is_under_way
         self._skips_until = now + SKIP_SECONDS if self.payload and not waits else 0.0
 
     def turned_busy(self) -> None:
         """A turn has left work."""
-        self._pipeline.rests = False
+        self._pipeline.core.rests = False
         self._skips_until = 0.0
 
     def is_due(self, now: float) -> bool:

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 
 from deskraft.node.asyncio_driver import FOLLOWER_TICK_SECONDS, IDLE_TICK_SECONDS
+from deskraft.node.member import REST_PROBE_SECONDS
 from deskraft.node.raft import engine
 from deskraft.node.raft import messages as m
+from deskraft.node.raft.core import HEARTBEAT_SECONDS, LINK_SILENCE_SECONDS, REST_DELAY_SECONDS
 from deskraft.node.raft.election import BROKEN_LINK_SECONDS, ELECTION_SECONDS, STALL_SECONDS
 from deskraft.node.raft.membership import ConfigurationAt, birth
 from deskraft.node.runtime import keepalive
@@ -58,6 +62,9 @@ def test_the_idle_tick_fits_the_other_timers() -> None:
     assert ELECTION_SECONDS[0] / 2 > IDLE_TICK_SECONDS + engine.HEARTBEAT_SECONDS
     assert ELECTION_SECONDS[0] / 2 > FOLLOWER_TICK_SECONDS, "an election would begin late"
     assert SKIP_SECONDS + IDLE_TICK_SECONDS < engine.LEADER_FALLBACK_SECONDS / 2
+    assert (
+        HEARTBEAT_SECONDS + REST_DELAY_SECONDS + SKIP_SECONDS + IDLE_TICK_SECONDS < LINK_SILENCE_SECONDS - 0.5
+    )
 
 
 def resting(bench: Bench) -> Keepalive:
@@ -98,8 +105,8 @@ def test_keepalives_neither_delay_the_disk_probe_nor_pass_a_hung_disk() -> None:
         if not skipped[-1]:
             bench.pipeline.turn()
             rest.turned_idle(bench.now)
-    assert skipped[:4] == [True, True, False, True]
-    assert not any(skipped[10:])
+    assert skipped[:5] == [True, True, True, False, True]
+    assert not any(skipped[11:]), "the tick before these has submitted the probe"
     assert bench.pipeline.silent_seconds > 2.85 - PROBE_SECONDS
 
 
@@ -141,3 +148,17 @@ def test_keepalives_do_not_delay_the_election_after_a_broken_link() -> None:
     bench.now += BROKEN_LINK_SECONDS[1]
     bench.pipeline.turn()
     assert any(isinstance(message, m.PreVote) for _, message in bench.sent)
+
+
+async def test_rare_probes_do_not_keep_a_follower_ready_without_its_leader(trio: Trio) -> None:
+    await trio.start()
+    await trio.born()
+    member = next(each for each in trio.members.values() if not each._driver.core.guard.leading)
+    now = time.monotonic()
+    member._driver.core.elections.leader_heard(now)
+    member._probe_seconds = REST_PROBE_SECONDS
+    member._read_works_at = now - 3.5
+    assert member._reads_work(now)
+    assert not member._reads_work(now + 1.1)
+    member._read_works_at = now - 5.1
+    assert not member._reads_work(now)

@@ -438,6 +438,15 @@ def test_the_state_is_walked_between_turns(monkeypatch: pytest.MonkeyPatch) -> N
     assert state.checksum() != before
 
 
+@pytest.mark.parametrize(("commit_index", "seconds"), [(5, 0.002), (4, pipeline.MAX_PAUSE_SECONDS)])
+def test_background_work_waits_briefly_for_a_write_in_flight(commit_index: int, seconds: float) -> None:
+    bench = Bench()
+    bench.append(2, 5, commit_index=commit_index)
+    bench.sync()
+    pauses = [work.seconds for work in bench.pipeline._pause(0.002) if isinstance(work, pipeline.Pause)]
+    assert sum(pauses) == pytest.approx(seconds)
+
+
 def test_an_installation_ends_the_walk() -> None:
     """The view belongs to a state that is no longer this member's."""
     bench = Bench()
