@@ -118,7 +118,7 @@ def main() -> int:
                 login_figures = [uvloop.run(login.run(folder / "login", chosen.seconds))]
             if "idle" in chosen.case:
                 (folder / "idle").mkdir()
-                idle_percent = [idle.run(folder / "idle", chosen.seconds)]
+                idle_percent = idle.run(folder / "idle", chosen.seconds)
             if "backlog" in chosen.case:
                 (folder / "backlog").mkdir()
                 backlog_rounds, backlog_violations = uvloop.run(

@@ -11,10 +11,11 @@ from scripts.tools.benchmarks.processes import Nodes
 SETTLE_SECONDS = 4.0  # for the first snapshot, and what a new leader proposes
 
 
-def run(folder: Path, seconds: float) -> float:
-    """Percent of one core for each node, the mean of the leader and two followers."""
+def run(folder: Path, seconds: float) -> list[float]:
+    """Percent of one core for each node, the busiest first: that is the leader."""
     with Nodes(folder, cases.SPACES) as nodes:
         time.sleep(SETTLE_SECONDS)
-        before = nodes.cpu_seconds()
+        before = nodes.cpu_seconds_of_each()
         time.sleep(seconds)
-        return 100 * (nodes.cpu_seconds() - before) / seconds / len(nodes.addresses)
+        pairs = zip(before, nodes.cpu_seconds_of_each(), strict=True)
+        return sorted((100 * (now - then) / seconds for then, now in pairs), reverse=True)

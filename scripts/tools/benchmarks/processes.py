@@ -27,6 +27,7 @@ from scripts.tools.ports import free_ports
 ROOT = Path(__file__).resolve().parents[3]
 PASSWORD_ENV = "DESKRAFT_BENCH_ADMIN_PASSWORD"
 REFERENCE_TURNS = 500
+STALL_MS = 40.0
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 _UTIME_FIELD = 11  # of /proc/<pid>/stat, counted behind the name, which may hold anything
 
@@ -142,7 +143,11 @@ class Nodes:
 
     def cpu_seconds(self) -> float:
         """CPU of all nodes since their start."""
-        return self._spent_seconds + sum(cpu_seconds(child.process.pid) for child in self._alive())
+        return self._spent_seconds + sum(self.cpu_seconds_of_each())
+
+    def cpu_seconds_of_each(self) -> list[float]:
+        """Of the running processes."""
+        return [cpu_seconds(child.process.pid) for child in self._alive()]
 
     def resident_mb(self) -> list[float]:
         """Memory of each node, in megabytes."""
@@ -235,6 +240,17 @@ def disk_sync_ms(folder: Path, count: int = 200) -> list[float]:
             took.append((time.perf_counter() - began) * 1000)
     path.unlink()
     return sorted(took)
+
+
+def wait_for_quiet_disk(folder: Path, seconds: float) -> None:
+    """Until syncs have been quick for `seconds`, or four times as long at most. After bulk writes a virtual disk stalls now and then, for 100 ms
+    and more. That would decide any p99, with or without what is measured.
+    """
+    began = quiet_since = time.monotonic()
+    while time.monotonic() < min(quiet_since + seconds, began + 4 * seconds):
+        if disk_sync_ms(folder, 20)[-1] > STALL_MS:
+            quiet_since = time.monotonic()
+        time.sleep(STALL_MS / 2000)
 
 
 def python_work_ms() -> float:

@@ -212,8 +212,9 @@ def tables(report: Report) -> str:
         )  # fmt: skip
         lines += ["", *_columns(heads, rows)]
     lines += [line for each in report.login for line in ("", *each.lines())]
-    for percent in report.idle_percent:
-        lines += ["", f"idle: {percent:.2f} % of a core for each node"]
+    if percents := report.idle_percent:
+        nodes = ", ".join(f"{percent:.2f}" for percent in percents)
+        lines += ["", f"idle: {sum(percents) / len(percents):.2f} % of a core for each node ({nodes})"]
     if report.backlog_rounds:
         lines += ["", *backlog.lines(report.backlog_rounds)]
     for run in report.catchup:
@@ -307,7 +308,7 @@ def conclusion(report: Report) -> str:
         + bool(report.library)
         + len(report.catchup)
         + len(report.backlog_rounds)
-        + len(report.idle_percent)
+        + bool(report.idle_percent)
         + len(report.login)
         + len(report.backup)
         + bool(report.pauses)
