@@ -53,6 +53,8 @@ class Reclaimer:
         self._closed.set()
 
     def _hold(self, path: Path, held: ExitStack) -> int | None:
+        if path.suffix == ".part":
+            return None  # an unfinished snapshot is removed on the event loop, which must wait for no sync
         try:
             size_bytes = path.stat().st_size
             if (

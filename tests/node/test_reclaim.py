@@ -12,6 +12,7 @@ import pytest
 
 from deskraft.node.storage import reclaim
 from deskraft.node.storage.disk import RealDisk
+from deskraft.node.storage.snapshot_files import SnapshotReceiver, snapshot_name
 
 DATA = b"x" * (3 * reclaim.STEP_BYTES)
 STEPS = [2 * reclaim.STEP_BYTES, reclaim.STEP_BYTES, 0]
@@ -104,6 +105,16 @@ def test_nothing_is_truncated_before_the_removal_is_durable(
         disk.remove("old")
     finish()
     assert sizes == []
+
+
+def test_abandoning_a_snapshot_waits_for_no_sync(disk: RealDisk, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It happens on the event loop, which a hung disk must not stop."""
+    receiver = SnapshotReceiver(disk, snapshot_name(9), 2 * len(DATA))
+    receiver.write(0, DATA)
+    synced = list[int]()
+    monkeypatch.setattr(os, "fsync", synced.append)
+    receiver.abandon()
+    assert (synced, disk.names()) == ([], ["lock", "old"])
 
 
 @pytest.mark.parametrize(("min_free_bytes", "held"), [(0, 2), (1 << 60, 0)])
