@@ -14,9 +14,9 @@ BACKLOG_BYTES_PER_SECOND = 6 << 20  # 100 MiB in 17 s; about 20,000 bookings a s
 MIN_BYTES_PER_SECOND = 3 << 19
 WHOLE_LOG_SECONDS = 12.0  # between those two rates; a member has 30 s to catch up
 STALLED_SECONDS = 0.25  # without a commit: no limit
-ENTRY_OVERHEAD_BYTES = (
-    2 << 10
-)  # charged besides: a follower's work for an entry of one booking is mostly for the entry
+# Charged on top of an entry's size: for a small entry, most of a follower's work does not depend on it.
+ENTRY_OVERHEAD_BYTES = 2 << 10
+MAX_CHARGED_BYTES = 100 << 20  # the overhead makes no log count for more, or it would miss those 30 s
 TAIL_ENTRIES = 32  # a follower that lacks no more is not throttled
 
 
@@ -34,7 +34,8 @@ class BacklogThrottle:
         """How many of these entries may be sent now; they are counted as sent."""
         if entries[-1][1] >= commit_index and entries[0][1] + TAIL_ENTRIES > commit_index:
             return len(entries)
-        log_bytes = log.size_bytes + len(log) * ENTRY_OVERHEAD_BYTES
+        overhead = min(ENTRY_OVERHEAD_BYTES, max(0, MAX_CHARGED_BYTES - log.size_bytes) // len(log))
+        log_bytes = log.size_bytes + len(log) * overhead
         rate = min(max(log_bytes / WHOLE_LOG_SECONDS, MIN_BYTES_PER_SECOND), BACKLOG_BYTES_PER_SECOND)
         earned = (now - self._refilled_at) * rate
         self._credit_bytes = max(self._credit_bytes, min(self._credit_bytes + earned, MESSAGE_BYTES))
@@ -42,16 +43,12 @@ class BacklogThrottle:
         if commit_index != self._commit_index:
             if now - self._committed_at < STALLED_SECONDS:
                 committed = range(max(self._commit_index, log.first_index) + 1, commit_index + 1)
-                self._credit_bytes += sum(_cost(log.entry_at(index)) for index in committed)
+                self._credit_bytes += sum(len(log.entry_at(index)[0]) + overhead for index in committed)
             self._commit_index, self._committed_at = commit_index, now
         if now - self._committed_at >= STALLED_SECONDS:
             return len(entries)
         count = 0
         while count < len(entries) and self._credit_bytes > 0:
-            self._credit_bytes -= _cost(entries[count])
+            self._credit_bytes -= len(entries[count][0]) + overhead
             count += 1
         return count
-
-
-def _cost(entry: Entry) -> int:
-    return len(entry[0]) + ENTRY_OVERHEAD_BYTES

@@ -192,6 +192,19 @@ def test_small_entries_are_paced_by_their_number() -> None:
     assert throttle.admitted(tail, log, log.last_index, 0.0) == len(tail)
 
 
+@pytest.mark.parametrize(("count", "entry_bytes"), [(50_000, 1_300), (200_000, 300)])
+def test_a_long_log_of_small_entries_is_sent_within_30_seconds(count: int, entry_bytes: int) -> None:
+    """The most that lies between two snapshots, and behind one that is fetched."""
+    log, throttle, command = RaftLog(), backlog_throttle.BacklogThrottle(), b"x" * entry_bytes
+    for index in range(2, count):
+        log.add(command, index, 1)
+    sent = 1
+    for tick in range(600):
+        log.add(command, log.last_index + 1, 1)
+        sent += throttle.admitted(log.entries[sent : sent + 1_000], log, log.last_index, tick * 0.05)
+    assert sent == len(log)
+
+
 def test_a_follower_that_the_quorum_needs_is_not_throttled(throttled: tuple[Table, Core, Core]) -> None:
     table, leader, lagging = throttled
     table.crash("n2")
