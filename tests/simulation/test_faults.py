@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.storage.disk_watch import PROBE_SECONDS
+from deskraft.node.storage.wal import SegmentedLog
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import points
 from scripts.tools.simulator.network import HALF_OPEN_SECONDS
@@ -119,17 +120,23 @@ SPARE = [point for point in points() if "prepare_spare:" in point]
 
 
 @pytest.mark.parametrize("point", SPARE)
-def test_a_member_may_die_while_the_next_segment_is_prepared(point: str) -> None:
+def test_a_member_may_die_while_the_next_segment_is_prepared(
+    point: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """On its thread beside the journal's, which goes on; the next start makes another one, and nothing is lost."""
     world = World(5, Settings(faults=(), segment_bytes=64 << 10, calm_seconds=5.0, fault_seconds=20.0))
     victim = world.nodes["n2"]
     world.at(3.0, lambda: world.failpoints.arm(point, owner=victim.disk))
     if "try_to" in point:  # there is no room for it, and the open segment goes on
+        prepare = SegmentedLog.try_to_prepare_spare
 
-        def fill() -> None:
-            victim.disk.full = victim.disk.overwrites = True
+        def fill_and_prepare(log: SegmentedLog) -> None:
+            """Not earlier: a snapshot could meet the full disk first."""
+            if log._disk is victim.disk and not world.failpoints.crashed[point]:
+                victim.disk.full = victim.disk.overwrites = True
+            prepare(log)
 
-        world.at(3.0, fill)
+        world.at(3.0, lambda: monkeypatch.setattr(SegmentedLog, "try_to_prepare_spare", fill_and_prepare))
     world.run()
     assert world.failpoints.crashed[point] == 1
 
