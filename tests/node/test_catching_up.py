@@ -11,7 +11,7 @@ from deskraft.node.raft import log as journal_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import MAX_BYTES_IN_FLIGHT, UNSPACED_ENTRIES, Core
 from deskraft.node.raft.guards import WINDOW_BYTES
-from deskraft.node.raft.log import FIRST_ENTRY, RaftLog
+from deskraft.node.raft.log import FIRST_ENTRY, MESSAGE_BYTES, RaftLog
 from deskraft.node.raft.membership import Change
 from deskraft.node.raft.proposals import MAX_BATCH_BYTES, MAX_COMMAND_BYTES
 from deskraft.node.transport.connection import MAX_UNSENT_BYTES
@@ -187,7 +187,7 @@ def test_small_entries_are_paced_by_their_number() -> None:
     for index in range(2, 1_000):
         log.add(b"x" * 100, index, 1)
     count = throttle.admitted(log.entries[1:], log, log.last_index, 0.0)
-    assert 0 < count <= backlog_throttle.MESSAGE_BYTES // backlog_throttle.ENTRY_OVERHEAD_BYTES
+    assert 0 < count <= MESSAGE_BYTES // backlog_throttle.ENTRY_OVERHEAD_BYTES
     tail = log.entries[-backlog_throttle.TAIL_ENTRIES :]
     assert throttle.admitted(tail, log, log.last_index, 0.0) == len(tail)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from collections.abc import Callable
 
 import pytest
 from msgspec.structs import replace
@@ -117,11 +118,12 @@ def test_a_frozen_view_keeps_its_usage(world: World) -> None:
     booking = world.booked()
     after(world, 9)
     archive, views = world.state.archive, []
-    for change in (
+    changes: tuple[Callable[[], None], ...] = (
         lambda: archive.add_usage(booking),
         lambda: archive.add_usage(replace(booking, user_id="another")),
         lambda: archive.forget_usage(booking.user_id, [booking.space_id]),
-    ):
+    )
+    for change in changes:
         views.append((world.state.freeze(), world.state.checksum()))
         change()
         assert all(view.checksum() == checksum != world.state.checksum() for view, checksum in views)
