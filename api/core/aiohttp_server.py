@@ -30,6 +30,7 @@ from deskraft.api.core.client_address import is_loopback
 from deskraft.api.core.problems import MEDIA_TYPE, Refusal
 from deskraft.api.core.responses import INDEX_HEADER, problem_answer
 from deskraft.node.replica import Replica
+from deskraft.node.runtime.garbage_collector import drop_frames
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.runtime.uncaught_exceptions import raise_from_task
 from deskraft.node.transport.certificates import Certificate
@@ -84,7 +85,21 @@ class _Protocol(web.RequestHandler):
             if not self._server.by_address[self._address]:
                 del self._server.by_address[self._address]
             self._address = ""
-        super().connection_lost(exc)
+        # With `exc`, a waiting writer's future would raise, and form a cycle with its traceback that holds the whole response and may never
+        # be freed (`node.runtime.garbage_collector`). Without it the writer wakes, and its next write fails.
+        super().connection_lost(None)
+        # The bodies of pipelined requests refer to this object. A handler that has been woken still takes the first request.
+        while len(self._messages) > (0 if self._waiter is None else 1):
+            message, body = self._messages.pop()
+            drop_frames(getattr(message, "exc", None) or body.exception())
+
+    def log_exception(self, *args: Any, **options: Any) -> None:
+        """aiohttp reads the rest of a body after the response; a malformed one is no error of the node."""
+        if isinstance(error := options.get("exc_info"), web.RequestPayloadError):
+            log.debug("event=bad-request: %r", str(error))
+            drop_frames(error)
+        else:
+            super().log_exception(*args, **options)
 
     def close(self) -> None:
         """Accept no further request. Close an unused connection at once: aiohttp would keep it, drop its request, and delay shutdown."""
@@ -125,6 +140,7 @@ class _Protocol(web.RequestHandler):
         """The response to an unparsable request, or to a failed handler (which the dispatcher prevents)."""
         code = "bad-request" if status < 500 else "internal"
         log.log(logging.DEBUG if status < 500 else logging.ERROR, "event=bad-request", exc_info=exc)
+        drop_frames(exc)
         if request.writer.output_size > 0:
             raise ConnectionError("part of an answer has been sent already")
         response = problem_answer(Refusal(code, headers={"Connection": "close"}), self._replica.applied_index)

@@ -44,6 +44,7 @@ from deskraft.node.replica import (
     OverloadedError,
     UnavailableError,
 )
+from deskraft.node.runtime.garbage_collector import drop_frames
 
 BUDGET_SECONDS = 2.1  # for the cluster's part; leaves time to answer
 REQUEST_SECONDS = 2.35  # for the whole; the promise to clients is 2.5
@@ -156,6 +157,7 @@ class Dispatcher:
             answer = problem_answer(
                 self._refusal(error, context), context.index or services.replica.applied_index
             )
+            drop_frames(error)  # the request keeps the error of a broken upload: another cycle
             if isinstance(error, ArchiveUnavailableError):
                 answer.force_close()  # so that a TCP load balancer can give the retry to another node
             return answer

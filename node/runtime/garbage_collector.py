@@ -10,9 +10,8 @@ collector: its records are freed when the last reference goes. So
 
 The limit is a measured time, not a number of objects or a version of Python, because how a collection proceeds differs between versions.
 
-The price: an object that was frozen while in use and later becomes part of an unreachable *cycle* is never freed. A freeze happens only after
-tens of thousands of objects have come to stay, so what is lost is a small part of what the state has grown or changed by. What is large must not
-depend on it at all: whoever lets go of a whole state breaks its cycles (`Core.retire`).
+The price: an object that was frozen while in use and later becomes part of an unreachable *cycle* is never freed. A crowd of connections is
+enough to cause a freeze. So what is large, or made for each connection, must leave no cycle: see `Core.retire` and `drop_frames`.
 """
 
 from __future__ import annotations
@@ -80,6 +79,12 @@ def freeze_new_tables() -> None:
     """
     if Collector.at_work:
         gc.freeze()
+
+
+def drop_frames(error: BaseException | None) -> None:
+    """Break the cycle between a handled exception and the frames in its traceback that can reach it."""
+    if error is not None:
+        error.__traceback__ = error.__cause__ = error.__context__ = None
 
 
 def settle() -> None:
