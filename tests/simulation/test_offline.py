@@ -6,19 +6,24 @@ from pathlib import Path
 
 import pytest
 
+from deskraft.node.archive import segments
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.storage import backup, data_directory
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.verify import examine_backup, examine_directories, examine_directory
+from scripts.tools.simulator.archive import ARCHIVES_SOON, Archives
 from scripts.tools.simulator.disk import SimDisk
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import World
+from scripts.tools.small_limits import limited
 
 MOST = 40  # directories of one world
 
 
-def _left_behind(seed: int, monkeypatch: pytest.MonkeyPatch) -> tuple[World, list[dict[str, bytes]]]:
+def _left_behind(
+    seed: int, archives: bool, monkeypatch: pytest.MonkeyPatch
+) -> tuple[World, list[dict[str, bytes]]]:
     """A world, and the files of its members as each death left them."""
     images: list[dict[str, bytes]] = []
     crash = SimDisk.crash
@@ -30,8 +35,14 @@ def _left_behind(seed: int, monkeypatch: pytest.MonkeyPatch) -> tuple[World, lis
     monkeypatch.setattr(SimDisk, "crash", noting)
     faults = ("crash", "crash_in_call", "power_loss", "failing_sync", "full_disk", "install", "snapshot")
     settings = Settings(
-        faults=faults, fault_seconds=12.0, fault_every_seconds=0.4, calm_seconds=8.0, segment_bytes=128 << 10
+        faults=faults,
+        fault_seconds=12.0,
+        fault_every_seconds=0.4,
+        calm_seconds=8.0,
+        segment_bytes=128 << 10,
+        archives=archives,
     )
+    monkeypatch.setattr(Archives, "_strike", lambda _: None)  # `verify` would rightly report damaged files
     world = World(seed, settings)
     world.run()
     return world, [image for image in images if "identity.json" in image]
@@ -44,12 +55,17 @@ def _write(image: dict[str, bytes], folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.parametrize(("seed", "archives"), [(1, False), (2, False), (3, False), (4, True)])
 def test_what_is_left_is_proved_and_begins_anew(
-    seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    seed: int, archives: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Wherever a member died, `verify` finds nothing wrong and changes nothing; `restore` takes the state of any."""
-    world, images = _left_behind(seed, monkeypatch)
+    world, images = _left_behind(seed, archives, monkeypatch)
+    with limited(ARCHIVES_SOON if archives else {}):
+        _prove_and_restore(world, images, tmp_path)
+
+
+def _prove_and_restore(world: World, images: list[dict[str, bytes]], tmp_path: Path) -> None:
     assert len(images) > 10
     segment_bytes = world.settings.segment_bytes
     for number, image in enumerate(images[:MOST]):
@@ -62,13 +78,18 @@ def test_what_is_left_is_proved_and_begins_anew(
 
     disk = RealDisk(last[0])
     opened = data_directory.open_storage(disk, data_directory.owner_of(disk), segment_bytes)
+    view = opened.state.archive.view()
+    assert bool(view.rows) == world.settings.archives
+    archive = [segments.content(disk, view, number) for number in view.segments]
     disk.close()
     assert opened.head is not None
     head = backup.BackupHead(
         "desks", "n1", 0, opened.head.last_index, opened.head.last[2], opened.journal.base
     )
     key = RecoveryKey.generate()
-    (tmp_path / "backup").write_bytes(b"".join(backup.pieces(head, opened.state.freeze(), [key.backup_key])))
+    (tmp_path / "backup").write_bytes(
+        b"".join(backup.pieces(head, opened.state.freeze(), [key.backup_key], archive))
+    )
     assert examine_backup(tmp_path / "backup", key).proved
     nodes = {f"m{number}": NodeAddress("127.0.0.1", number, "127.0.0.1", number) for number in (1, 2, 3)}
     config = Config("desks", nodes, tmp_path / "new", tmp_path / "secret", 1000, Bootstrap("a", "P", ()))
