@@ -255,7 +255,10 @@ class Pipeline:
         while gate and gate[0][0] <= self._synced:
             for effect in gate.popleft()[1]:
                 if isinstance(effect, Send):
-                    self._port.send(effect.peer_id, m.encode(effect.message, self.core.state.version))
+                    peer_id, message, core = effect.peer_id, effect.message, self.core
+                    self._port.send(peer_id, m.encode(message, core.state.version))
+                    if type(message) is m.AppendAnswer and core.guard.acknowledged(peer_id, message):
+                        self.wake()
                 else:
                     self._port.perform(effect)
         self._port.flush()

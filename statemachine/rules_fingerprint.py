@@ -6,7 +6,7 @@ answers `ok` where the others find the command malformed. So a member and its pe
 A released version keeps the text that it was released with (`released.py`); the newest one is open until then.
 
 Types and limits enter the fingerprint automatically (`schemas`). RULES_VERSION covers behaviour: until the newest version is released,
-**raise it for any change to what `apply` does, however small**. `tests/statemachine/test_rules.py` replays a fixed log to catch an
+**raise it for any change to what `apply` does, however small**, or to what members rely on in each other. `tests/statemachine/test_rules.py` replays a fixed log to catch an
 omission. After a release, `tests/releases` enforces the released behaviour.
 """
 
@@ -26,7 +26,7 @@ from deskraft.statemachine.snapshot.codec import Header, Rows, Trailer
 from deskraft.statemachine.snapshot.tables import TABLES
 from deskraft.statemachine.versions import SINCE, VERSION
 
-RULES_VERSION = 6
+RULES_VERSION = 7
 FINGERPRINT_BYTES = 8
 
 _BOUNDS = ("gt", "ge", "lt", "le", "multiple_of", "min_length", "max_length", "pattern")

@@ -42,7 +42,7 @@ from deskraft.node.raft.effects import (
 from deskraft.node.raft.election import CAMPAIGN_SECONDS, Elections
 from deskraft.node.raft.engine import Peer
 from deskraft.node.raft.erased_entries import SETTLED_MS, wants_entry
-from deskraft.node.raft.guards import Guard
+from deskraft.node.raft.guards import FOLLOWER_COMMIT_VERSION, Guard
 from deskraft.node.raft.log import Entry as LogEntry
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import (
@@ -134,7 +134,14 @@ class Core:
         self._wall_ms = wall_ms
         self._term_start_index = 0
         self.guard = Guard(
-            node_id, journal, restored, self._send, self._state_changed, monotonic, self.counts
+            node_id,
+            journal,
+            restored,
+            self._send,
+            self._state_changed,
+            monotonic,
+            self.counts,
+            self._commits_with,
         )
         self.clock = ClusterClock(node_id, journal.membership.configuration.voters, monotonic, wall_ms)
         self.elections = Elections(
@@ -248,6 +255,18 @@ class Core:
             introduction = self.introductions.get(member_id)
             incarnation = None if introduction is None else introduction.incarnation
         return self.journal.membership.configuration.counts(member_id, incarnation)
+
+    def _commits_with(self, peer_id: str) -> bool:
+        """Whether this member and that one are a majority, by a configuration that is committed: F14 in `node.raft.guards`."""
+        membership = self.journal.membership
+        return (
+            self.state.version >= FOLLOWER_COMMIT_VERSION
+            and membership.index == self.applied_membership.index
+            and membership.configuration.founded
+            and membership.configuration.majority == 2
+            and self.counts(peer_id)
+            and self.counts(self.node_id)
+        )
 
     def _may_follow(self, peer_id: str) -> bool:
         return self.counts(peer_id) or admitted(

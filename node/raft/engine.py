@@ -156,6 +156,7 @@ class Engine(SyncObj):  # type: ignore[misc]  # the library ships no types
         on_state: Callable[[int, int], None],
     ) -> None:
         self._own_id = node_id
+        self._journal = journal
         self._peers: dict[str, Peer] = {}
         self._voters = {voter_id for voter_id in voter_ids if voter_id != node_id}
         self._wire = _Wire(send)
@@ -294,6 +295,11 @@ class Engine(SyncObj):  # type: ignore[misc]  # the library ships no types
     def adopt_term(self, peer_id: str, term: int) -> None:
         """Move to a later term as a follower: a vote request that cannot win does it inside the rules (F4)."""
         self.feed(peer_id, {"type": "request_vote", "term": term, "last_log_index": 0, "last_log_term": -1})
+
+    def commit_through(self, index: int) -> None:
+        """Raise a follower's commit index without a message of the leader (F14). It touches a private of the library."""
+        self._SyncObj__raftCommitIndex = index
+        self._journal.setRaftCommitIndex(index)
 
     def acknowledge(self, peer_id: str, next_index: int, *, reset: bool, success: bool) -> None:
         """Feed a follower's answer. A success that lowers the next index would send entries again that are under way.

@@ -12,6 +12,7 @@ The library's rules have gaps that lose acknowledged writes. Each guard closes o
     F10  a rejected message rewinds the leader once, to the start of the conflicting term; older rejections are stale
     F11  a follower that needs a snapshot is hidden from the library until it has one
     F13  no more than a window of entries is in flight to a follower; its answers open it
+    F14  where two voters are a majority, a follower commits what it acknowledges, and reads wait for what the leader has sent
 
 (F6 and F12, elections, are in `node.raft.election`; F7, durable before visible, is the gate in `node.pipeline`; F8, reads, is
 `node.raft.read_index`.)
@@ -27,7 +28,7 @@ import msgspec
 
 from deskraft.node.errors import FailStopError
 from deskraft.node.raft.backlog_throttle import BacklogThrottle
-from deskraft.node.raft.engine import LEADER, Engine
+from deskraft.node.raft.engine import HEARTBEAT_SECONDS, LEADER, Engine
 from deskraft.node.raft.log import NO_OP, Entry, RaftLog
 from deskraft.node.raft.membership import decode_entry
 from deskraft.node.raft.messages import (
@@ -44,6 +45,7 @@ REPEAT_ANSWER_SECONDS = 0.03  # an equal acknowledgement within that is not sent
 # Of entries on the way to one follower. More than all that a leader has in flight when nobody lags (`node.raft.core.MAX_BYTES_IN_FLIGHT` and one
 # entry), so that a healthy follower never waits for it; far less than what breaks a link (`node.transport.connection.MAX_UNSENT_BYTES`).
 WINDOW_BYTES = 4 << 20
+FOLLOWER_COMMIT_VERSION = 2  # of the cluster: from then on every leader's reads allow for F14
 
 
 class ProtocolError(Exception):
@@ -53,17 +55,21 @@ class ProtocolError(Exception):
 class _PeerProgress:
     """What the leader knows of one follower's log, and where its rejections stop being stale."""
 
-    __slots__ = ("_unanswered", "match_index", "rewind_sequence", "sequence", "throttle", "unanswered_bytes")
+    __slots__ = (
+        "_unanswered", "match_index", "rewind_sequence", "sent_at", "sequence", "throttle", "unanswered_bytes",
+    )  # fmt: skip
 
     def __init__(self) -> None:
         self.sequence = 0
         self.rewind_sequence = 0
         self.match_index = 0
+        self.sent_at = float("-inf")  # when entries last went to it
         self._unanswered: deque[tuple[int, int]] = deque()  # (sequence, bytes) of messages with entries
         self.unanswered_bytes = 0
         self.throttle = BacklogThrottle()
 
-    def sent(self, entries: list[Entry]) -> None:
+    def sent(self, entries: list[Entry], now: float) -> None:
+        self.sent_at = now
         size_bytes = sum(len(entry[0]) for entry in entries)
         self._unanswered.append((self.sequence, size_bytes))
         self.unanswered_bytes += size_bytes
@@ -86,6 +92,7 @@ class Guard:
         on_state: Callable[[int, int], None],
         monotonic: Callable[[], float],
         counts: Callable[[str], bool],
+        commits_with: Callable[[str], bool],
     ) -> None:
         self._monotonic = monotonic
         self._answered: tuple[str, int, int] | None = None  # (leader, term, next index) of the last success
@@ -96,6 +103,8 @@ class Guard:
         self._on_state = on_state
         # Whether that peer is a voter, with the disk that is meant (`node.raft.membership`).
         self._counts = counts
+        self._commits_with = commits_with  # whether a copy here and one on that peer commit an entry
+        self._sent_index = 0  # the highest that this leader has sent to anybody
         self._progress: dict[str, _PeerProgress] = {}
         self._votes: set[tuple[str, int]] = set()
         self._answering: tuple[int, int] | None = None  # (sequence answered, highest index verified)
@@ -117,6 +126,17 @@ class Guard:
         """The highest index known to be committed."""
         index: int = self.engine.raftCommitIndex
         return index
+
+    @property
+    def read_index(self) -> int:
+        """On a leader that has applied an entry of its term: no member has applied more than this.
+
+        F14: a follower may have committed what it was sent, before its acknowledgement is here.
+        """
+        membership, commit_index = self.journal.membership, self.commit_index
+        if membership.configuration.majority > 2 and membership.index <= commit_index:
+            return commit_index
+        return max(commit_index, self._sent_index)
 
     def match_index(self, peer_id: str) -> int:
         """On the leader: the highest index known to be on that follower's disk."""
@@ -142,6 +162,7 @@ class Guard:
             for peer_id in self.engine.shown():
                 self.engine.hide(peer_id)
         if new == LEADER:
+            self._sent_index = 0
             for progress in self._progress.values():
                 progress.answered(progress.sequence)
                 progress.match_index = 0
@@ -181,17 +202,20 @@ class Guard:
                 "an entry reached the library's chunked path (H12); the batch limit is broken"
             )
         progress = self._progress_of(peer_id)
+        entries, now = message["entries"], self._monotonic()
+        if not entries and now < progress.sent_at + HEARTBEAT_SECONDS / 2 and self._commits_with(peer_id):
+            return  # F14: it would only pass on the commit index, which that follower finds by itself
         progress.sequence += 1
-        entries = message["entries"]
         count = 0
         if entries and progress.unanswered_bytes < self.window_bytes:
-            count = progress.throttle.admitted(entries, self.journal, self.commit_index, self._monotonic())
+            count = progress.throttle.admitted(entries, self.journal, self.commit_index, now)
         if count < len(entries):
             # F13: a part, or a heartbeat instead. Its answer covers all that was sent before, or shows that some of it was lost.
             self.engine.hold_back(peer_id, entries[count][1])
             entries = entries[:count]
         if entries:
-            progress.sent(entries)
+            progress.sent(entries, now)
+            self._sent_index = max(self._sent_index, entries[-1][1])
         self._send(
             peer_id,
             AppendEntries(
@@ -219,6 +243,23 @@ class Guard:
         self._send(
             peer_id, AppendAnswer(self.term, sequence, next_index, message["reset"], message["success"])
         )
+
+    def acknowledged(self, leader_id: str, answer: AppendAnswer) -> bool:
+        """Follower: F14. This answer leaves now, so what it acknowledges is on this disk; and a leader sends only what is on its own.
+
+        Whether that has committed something. As on a leader, copies are counted only for an entry of the current term (Ongaro &
+        Ousterhout 2014, 5.4.2).
+        """
+        index = answer.next_index - 1
+        commits = (
+            answer.success
+            and index > self.commit_index
+            and self.journal.term_at(index) == answer.term == self.term
+            and self._commits_with(leader_id)
+        )
+        if commits:
+            self.engine.commit_through(index)
+        return commits
 
     def _said_just_now(self, peer_id: str, next_index: int) -> bool:
         """Whether the leader has this very acknowledgement already: a message that only moves its commit index needs none."""

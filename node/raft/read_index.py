@@ -1,6 +1,6 @@
 """Linearizable reads: the read index (Ongaro's thesis, 6.4), shared by everything that waits at the same time.
 
-On the leader a round goes: note the commit index, *then* ask the voters whether they know of a later term; a majority that
+On the leader a round goes: note the highest index that any member may have applied (`Guard.read_index`), *then* ask the voters whether they know of a later term; a majority that
 does not proves that the noted index was the newest when the round began. Reads that arrive during a round join the next one,
 because the round under way may have begun before a write that they must see. A leader that has not yet applied an
 entry of its own term answers that it has no read index.
@@ -33,7 +33,7 @@ OnIndex = Callable[[int], None]  # called with a log index, or CANNOT_SAY
 
 class _Round(NamedTuple):
     number: int
-    commit_index: int
+    read_index: int
     readers: list[OnIndex]
 
 
@@ -71,7 +71,7 @@ class LeaderReads:
             self._send(peer_id, ReadAnswer(message.request, index))
 
         if own_term_applied and message.term == self._guard.term and self._is_majority([peer_id]):
-            answer(self._guard.commit_index)
+            answer(self._guard.read_index)
         else:
             self.ask(answer, own_term_applied, now)
 
@@ -97,7 +97,7 @@ class LeaderReads:
         if not self._waiting or not _may_begin(len(self._under_way), now - self._sent_at):
             return
         self.rounds += 1
-        self._under_way.append(_Round(self.rounds, self._guard.commit_index, self._waiting))
+        self._under_way.append(_Round(self.rounds, self._guard.read_index, self._waiting))
         self._waiting = []
         self._probe(now)
         self._conclude()  # a single voter needs nobody
@@ -125,7 +125,7 @@ class LeaderReads:
                 return
             self._under_way.popleft()
             for on_index in oldest.readers:
-                on_index(oldest.commit_index)
+                on_index(oldest.read_index)
 
     def tick(self, now: float) -> None:
         """Called at every turn: repeat lost probes; when leadership is gone, say so."""
@@ -176,6 +176,7 @@ class PendingReads:
         self._asking: dict[int, list[int]] = {}  # the reads of each question under way
         self._waiting: list[int] = []
         self._asked: str | None = None
+        self._asked_in_term = 0
         self._asked_at = self._ask_again_at = 0.0
         self._to_apply: list[tuple[int, list[int]]] = []
         self.done: list[tuple[int, int]] = []  # (token, index) of reads that may be served now
@@ -212,6 +213,9 @@ class PendingReads:
 
     def tick(self, leader_id: str | None, node_id: str, now: float) -> None:
         """Called at every turn: ask the leader when there is something to ask, or repeat the newest question."""
+        if (self._asking or self._to_apply) and self._term() != self._asked_in_term:
+            # An index that the last leader had not committed may never be reached.
+            self._waiting, self._asking, self._to_apply = self.tokens(), {}, []
         if self._asking and leader_id != self._asked:
             # The leader has changed: resend all pending reads.
             self._waiting, self._asking = self._unanswered(), {}
@@ -220,6 +224,7 @@ class PendingReads:
         if self._waiting and _may_begin(len(self._asking), now - self._asked_at):
             self._request += 1
             self._asking[self._request], self._waiting = self._waiting, []
+            self._asked_in_term = self._term()
         elif not self._asking or now < self._ask_again_at:
             return
         self._asked, self._asked_at, self._ask_again_at = leader_id, now, now + RESEND_SECONDS

@@ -325,9 +325,9 @@ def test_a_command_goes_on_to_the_next_leader_under_its_key() -> None:
 
 def test_a_command_in_both_leaders_logs_takes_effect_once() -> None:
     """The old leader's entry survives and the retry stands behind it: both are applied, one counts, one answer is given."""
-    table = Table()
+    table = Table(5)  # among three, a follower would commit it at once
     old = table.born()
-    one, other = table.followers(old)
+    one, other, *_ = table.followers(old)
     node = table.nodes[one]
     # The entry reaches everybody, but nobody learns that it is committed.
     table.hold = lambda _a, b, message: b == old.node_id and isinstance(message, m.AppendAnswer)
@@ -421,6 +421,7 @@ def test_an_overloaded_leader_answers_those_who_still_wait(monkeypatch: pytest.M
     for request_id, name in waiting.items():
         assert node.execute(request_id, register(name), 2.1, key=name)
     assert table.run(60.0, everybody_has_an_answer), f"{len(waiting)} still wait"
+    assert table.run(1.0, table.agreed)
     assert len(leader.state.accounts.users) == 101
 
 

@@ -15,6 +15,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.birth import Birth
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.disk_reserves import Reserves
+from deskraft.node.raft.guards import Guard
 from deskraft.node.raft.log import Entry, RaftLog
 from deskraft.node.raft.read_index import PendingReads
 from deskraft.node.snapshot_transfer import SnapshotFetcher
@@ -328,6 +329,17 @@ def fresh_leader_reads(node: SimNode) -> None:
     """A leader returns its commit index before it has applied an entry of its own term."""
     core = core_of(node)
     core.own_term_applied = lambda: core.guard.leading  # type: ignore[method-assign]  # the defect
+
+
+def reads_by_commit_index(patch: pytest.MonkeyPatch) -> None:
+    """A read index leaves out what followers may have committed by themselves."""
+    patch.setattr(Guard, "read_index", Guard.commit_index)
+
+
+def any_pair_commits(node: SimNode) -> None:
+    """A follower commits what it and the leader hold, however many voters there are."""
+    core = core_of(node)
+    core.guard._commits_with = lambda _peer_id: core.state.version > 1
 
 
 def rows_not_compared(node: SimNode) -> None:
