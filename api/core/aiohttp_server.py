@@ -28,6 +28,7 @@ from aiohttp.typedefs import Handler
 
 from deskraft.api.core.client_address import is_loopback
 from deskraft.api.core.problems import MEDIA_TYPE, Refusal
+from deskraft.api.core.request_loop import RequestLoop
 from deskraft.api.core.responses import INDEX_HEADER, problem_answer
 from deskraft.node.replica import Replica
 from deskraft.node.runtime.garbage_collector import drop_frames
@@ -50,7 +51,7 @@ MAX_CACHED_PATH_CHARACTERS = 200
 log = logging.getLogger("deskraft.api")
 
 
-class _Protocol(web.RequestHandler):
+class _Protocol(RequestLoop):
     """One connection."""
 
     __slots__ = ("_address", "_replica", "_server", "_taken_at", "_unsent_bytes")

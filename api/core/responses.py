@@ -7,7 +7,6 @@ from http import HTTPStatus
 from typing import Any
 
 from aiohttp import HttpVersion11, web
-from aiohttp.abc import AbstractStreamWriter
 from aiohttp.helpers import rfc822_formatted_time
 from aiohttp.http_writer import _serialize_headers
 from multidict import CIMultiDict
@@ -42,6 +41,7 @@ def _prepared_data(media_type: str) -> CIMultiDict[str]:
 
 _JSON_HEADERS = _prepared_data("application/json")
 _PROBLEM_HEADERS = _prepared_data(problems.MEDIA_TYPE)
+_PHRASES = {status.value: status.phrase for status in HTTPStatus}
 _STATUS_LINES = {  # of the statuses that have a body
     status.value: f"HTTP/1.1 {status.value} {status.phrase}"
     for status in HTTPStatus
@@ -49,41 +49,42 @@ _STATUS_LINES = {  # of the statuses that have a body
 }
 
 
-class _Response(web.Response):
-    """Sends the usual response in one step, where aiohttp passes through ten coroutines: bytes, on an HTTP/1.1 connection that stays open.
+class Response(web.Response):
+    """A response whose body is bytes. `headers` become its own."""
 
-    Any other is left to aiohttp. Both ways send the same bytes (`tests/api/test_shortcuts.py`).
-    """
+    _zlib_executor_size = _zlib_executor = None  # type: ignore[assignment]  # aiohttp's compression is not used
 
-    async def prepare(self, request: web.BaseRequest) -> AbstractStreamWriter | None:
-        """Send the whole response if it is the usual kind."""
-        body, protocol = self._body, request.protocol
-        transport = protocol.transport
+    def __init__(self, body: bytes, status: int, headers: CIMultiDict[str]) -> None:
+        # aiohttp's constructor checks arguments that are never given here.
+        self._state = {}
+        self._body = body
+        self._status = status
+        self._reason = _PHRASES[status]
+        self._headers = headers
+
+    def in_one_piece(self, request: web.BaseRequest) -> bytes | None:
+        """Head and body, for `api.core.request_loop` to send on an HTTP/1.1 connection that stays open. None in any other case."""
+        body, message = self._body, request._message
         if (
             type(body) is not bytes
             or self._status not in _STATUS_LINES
             or self._keep_alive is not None  # to be closed, or sent already
             or self._cookies
-            or request.method in ("HEAD", "CONNECT")
-            or request.version != HttpVersion11
-            or not request.keep_alive
-            or transport is None
-            or transport.is_closing()
+            or message.method in ("HEAD", "CONNECT")
+            or message.version != HttpVersion11
+            or message.should_close
         ):
-            return await super().prepare(request)
+            return None
         headers = self._headers
         headers["Content-Length"] = str(len(body))
         headers["Date"] = rfc822_formatted_time()
-        data = _serialize_headers(_STATUS_LINES[self._status], headers) + body  # refuses line breaks
-        transport.write(data)
+        data: bytes = _serialize_headers(_STATUS_LINES[self._status], headers) + body  # refuses line breaks
         self._keep_alive = self._eof_sent = True
         self._body_length = len(data)
-        if protocol.writing_paused:
-            await request.writer.drain()
-        return None
+        return data
 
 
-class ContentResponse(_Response):
+class ContentResponse(Response):
     """A response whose body may come from the cache."""
 
     content: Content
@@ -101,12 +102,12 @@ def raw_json_answer(
 ) -> web.Response:
     """JSON that is bytes already."""
     content = body if isinstance(body, Content) else Content(body)
-    response = ContentResponse(body=content.body, status=status, headers=_JSON_HEADERS)  # copies them
-    response.content = content
-    headers = response.headers
+    headers = _JSON_HEADERS.copy()
     headers[INDEX_HEADER] = str(index)
     if extra:
         headers.extend(extra)
+    response = ContentResponse(content.body, status, headers)
+    response.content = content
     return response
 
 
@@ -115,7 +116,7 @@ def problem_answer(refusal: problems.Refusal, index: int) -> web.Response:
     headers = CIMultiDict(_PROBLEM_HEADERS)
     headers[INDEX_HEADER] = str(index)
     headers.extend(refusal.headers)
-    return _Response(body=refusal.encode(), status=refusal.status, headers=headers)
+    return Response(refusal.encode(), refusal.status, headers)
 
 
 def empty_answer(index: int, *, status: int = 204, extra: Iterable[tuple[str, str]] = ()) -> web.Response:
@@ -133,6 +134,6 @@ def content_answer(
     headers[INDEX_HEADER] = str(index)
     headers["Cache-Control"] = "no-cache"
     headers.extend(extra)
-    response = ContentResponse(body=body, headers=headers)
+    response = ContentResponse(body, 200, headers)
     response.content = Content(body)
     return response

@@ -77,9 +77,7 @@ async def _left_by_resets(replica: FakeReplica, folder: Path, tls: bool) -> dict
         return client
 
     def is_over() -> bool:
-        return not server.connections and not any(
-            "RequestHandler" in repr(task) for task in asyncio.all_tasks()
-        )
+        return not server.connections and not any("RequestLoop" in repr(task) for task in asyncio.all_tasks())
 
     left = {}
     try:

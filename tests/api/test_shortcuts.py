@@ -1,4 +1,4 @@
-"""What saves work on each request changes no response: the one-step write, the caches of routes and queries, pooled random bits."""
+"""What saves work on each request changes no response: the request loop, the caches of routes and queries, pooled random bits."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ from deskraft.api.booking.day_grid import cell_of_instant
 from deskraft.api.core import aiohttp_server, responses
 from deskraft.api.core.json_body import INVISIBLE
 from deskraft.api.core.problems import Refusal
+from deskraft.api.core.request_context import RequestContext
+from deskraft.api.core.request_loop import RequestLoop
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.node.archive.turns import CALLER
 from tests.api.conftest import Node, expect_problem
 
 DAY = "/api/v1/spaces/berlin/availability?date=2030-01-07"
@@ -54,7 +57,8 @@ async def test_responses_are_the_bytes_that_aiohttp_would_send(
         )
     ]
     with monkeypatch.context() as plain:
-        plain.delattr(responses._Response, "prepare")
+        plain.delattr(RequestLoop, "start")
+        plain.delattr(RequestLoop, "finish_response")
         plain.setattr(aiohttp_server, "MAX_CACHED_PATH_CHARACTERS", 0)
         expected = {head: await _raw(node, head) for head in heads}
     assert {head: await _raw(node, head) for head in heads} == expected
@@ -116,3 +120,44 @@ def test_a_forked_process_makes_other_ids() -> None:
     code = "import os; from deskraft.api.core.uuid7 import uuid7; uuid7(0); os.fork(); os.write(1, uuid7(0).encode() + b' ')"
     first, second = subprocess.check_output([sys.executable, "-c", code]).split()
     assert first != second
+
+
+async def test_pipelined_requests_and_refused_bodies_are_answered_as_by_aiohttp(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    post = b"POST /nowhere HTTP/1.1\r\nHost: n\r\nContent-Length: 4\r\n\r\n"
+    get = b"GET /livez HTTP/1.1\r\nHost: n\r\n%s\r\n"
+
+    async def exchange(last: bytes, pairs: int = 5) -> bytes:
+        reader, writer = await asyncio.open_connection(node.client.host, node.client.port)
+        with closing(writer):
+            writer.write(post + b"la")
+            data = await reader.readuntil(b"}")
+            writer.write(b"te" + (get % b"" + post + b"body") * pairs + last)
+            return re.sub(rb"\r\nDate: [^\r]+ GMT", b"", data + await reader.read())
+
+    close = get % b"Connection: close\r\n"
+    endings = (close, get % b"Connection: Upgrade\r\nUpgrade: websocket\r\n" + close)
+    with monkeypatch.context() as plain:
+        plain.delattr(RequestLoop, "start")
+        expected = [await exchange(last) for last in endings]
+    assert [each.count(b"HTTP/1.1 ") for each in expected] == [12, 13]
+    assert expected == [await exchange(last) for last in endings]
+    async with asyncio.timeout(20):  # aiohttp 3.14.5 stalls after 48 of these
+        assert (await exchange(close, 50)).count(b"HTTP/1.1 ") == 102
+
+
+async def test_requests_of_a_connection_share_a_task_and_no_caller(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    token, read_query = await node.user(), RequestContext.read_query
+    seen = []
+
+    def noting(context: RequestContext) -> None:
+        seen.append((asyncio.current_task(), CALLER.get()))
+        read_query(context)
+
+    monkeypatch.setattr(RequestContext, "read_query", noting)
+    for _ in range(2):
+        await (await node.get(DAY, token)).read()
+    assert [(seen[0][0], "")] * 2 == seen
