@@ -37,6 +37,7 @@ from deskraft.node.raft.program import OTHER_RULES, Program
 from deskraft.node.runtime.garbage_collector import settle
 from deskraft.node.runtime.heap import trim_heap
 from deskraft.node.runtime.keepalive import Keepalive
+from deskraft.node.runtime.linger import Linger
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.loading import Loaded, Progress, load, on_daemon_thread
 from deskraft.node.storage.snapshot_files import SnapshotHead
@@ -132,6 +133,7 @@ class Driver:
         self.measurements = Measurements()
         self.pipeline = Pipeline(self, self._disk, opened, config.snapshot_every_entries, time.monotonic)
         self._keepalive = Keepalive(self.pipeline)
+        self._linger = Linger()
         self.archive = ArchiveReader(self._disk, self._disk.path, self.pipeline.archive.report)
         self.sightings = ObservedEvents(node_id, lambda: self.core.now_ms())
         self.writer = JournalWriter(opened.log, self.pipeline.synced, self.pipeline.fail)
@@ -300,7 +302,11 @@ class Driver:
 
     def wake(self) -> None:
         """See `Port`."""
-        self._loop.call_soon(self.pipeline.turn)
+        self._loop.call_soon(self._turn, time.thread_time())
+
+    def _turn(self, cpu_seconds_at_wake: float) -> None:
+        self.core.linger_seconds = self._linger.seconds(time.thread_time() - cpu_seconds_at_wake)
+        self.pipeline.turn()
 
     def turned(self, applied: bool) -> None:
         """See `Port`; also checks for leader changes and dead links."""

@@ -289,6 +289,9 @@ class Pipeline:
             return
         try:
             cannot_wait = self._dispatch(peer_id, message)
+            if not (cannot_wait or self._turn_due) and self.core.has_effects:
+                self._collect(self.core)
+                self._release()
         except ProtocolError as error:
             self._port.drop_link(peer_id, str(error))
         except Exception as error:  # noqa: BLE001 - a broken assumption ends the member; it must not limp on

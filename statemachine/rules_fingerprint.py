@@ -6,8 +6,8 @@ answers `ok` where the others find the command malformed. So a member and its pe
 A released version keeps the text that it was released with (`released.py`); the newest one is open until then.
 
 Types and limits enter the fingerprint automatically (`schemas`). RULES_VERSION covers behaviour: until the newest version is released,
-**raise it for any change to what `apply` does, however small**, or to what members rely on in each other. `tests/statemachine/test_rules.py` replays a fixed log to catch an
-omission. After a release, `tests/releases` enforces the released behaviour.
+**raise it for any change to what `apply` does, however small**, or to what members rely on in each other.
+`tests/statemachine/test_rules.py` replays a fixed log to catch an omission. After a release, `tests/releases` enforces the released behaviour.
 """
 
 from __future__ import annotations

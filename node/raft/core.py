@@ -74,6 +74,7 @@ MAX_ENTRIES_IN_FLIGHT = 32
 MAX_BYTES_IN_FLIGHT = 2 << 20  # the last entry may exceed it
 UNSPACED_ENTRIES = 2  # so many are proposed at once
 ENTRY_SPACING_SECONDS = 0.009  # before each further one; just under a tick of the driver
+FULL_ENTRY_COMMANDS = 32  # an entry of so many does not linger
 SUCCESSOR_SECONDS = CAMPAIGN_SECONDS[1]  # by then a campaign is won or lost
 # Kept in memory behind a snapshot, so that a short absence needs no snapshot: so many entries, and no more than that many bytes of them.
 TRIM_BEHIND_ENTRIES = 2_000
@@ -172,6 +173,7 @@ class Core:
         self._heartbeat_at = 0.0
         self._expire_at = 0.0
         self._proposed_at = 0.0
+        self.linger_seconds = 0.0  # between two small entries; set by the driver (`node.runtime.linger`)
         # The log has advanced far enough past this erasure: see `node.storage.erasure`.
         self._settled_erasure_ms = 0
         self._was_leading = False
@@ -194,6 +196,11 @@ class Core:
     def take_frames(self) -> list[tuple[bytes, int]]:
         """(payload, highest log index in it) of what must be made durable, in order."""
         return self.journal.take_frames()
+
+    @property
+    def has_effects(self) -> bool:
+        """Whether `take_effects` would return any."""
+        return bool(self._effects)
 
     def take_effects(self) -> list[Effect]:
         """The effects to perform, in order, once the frames taken so far are durable."""
@@ -412,6 +419,7 @@ class Core:
         """A message of an authenticated member. Raises ProtocolError (close the link) and FailStopError (stop).
 
         Whether a step has to follow at once. Most messages of a cluster at rest only say that all is as it was; the next tick will do for them.
+        Most messages about reads need none either, and leave effects.
         """
         now = self._monotonic()
         self._heard_at[peer_id] = now
@@ -425,13 +433,18 @@ class Core:
                 self._on_forward(peer_id, message)
                 return bool(self._effects) or self._may_propose()
             case m.ReadRequest():
-                self.leader_reads.on_request(peer_id, message, self.own_term_applied(), now)
+                return not self.leader_reads.on_request(peer_id, message, self.own_term_applied(), now)
             case m.ReadAnswer():
                 self.reads.on_answer(peer_id, message)
+                self._release_reads()
+                return self.reads.is_backed_up
             case m.ReadProbe():
                 answer_probe(self.guard, peer_id, message, self._send)
+                return False
             case m.ReadProof():
                 self.leader_reads.on_proof(peer_id, message, now)
+                self._release_reads()
+                return self.reads.is_backed_up
             case m.Heartbeat():
                 self._on_heartbeat(peer_id, message, now)
                 return bool(self._effects)
@@ -549,10 +562,7 @@ class Core:
         self.requests.tick(leader_id, self.guard.term, self.node_id, self.linked, now)
         self.leader_reads.tick(now)
         self.reads.tick(leader_id, self.node_id, now)
-        self.reads.applied(self.applied_index)  # after `tick`, in which a single voter answers itself
-        if self.reads.done:
-            self._effects.extend(ReadReady(token, index) for token, index in self.reads.done)
-            self.reads.done.clear()
+        self._release_reads()  # after `tick`, in which a single voter answers itself
         if now >= self._expire_at:
             self._expire_at = now + EXPIRE_SECONDS
             self._give_back(self.queue.refuse_overdue(now, overloaded=self._may_stamp()))
@@ -562,6 +572,12 @@ class Core:
         if now >= self._heartbeat_at + (REST_DELAY_SECONDS if self.rests else 0.0):
             self._heartbeat_at = now + HEARTBEAT_SECONDS
             self._heartbeat()
+
+    def _release_reads(self) -> None:
+        self.reads.applied(self.applied_index)
+        if self.reads.done:
+            self._effects.extend(ReadReady(token, index) for token, index in self.reads.done)
+            self.reads.done.clear()
 
     def propose(self) -> bool:
         """Put what waits on this leader into the log: the second half of a turn, after the effects of `step` were taken.
@@ -590,7 +606,10 @@ class Core:
         not for its own disk or state machine: over a long link a command then takes one round trip.
         """
         in_flight = range(self.applied_index + 1, self.journal.last_index + 1)
-        if len(in_flight) >= MAX_ENTRIES_IN_FLIGHT:
+        if len(in_flight) >= MAX_ENTRIES_IN_FLIGHT or (
+            len(self.queue) < FULL_ENTRY_COMMANDS
+            and self._monotonic() < self._proposed_at + self.linger_seconds
+        ):
             return False
         return len(in_flight) < UNSPACED_ENTRIES or (
             self._monotonic() >= self._proposed_at + ENTRY_SPACING_SECONDS

@@ -1,9 +1,9 @@
 """Linearizable reads: the read index (Ongaro's thesis, 6.4), shared by everything that waits at the same time.
 
-On the leader a round goes: note the highest index that any member may have applied (`Guard.read_index`), *then* ask the voters whether they know of a later term; a majority that
-does not proves that the noted index was the newest when the round began. Reads that arrive during a round join the next one,
-because the round under way may have begun before a write that they must see. A leader that has not yet applied an
-entry of its own term answers that it has no read index.
+On the leader a round goes: note the highest index that any member may have applied (`Guard.read_index`), *then* ask the voters whether they know
+of a later term; a majority that does not proves that the noted index was the newest when the round began. Reads that arrive during a round
+join the next one, because the round under way may have begun before a write that they must see. A leader that has not yet applied
+an entry of its own term answers that it has no read index.
 
 A follower asks the leader for such an index, with one question for all of its waiting reads. The question carries its term, and was sent after those
 reads arrived, so it is a proof for them. Among three voters that makes a majority with the leader, who answers without a round.
@@ -64,16 +64,17 @@ class LeaderReads:
         self._waiting.append(on_index)
         self._start(now)
 
-    def on_request(self, peer_id: str, message: ReadRequest, own_term_applied: bool, now: float) -> None:
-        """A follower's question."""
+    def on_request(self, peer_id: str, message: ReadRequest, own_term_applied: bool, now: float) -> bool:
+        """A follower's question; whether it was answered without a round."""
 
         def answer(index: int) -> None:
             self._send(peer_id, ReadAnswer(message.request, index))
 
         if own_term_applied and message.term == self._guard.term and self._is_majority([peer_id]):
             answer(self._guard.read_index)
-        else:
-            self.ask(answer, own_term_applied, now)
+            return True
+        self.ask(answer, own_term_applied, now)
+        return False
 
     @property
     def is_backed_up(self) -> bool:

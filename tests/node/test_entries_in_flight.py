@@ -6,7 +6,8 @@ import pytest
 
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.core import MAX_ENTRIES_IN_FLIGHT, UNSPACED_ENTRIES, Core
+from deskraft.node.raft.core import FULL_ENTRY_COMMANDS, MAX_ENTRIES_IN_FLIGHT, UNSPACED_ENTRIES, Core
+from deskraft.node.runtime.linger import MAX_LINGER_SECONDS, Linger
 from scripts.tools.members import harness
 from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
 
@@ -26,11 +27,10 @@ def in_flight_after(
 
 
 @pytest.mark.parametrize("round_trip", [0.04, 0.15])
-@pytest.mark.parametrize(("on_leader", "trips"), [(True, 1.3), (False, 2.3)])
+@pytest.mark.parametrize("on_leader", [True, False])
 def test_a_write_over_a_long_link_does_not_wait_for_earlier_ones(
-    monkeypatch: pytest.MonkeyPatch, round_trip: float, on_leader: bool, trips: float
+    monkeypatch: pytest.MonkeyPatch, round_trip: float, on_leader: bool
 ) -> None:
-    """A follower needs one more round trip: to forward the command, and to hear of the commit."""
     table = Table()
     leader = table.born()
     monkeypatch.setattr(harness, "STEP_SECONDS", 0.001)
@@ -48,7 +48,29 @@ def test_a_write_over_a_long_link_does_not_wait_for_earlier_ones(
         return len(took) == 300
 
     assert table.run(2.0, one_more_each_step)
-    assert max(took.values()) / round_trip <= trips
+    assert max(took.values()) / round_trip <= 1.3
+
+
+def test_a_small_entry_lingers_and_a_full_one_does_not() -> None:
+    table = Table()
+    leader = table.born()
+    table.run(0.1)
+    leader.linger_seconds = 0.05
+    assert in_flight_after(table, leader, FULL_ENTRY_COMMANDS, 0.0001) == 1, "the first waits for nothing"
+    node = table.nodes[leader.node_id]
+    for number in (200, 201):
+        node.execute(number, register(f"user{number}"))
+        node.turn()
+    table.flow()
+    assert (200 in node.answers, 201 in node.answers) == (True, False)
+    assert table.run(0.07, lambda: 201 in node.answers)
+
+
+def test_only_lasting_load_makes_commands_linger() -> None:
+    linger = Linger()
+    assert [linger.seconds(work) for work in [0.00005] * 100 + [1.0]] == [0.0] * 101
+    assert [linger.seconds(0.001) for _ in range(100)][-1] == MAX_LINGER_SECONDS
+    assert [linger.seconds(0.00005) for _ in range(100)][-1] == 0.0
 
 
 def test_commands_in_quick_succession_share_an_entry() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec.structs import replace
 
 from deskraft.node.raft import messages as m
@@ -46,3 +47,30 @@ def test_the_word_of_another_disk_never_counts() -> None:
     leader.receive("n2", m.ReadProof(leader.guard.term, leader.leader_reads.rounds))
     leader.introduced("n2", right)
     assert not table.run(0.3, lambda: 1 in table.nodes["n1"].reads)
+
+
+@pytest.mark.parametrize("reader", ["n1", "n2"])
+def test_a_read_takes_one_turn_in_the_whole_cluster(reader: str) -> None:
+    table = Table()
+    table.born("n1")
+    table.core(reader).read(1)
+    table.nodes[reader].turn()
+    while table.wire:
+        a, b, message = table.wire.pop(0)
+        node = table.nodes[b]
+        assert node.pipeline is not None
+        node.pipeline.receive(a, m.encode(message))
+        assert not node.turn_due
+    assert 1 in table.nodes[reader].reads
+
+
+def test_a_proof_that_takes_no_turn_still_waits_for_the_disk() -> None:
+    table = Table()
+    term = table.born("n1").guard.term
+    node = table.nodes["n2"]
+    assert node.pipeline is not None
+    node.alive.guard.on_term_notice("n3", m.TermNotice(term + 1))
+    node.pipeline.receive("n3", m.encode(m.ReadProbe(term + 1, 1)))
+    assert not table.take(m.ReadProof)
+    node.sync()
+    assert table.take(m.ReadProof)

@@ -132,11 +132,11 @@ def any_question_is_a_majority(core: Core) -> None:
     """F8: a question in the leader's term is answered at once, whoever asks and however many vote."""
     guarded = core.leader_reads.on_request
 
-    def on_request(peer_id: str, message: m.ReadRequest, own_term_applied: bool, now: float) -> None:
+    def on_request(peer_id: str, message: m.ReadRequest, own_term_applied: bool, now: float) -> bool:
         if own_term_applied and message.term == core.guard.term:
             core._send(peer_id, m.ReadAnswer(message.request, core.guard.commit_index))
-        else:
-            guarded(peer_id, message, own_term_applied, now)
+            return True
+        return guarded(peer_id, message, own_term_applied, now)
 
     core.leader_reads.on_request = on_request  # type: ignore[method-assign]  # the defect
 
