@@ -13,7 +13,7 @@ import asyncio
 from array import array
 from bisect import bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import AsyncIterator, Iterator, Sequence
 from datetime import datetime
 from functools import cache, partial
 from typing import Literal, NamedTuple
@@ -174,22 +174,46 @@ async def _groups_by_person(state: State) -> dict[int, tuple[str, ...]]:
     return found
 
 
-async def figures_of(
-    state: State, archive: ArchiveReader | None, spans: Sequence[Span], by: By
-) -> tuple[Figures, dict[str, Figures]]:
-    """All of it, and each row by its key. A booking of somebody in two groups is in both rows."""
+async def _batches(
+    state: State, archive: ArchiveReader | None, spans: Sequence[Span]
+) -> AsyncIterator[Batch]:
     ranges = {span.space.id: (span.start_cell, span.end_cell) for span in spans}
-    parts = _Parts(state, spans, by, await _groups_by_person(state) if by == "group" else {})
     view = state.archive.view()  # what settles from now on is found by `scan`
     async for bookings in scan(state, archive, ranges, segment_of(view.rows)):
         for batch in batches_of(
             (each, each.id if each.user_id == GUEST else each.user_id) for each in bookings
         ):
-            parts.add(batch)
+            yield batch
     if archive is not None and segment_of(view.rows):
         async for batch in archive.batches(view, ranges):
-            parts.add(batch)
+            yield batch
             await asyncio.sleep(0)
+
+
+async def minutes_by_group(state: State, archive: ArchiveReader | None, span: Span) -> Counter[str]:
+    """The `minutes` of `figures_of` by group, in half the time. "" is everybody who is in none."""
+    groups = await _groups_by_person(state)
+    cells_by_person = defaultdict[int, int](int)
+    async for batch in _batches(state, archive, [span]):
+        if batch.status == "confirmed":
+            for person, cells in zip(batch.people, batch.cells, strict=True):
+                cells_by_person[person] += cells
+    minutes = Counter[str]()
+    for number, (person, cells) in enumerate(cells_by_person.items(), 1):
+        for group_id in groups.get(person) or ("",):
+            minutes[group_id] += cells * CELL_MINUTES
+        if number % SCANNED_A_TURN == 0:
+            await asyncio.sleep(0)
+    return minutes
+
+
+async def figures_of(
+    state: State, archive: ArchiveReader | None, spans: Sequence[Span], by: By
+) -> tuple[Figures, dict[str, Figures]]:
+    """All of it, and each row by its key. A booking of somebody in two groups is in both rows."""
+    parts = _Parts(state, spans, by, await _groups_by_person(state) if by == "group" else {})
+    async for batch in _batches(state, archive, spans):
+        parts.add(batch)
     total, rows, groups = _Sum(), {}, defaultdict[str, _Sum](_Sum)
     for keys, part in parts.by_keys.items():
         total.add(counted := await _Sum.of(part))

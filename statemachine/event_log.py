@@ -78,8 +78,7 @@ class EventLog:
     def append(self, *rows: LoggedEvent) -> None:
         """Add one event or more; the oldest make room."""
         assert rows[0][:2] > (self.last or self.lost_through)
-        for row in rows:
-            self._rows.append(row)
+        self._rows.extend(rows)
         self.last = rows[-1][:2]
         if (excess := len(self._rows) - FEED_EVENTS_KEPT) > 0:
             self.lost_through = self._rows.slice(excess - 1, 1)[0][:2]

@@ -47,8 +47,10 @@ def policy_for(tables: Tables, user_id: str, space_id: str) -> Policy | None:
     rules = tables.spaces.rules.get(space_id)
     if rules is None:
         return None
-    mine = tables.accounts.groups_of(user_id) if rules.group_policies else ()
-    return next((each.policy for each in rules.group_policies if each.group_id in mine), rules.policy)
+    for group_policy in rules.group_policies:
+        if group_policy.group_id in tables.accounts.groups_of(user_id):
+            return group_policy.policy
+    return rules.policy
 
 
 def is_policy_sound(policy: Policy) -> bool:
@@ -137,11 +139,11 @@ def check_booking_policy(
     already covered is not rechecked. `beside` are the other places that the same command books.
     """
     user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
-    policy = policy_for(tables, user_id, want.space_id)
     own = tables.accounts.own_limits.get(user_id)
-    if (policy is None and own is None and not tables.spaces.exclusive) or is_administrator(tables, actor_id):
+    is_unlimited = own is None and want.space_id not in tables.spaces.rules and not tables.spaces.exclusive
+    if is_unlimited or is_administrator(tables, actor_id):
         return None
-    policy = policy or NO_POLICY
+    policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
     start_cell, end_cell = _range_of(want)
     had = leaving if leaving is not None and leaving.space_id == want.space_id else None
     closed = closed_zones(tables, whose_zones(tables, actor_id, user_id, want.space_id), want.space_id)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from collections.abc import Sequence
+
 from msgspec.structs import asdict, force_setattr, replace
 
 from deskraft.statemachine.keys import day_name
@@ -65,7 +68,8 @@ class BookingStore:
         user_id = booking.user_id
         self.by_id[booking_id] = booking
         self.ids.append(booking_id)
-        self._note_change(booking)
+        days = _days(booking)
+        self._note_change(booking, days)
         if booking.cancelled_at_ms:
             self._note_ended(booking)
         if user_id in NOBODY:  # nobody looks these up by their user
@@ -78,16 +82,16 @@ class BookingStore:
         else:
             of_user.append(booking_id)
         if booking.status in LIVE:
-            days = _days(booking)
             for day in days:
-                of_day = self.live_by_day.setdefault(day, {})
-                others = of_day.get(user_id)
-                if others is None:
+                of_day = self.live_by_day.get(day)
+                if of_day is None:
+                    self.live_by_day[day] = {user_id: booking_id}
+                elif (others := of_day.get(user_id)) is None:
                     of_day[user_id] = booking_id
-                elif isinstance(others, str):
-                    of_day[user_id] = _of_day((others, booking_id))
                 elif isinstance(others, dict):
                     others[booking_id] = None
+                elif isinstance(others, str):
+                    of_day[user_id] = _of_day((others, booking_id))
                 else:
                     of_day[user_id] = _of_day((*others, booking_id))
             self._note_live(booking, days[0])
@@ -98,12 +102,12 @@ class BookingStore:
         ids = () if of_day is None else of_day.get(user_id, ())
         return (ids,) if isinstance(ids, str) else ids
 
-    def _note_change(self, booking: Booking) -> None:
-        """Mark the views that show the booking as changed."""
-        note = self._changes.note
-        note(booking.user_id)
-        for day in range(booking.start_cell // CELLS_PER_DAY, (booking.end_cell - 1) // CELLS_PER_DAY + 1):
-            note(day_name(booking.space_id, day))
+    def _note_change(self, booking: Booking, days: Sequence[int]) -> None:
+        """Mark the views that show the booking, which touches these UTC days, as changed."""
+        changes = self._changes
+        changes.note(booking.user_id)
+        for day in days:
+            changes.note(day_name(booking.space_id, day))
 
     def _note_live(self, booking: Booking, day: int) -> None:
         """Enter a live booking that starts on a UTC day where its user's and its seat's are looked up."""
@@ -126,14 +130,18 @@ class BookingStore:
         if days is None:
             self.live_by_seat[name] = {day: (booking.id,)}
             return
-        others = days.get(day, ())
-        ids = (*others, booking.id)
-        bookings = self.by_id
+        others = days.get(day)
         # Sorted by start, which is unique per seat, so the order does not depend on the order of moves.
-        in_order = not others or bookings[others[-1]].start_cell < booking.start_cell
-        days[intern_number(day)] = (
-            ids if in_order else tuple(sorted(ids, key=lambda each: bookings[each].start_cell))
-        )
+        if others is None:
+            days[intern_number(day)] = (booking.id,)
+        elif self.by_id[others[-1]].start_cell < booking.start_cell:
+            days[day] = (*others, booking.id)
+        else:
+            at = bisect_right(others, booking.start_cell, key=self._start_of)
+            days[day] = (*others[:at], booking.id, *others[at:])
+
+    def _start_of(self, booking_id: str) -> int:
+        return self.by_id[booking_id].start_cell
 
     def upcoming_of(self, user_id: str, now_ms: int) -> LiveOfDay:
         """The ids of a user's live bookings that have not ended, oldest first. Forgets the others among the live."""
@@ -244,8 +252,8 @@ class BookingStore:
         for view in self._views.all():
             view.bookings_before.setdefault(booking.id, before)
         self.by_id[booking.id] = booking
-        self._note_change(before)
-        self._note_change(booking)
+        self._note_change(before, _days(before))
+        self._note_change(booking, _days(booking))
 
     def _leave_user(self, booking: Booking) -> None:
         mine = self.live_by_user.get(booking.user_id, ())
@@ -345,8 +353,9 @@ def _bare(ids: tuple[str, ...]) -> LiveOfDay | str:
     return ids[0] if len(ids) == 1 else _of_day(ids)
 
 
-def _days(booking: Booking) -> range:
-    return range(booking.start_cell // CELLS_PER_DAY, (booking.end_cell - 1) // CELLS_PER_DAY + 1)
+def _days(booking: Booking) -> Sequence[int]:
+    first, last = booking.start_cell // CELLS_PER_DAY, (booking.end_cell - 1) // CELLS_PER_DAY
+    return (first,) if first == last else range(first, last + 1)
 
 
 def intern_fields(booking: Booking) -> None:

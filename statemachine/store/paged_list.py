@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate, chain, islice
 from operator import is_not
 from typing import Generic, TypeVar
@@ -56,6 +56,14 @@ class Pages(Generic[T]):
             self._full.append(tuple(tail))
             self._tail = []
             self._drop_taken()
+
+    def extend(self, items: Sequence[T]) -> None:
+        """Add items at the end."""
+        if len(self._tail) + len(items) < PAGE_ITEMS:
+            self._tail += items
+        else:
+            for item in items:
+                self.append(item)
 
     def first(self) -> T | None:
         """The oldest item, if there is one."""

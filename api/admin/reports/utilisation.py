@@ -19,7 +19,7 @@ from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_figures import Figures, Span, figures_of
+from deskraft.node.booking_figures import Span, minutes_by_group
 from deskraft.statemachine.records import CELL_SECONDS, Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import OccupancyRowView, OccupancyView
@@ -85,11 +85,9 @@ async def _group_rows(
     state: State, archive: ArchiveReader, span: Span, open_minutes: int
 ) -> list[OccupancyRowView]:
     """Each group's share of the open time; "" is everybody else. Bitmaps hold no users, so bookings are counted."""
-    _, found = await figures_of(state, archive, [span], "group")
+    minutes = await minutes_by_group(state, archive, span)
     names = {group.id: group.name for group in state.accounts.groups.values()} | {"": ""}
-    return [
-        _row(key, name, Count(found.get(key, Figures()).minutes, open_minutes)) for key, name in names.items()
-    ]
+    return [_row(key, name, Count(minutes[key], open_minutes)) for key, name in names.items()]
 
 
 def _chosen(state: State, space_id: str | None, by: str) -> list[Space]:
