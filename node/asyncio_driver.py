@@ -226,7 +226,9 @@ class Driver:
     def _tick_soon(self) -> None:
         self._keepalive.turned_busy()
         self._idle_timer = None
-        self._loop.call_later(TICK_SECONDS, self._tick)
+        core = self.core
+        core.linger_seconds = self._linger.seconds(time.monotonic()) if core.guard.leading else 0.0
+        self._loop.call_later(min(TICK_SECONDS, core.linger_seconds or TICK_SECONDS), self._tick)
 
     def _postpone_tick(self, now: float) -> None:
         if self._idle_timer is not None and now > self._postponed_at + IDLE_TICK_SECONDS / 2:
@@ -302,11 +304,7 @@ class Driver:
 
     def wake(self) -> None:
         """See `Port`."""
-        self._loop.call_soon(self._turn, time.thread_time())
-
-    def _turn(self, cpu_seconds_at_wake: float) -> None:
-        self.core.linger_seconds = self._linger.seconds(time.thread_time() - cpu_seconds_at_wake)
-        self.pipeline.turn()
+        self._loop.call_soon(self.pipeline.turn)
 
     def turned(self, applied: bool) -> None:
         """See `Port`; also checks for leader changes and dead links."""

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import FULL_ENTRY_COMMANDS, MAX_ENTRIES_IN_FLIGHT, UNSPACED_ENTRIES, Core
-from deskraft.node.runtime.linger import MAX_LINGER_SECONDS, Linger
+from deskraft.node.runtime.linger import WINDOW_SECONDS, Linger, runnable_seconds
 from scripts.tools.members import harness
 from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
 
@@ -66,11 +68,26 @@ def test_a_small_entry_lingers_and_a_full_one_does_not() -> None:
     assert table.run(0.07, lambda: 201 in node.answers)
 
 
-def test_only_lasting_load_makes_commands_linger() -> None:
-    linger = Linger()
-    assert [linger.seconds(work) for work in [0.00005] * 100 + [1.0]] == [0.0] * 101
-    assert [linger.seconds(0.001) for _ in range(100)][-1] == MAX_LINGER_SECONDS
-    assert [linger.seconds(0.00005) for _ in range(100)][-1] == 0.0
+def test_commands_linger_only_while_the_loop_is_saturated() -> None:
+    now = busy_seconds = 0.0
+    linger = Linger(lambda: busy_seconds)
+
+    def after(windows: float, busy_share: float) -> int:
+        nonlocal now, busy_seconds
+        now += (seconds := windows * WINDOW_SECONDS + 1e-6)
+        busy_seconds += busy_share * seconds
+        return round(linger.seconds(now) * 1000)
+
+    assert [after(1, 0.5) for _ in range(3)] == [0, 0, 0]
+    assert [after(1, 0.9) for _ in range(9)] == [2, 4, 6, 8, 10, 12, 14, 16, 16]
+    assert [after(1, 0.5) for _ in range(4)] == [8, 4, 2, 0]
+    assert [after(1, 0.9) for _ in range(3)] + [after(100, 0.0)] == [2, 4, 6, 0], "after a rest"
+
+
+def test_a_thread_that_sleeps_is_not_runnable() -> None:
+    began, runnable = time.monotonic(), runnable_seconds()
+    time.sleep(0.05)
+    assert 0 < runnable_seconds() - runnable < time.monotonic() - began - 0.025
 
 
 def test_commands_in_quick_succession_share_an_entry() -> None:
