@@ -67,7 +67,8 @@ async def new_signing_key(
 async def maintain_keys(services: Services) -> None:
     """One turn. Only the leader does it: during a rotation the members' files differ, and they would undo each other's work."""
     replica = services.replica
-    if replica.status().role != "leader":
+    state = replica.state
+    if not (state.data_keys or state.signing_keys or state.outbox.sinks) or replica.status().role != "leader":
         return
     try:
         for sink in tuple(replica.state.outbox.sinks.values()):

@@ -419,14 +419,13 @@ class Core:
         """A message of an authenticated member. Raises ProtocolError (close the link) and FailStopError (stop).
 
         Whether a step has to follow at once. Most messages of a cluster at rest only say that all is as it was; the next tick will do for them.
-        Most messages about reads need none either, and leave effects.
+        Most messages about reads, and most entries, need none either; their frames and effects can be taken at once.
         """
         now = self._monotonic()
         self._heard_at[peer_id] = now
         match message:
             case m.AppendEntries():
-                if self.birth.may_acknowledge(peer_id) and self.guard.on_append_entries(peer_id, message):
-                    self.elections.leader_heard(now)
+                return self._on_append_entries(peer_id, message, now)
             case m.AppendAnswer():
                 return self.guard.on_append_answer(peer_id, message)
             case m.Forward():
@@ -469,6 +468,20 @@ class Core:
             case m.SnapshotOffer() | m.SnapshotWant() | m.SnapshotChunk():
                 raise AssertionError("snapshot messages belong to node.snapshot_transfer")
         return True
+
+    def _on_append_entries(self, peer_id: str, message: m.AppendEntries, now: float) -> bool:
+        """Entries that this member will commit by itself need no step before they are durable (F14)."""
+        guard = self.guard
+        is_known_leader = message.term == guard.term and self.leader_id == peer_id
+        if not (self.birth.may_acknowledge(peer_id) and guard.on_append_entries(peer_id, message)):
+            return True
+        self.elections.leader_heard(now)
+        return not (
+            is_known_leader
+            and message.entries
+            and guard.commit_index == self.applied_index
+            and self._commits_with(peer_id)
+        )
 
     def _on_heartbeat(self, peer_id: str, message: m.Heartbeat, now: float) -> None:
         self.clock.note(peer_id, message.wall_ms)

@@ -119,3 +119,17 @@ def test_an_entry_costs_one_message_to_each_follower_and_one_back() -> None:
     kinds = [type(message) for *_, message in table.log if not isinstance(message, m.Heartbeat)]
     assert [m.AppendEntries] * 2 + [m.AppendAnswer] * 2 == kinds
     assert table.agreed()
+
+
+def test_a_follower_takes_one_turn_for_an_entry() -> None:
+    table = Table()
+    table.born("n1")
+    table.nodes["n1"].execute(50, register("ann"))
+    table.nodes["n1"].turn()
+    node = table.nodes["n2"]
+    assert node.pipeline is not None
+    for _, _, message in table.take(m.AppendEntries, b="n2"):
+        node.pipeline.receive("n1", m.encode(message))
+    assert (len(node.unsynced), node.turn_due) == (1, False)
+    node.sync()
+    assert node.turn_due
