@@ -35,8 +35,8 @@ class RequestLoop(web.RequestHandler):
                         await self._waiter
                     finally:
                         self._waiter = None
-                if not self._messages:
-                    return  # the connection was lost meanwhile
+                if self._force_close:
+                    break  # the connection was lost meanwhile
                 CALLER.set("")  # the requests of a task share its context
                 message, body = self._messages[0]
                 if (
@@ -57,6 +57,8 @@ class RequestLoop(web.RequestHandler):
             raise
         except Exception as error:  # noqa: BLE001 - logged; it ends this connection only
             self.log_exception("Unhandled exception", exc_info=error)
+        finally:
+            self._drop_requests()
         self._task_handler = None
         if self.transport is not None:
             self.transport.close()  # not `force_close`: a client that does not read the rest must still be cut off
@@ -66,7 +68,7 @@ class RequestLoop(web.RequestHandler):
         loop, parser, task = self._loop, self._parser, self._task_handler
         make_request, handler = self._request_factory, self._request_handler
         if parser is None or task is None or make_request is None or handler is None:
-            return False  # the connection is lost
+            raise ConnectionError("the connection is lost")
         self._messages.popleft()
         parser.message_consumed()
         came_whole = body.is_eof()
@@ -91,6 +93,12 @@ class RequestLoop(web.RequestHandler):
         if self._keepalive_handle is None:
             self._keepalive_handle = loop.call_at(self._next_keepalive_close_time, self._process_keepalive)
         return True
+
+    def _drop_requests(self, keep: int = 0) -> None:
+        """Empty the queue of a connection that has ended: the bodies of its requests refer to this object, which would be a cycle."""
+        while len(self._messages) > keep:
+            message, body = self._messages.pop()
+            drop_frames(getattr(message, "exc", None) or body.exception())
 
     async def _discard(self, body: StreamReader) -> None:
         """Read the rest of a refused body. Closing with unread data resets the connection, and the client may lose the response."""

@@ -429,8 +429,9 @@ class Core:
             case m.AppendAnswer():
                 return self.guard.on_append_answer(peer_id, message)
             case m.Forward():
+                was_idle = not self.queue and self.applied_index == self.journal.last_index
                 self._on_forward(peer_id, message)
-                return bool(self._effects) or self._may_propose()
+                return was_idle or bool(self._effects) or self._may_propose()  # an idle member ticks seldom
             case m.ReadRequest():
                 return not self.leader_reads.on_request(peer_id, message, self.own_term_applied(), now)
             case m.ReadAnswer():

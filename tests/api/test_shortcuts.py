@@ -161,3 +161,20 @@ async def test_requests_of_a_connection_share_a_task_and_no_caller(
     for _ in range(2):
         await (await node.get(DAY, token)).read()
     assert [(seen[0][0], "")] * 2 == seen
+
+
+@pytest.mark.parametrize("more", [b"", b"Connection: close\r\n"])
+async def test_a_connection_lost_right_after_its_request_ends_quietly(
+    node: Node, more: bytes, caplog: pytest.LogCaptureFixture
+) -> None:
+    await (await node.get("/livez")).read()
+    server = node.client.server.handler
+    server.handler_cancellation = False  # as in a node
+    (protocol,) = server.connections
+    task = protocol._task_handler
+    assert task is not None
+    protocol.data_received(b"POST /book HTTP/1.1\r\nHost: n\r\nContent-Length: 2\r\n%s\r\n{}" % more)
+    protocol.connection_lost(None)
+    await task
+    assert not protocol._messages
+    assert not [record for record in caplog.records if record.exc_info]

@@ -68,6 +68,16 @@ def test_a_small_entry_lingers_and_a_full_one_does_not() -> None:
     assert table.run(0.07, lambda: 201 in node.answers)
 
 
+def test_a_forwarded_command_that_lingers_wakes_an_idle_leader() -> None:
+    table = Table()
+    leader = table.born("n1")
+    assert table.execute("n1", 50, register("ann")).ok
+    assert leader.is_idle()
+    leader.linger_seconds = 0.05
+    assert leader.receive("n2", m.Forward([51], [envelope(51, register("bob"))]))
+    assert not leader.receive("n2", m.Forward([52], [envelope(52, register("eve"))]))
+
+
 def test_commands_linger_only_while_the_loop_is_saturated() -> None:
     now = busy_seconds = 0.0
     linger = Linger(lambda: busy_seconds)
