@@ -191,7 +191,7 @@ async def _batches(
 
 
 async def minutes_by_group(state: State, archive: ArchiveReader | None, span: Span) -> Counter[str]:
-    """The `minutes` of `figures_of` by group, in half the time. "" is everybody who is in none."""
+    """The `minutes` of `figures_of` by group, without its medians and distinct people. "" is everybody who is in none."""
     groups = await _groups_by_person(state)
     cells_by_person = defaultdict[int, int](int)
     async for batch in _batches(state, archive, [span]):

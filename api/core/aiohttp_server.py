@@ -89,9 +89,8 @@ class _Protocol(RequestLoop):
         # With `exc`, a waiting writer's future would raise, and form a cycle with its traceback that holds the whole response and may never
         # be freed (`node.runtime.garbage_collector`). Without it the writer wakes, and its next write fails.
         super().connection_lost(None)
-        self._drop_requests(
-            keep=0 if self._waiter is None else 1
-        )  # aiohttp's loop, once woken, still takes one
+        # aiohttp's loop, once woken, still takes the first request.
+        self._drop_requests(keep=0 if self._waiter is None else 1)
 
     def log_exception(self, *args: Any, **options: Any) -> None:
         """aiohttp reads the rest of a body after the response; a malformed one is no error of the node."""

@@ -1,8 +1,8 @@
 """Serves the requests of one HTTP/1.1 connection in that connection's own task.
 
-aiohttp makes a task for each request and sends a response through ten coroutines. Parsing, limits
-and shutdown stay aiohttp's. The first request that is malformed, asks for an upgrade or ends the connection hands the connection to aiohttp's own
-loop. Both loops send the same bytes (`tests/api/test_shortcuts.py`).
+aiohttp makes a task for each request and sends a response through ten coroutines. Parsing, limits and shutdown stay aiohttp's. The first
+request that is malformed, asks for an upgrade or ends the connection hands the connection to aiohttp's own loop.
+Both loops send the same bytes (`tests/api/test_shortcuts.py`).
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@ The driver (`node.asyncio_driver` on real disks; a simulator on virtual ones) do
 
 That order is the whole of "durable before visible" (F7): an effect (a message to a peer, an answer to a client) leaves only when
 the sync that covers everything before it has returned. What a leader sends has therefore been synced by the leader, so a
-commit never counts a copy that is not on a disk, and the state that reads are answered from holds durable entries only.
+commit never counts a copy that is not on a disk (nor does a follower's, F14), and the state that reads are answered from holds durable entries only.
 """
 
 from __future__ import annotations

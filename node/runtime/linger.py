@@ -36,7 +36,7 @@ class Linger:
         self._seconds = 0.0
 
     def seconds(self, now: float) -> float:
-        """The time between two small entries. To be asked on the event loop, at each tick while commands are under way."""
+        """The time between two small entries. To be asked on the event loop, at each tick of a leader that is not idle."""
         began, before = self._window
         if now - began >= WINDOW_SECONDS:
             self._window = now, (runnable := self._runnable())
