@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from scripts.tools.simulator.settings import PATIENCE
 from scripts.tools.simulator.world import Settings
 
@@ -21,6 +23,11 @@ def power_cuts() -> Settings:
 def restarts() -> Settings:
     """Members die and come back all the time."""
     return Settings(faults=("crash", "crash_all", "crash_in_call", "cut"), fault_every_seconds=0.4)
+
+
+def restarts_of_five() -> Settings:
+    """The same among five voters, where the read index is the commit index. Among three it covers all that a new leader has sent."""
+    return replace(restarts(), members=5)
 
 
 def compactions() -> Settings:
@@ -72,6 +79,17 @@ def divided() -> Settings:
         fault_every_seconds=0.6,
         snapshot_every=20,
         trim_behind=1,
+    )
+
+
+def hasty_reads() -> Settings:
+    """Every member is read the moment that any has answered, over slow links and with learners."""
+    return Settings(
+        faults=("add_learner", "slow_link", "one_way"),
+        fault_seconds=12.0,
+        calm_seconds=8.0,
+        delays=3.0,
+        reads_after_answers=True,
     )
 
 

@@ -117,7 +117,7 @@ ENGINE: list[Control] = [
         "a new leader's commit index may lie behind what its predecessor answered",
         "`Core.own_term_applied`",
         "it returns its commit index at once",
-        InWorld(kinds.restarts, worlds.fresh_leader_reads, budget=60),
+        InWorld(kinds.restarts_of_five, worlds.fresh_leader_reads, budget=60),
         "stale read|missing" + kinds.HISTORY,
     ),
     Control(

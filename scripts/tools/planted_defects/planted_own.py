@@ -12,7 +12,7 @@ OWN: list[Control] = [
         "a snapshot that was being fetched when the newest was written stays on the disk for good",
         "`Pipeline._maintain_snapshots` drops what nobody fetches any more",
         "it does not",
-        InWorld(kinds.fetches, patch=worlds.keep_what_was_fetched),
+        InWorld(kinds.fetches, patch=worlds.keep_what_was_fetched, budget=40),
         "though nobody fetches any",
     ),
     Control(
@@ -92,7 +92,7 @@ OWN: list[Control] = [
         "a follower answers a write before the leader knows it to be committed, and a read elsewhere misses it",
         "F14, `Guard.read_index`: reads wait for what the leader has sent",
         "they wait for its commit index",
-        InWorld(kinds.anything, patch=worlds.reads_by_commit_index),
+        InWorld(kinds.hasty_reads, patch=worlds.reads_by_commit_index),
         "stale read" + kinds.HISTORY,
     ),
     Control(

@@ -40,6 +40,8 @@ QUOTAS_SHARE = 0.5  # the same
 VISITORS_SHARE = 0.3  # of the worlds from FIRST_VISITORS_SEED on
 FACTORS_SHARE = 0.4  # of those with the whole product among them
 FIRST_VISITORS_SEED = 6_000_000  # lower seeds are in the corpus, and keep their worlds
+READS_AFTER_ANSWERS_SHARE = 0.3  # of the worlds from the next seed on; lower ones are recorded without
+FIRST_READS_AFTER_ANSWERS_SEED = 8_000_000
 ARCHIVES_SHARE = 0.4  # of the worlds; the others stay as they were
 PRODUCT_SHARE = 0.5  # of the seeds, those in whose worlds the whole product is used
 
@@ -75,6 +77,7 @@ class Settings:
     programs: bool = False  # and service accounts
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
+    reads_after_answers: bool = False  # every member is read the moment that any has answered a write
     few_voters: bool = False  # operators go below three voters; then one wrong clock may be a majority
     sinks: bool = False  # events are delivered to sinks that fail, hang and recover: see `outbox`
     limits: Limits = PATIENCE  # of what may wait for a disk
@@ -133,6 +136,8 @@ class Settings:
             else None,
             second_factors=seed >= FIRST_VISITORS_SEED
             and stream(seed, "factors drawn").random() < FACTORS_SHARE,
+            reads_after_answers=seed >= FIRST_READS_AFTER_ANSWERS_SEED
+            and stream(seed, "reads after answers drawn").random() < READS_AFTER_ANSWERS_SHARE,
             programs=stream(seed, "programs drawn").random() < PROGRAMS_SHARE,
             quotas=stream(seed, "quotas drawn").random() < QUOTAS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,

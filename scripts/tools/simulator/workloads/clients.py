@@ -213,6 +213,15 @@ class Clients:
         self._world.scarcity.answers(operation)
         if outcome.ok:
             self._acknowledged.append(operation)
+        if self._world.settings.reads_after_answers and not self._world.calm:
+            self._world.at(0.0, self._read_everywhere)
+
+    def _read_everywhere(self) -> None:
+        """A member may know of a commit a moment before the others, the leader included. Reads at random times rarely meet that moment."""
+        world = self._world
+        for node in world.nodes.values():
+            if node.core is not None and world.now >= node.paused_until:
+                self._linearizable(node, -1)
 
     def _operate(self) -> None:
         world, rng = self._world, self._rng
@@ -288,7 +297,8 @@ class Clients:
         def judge(state: State, _index: int) -> None:
             self.reads_judged += 1
             assert node.core is not None
-            world.witness.read(number, state, node.core.applied_index, "hq")
+            if number >= 0:
+                world.witness.read(number, state, node.core.applied_index, "hq")
             world.judge.read(node, node.core.applied_index, floor)
             for operation in must_see:
                 world.judge.must_hold(operation, state, f"linearizable read on {node.node_id}")
