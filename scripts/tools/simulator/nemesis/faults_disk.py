@@ -9,7 +9,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from deskraft.node.errors import StorageError
-from deskraft.node.storage import data_directory
+from deskraft.node.raft.log import RaftLog
+from deskraft.node.storage import data_directory, snapshot_files
+from deskraft.node.storage.wal import scan_journal
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.disk import SimDisk
 from scripts.tools.simulator.member import RESTART_SECONDS
@@ -132,8 +134,23 @@ def _damage(world: World, fault: Fault, victim: SimNode, harm: Callable[[SimDisk
     except StorageError:
         return
     clean = _open(victim, _copy(image, victim.disk.rng))
+    if opened.head != clean.head and (before := _before_installation(victim, image, clean)) is not None:
+        clean = before
     if not (_holds(opened, clean) and _holds(again, clean)):
         raise ViolationError(f"{victim.node_id} started from a damaged disk ({done})")
+
+
+def _before_installation(
+    node: SimNode, image: dict[str, bytes], clean: data_directory.Opened
+) -> data_directory.Opened | None:
+    """The disk without its newest snapshot, if that was fetched and the member died before its journal took it up: nothing rests on it yet."""
+    disk = _copy(image, node.disk.rng)
+    segments = scan_journal(disk, node.world.settings.segment_bytes)
+    journal, _ = RaftLog.replay([payload for _, _, segment in segments for payload in segment.payloads])
+    if clean.head is None or journal.align(clean.head.previous, clean.head.last):
+        return None
+    disk.remove(snapshot_files.snapshot_name(clean.head.last_index))
+    return _open(node, disk)
 
 
 def _copy(image: dict[str, bytes], rng: random.Random) -> SimDisk:
