@@ -59,6 +59,7 @@ class Injector:
     def __init__(self, world: World) -> None:
         self._world = world
         self.kinds: Counter[str] = Counter()
+        self.stay_down: set[str] = set()  # joined members that lost their configuration: see `loss`
 
     def before_birth(self) -> None:
         """In some worlds a member dies while it writes down who it is: that place is passed once in a life, before anything of the plan."""
@@ -126,7 +127,8 @@ class Injector:
         boots = node.boots
 
         def restart() -> None:
-            if not node.alive and node.boots == boots and node.stopped_because is None:
+            is_due = node.boots == boots and node.node_id not in self.stay_down
+            if is_due and not node.alive and node.stopped_because is None:
                 node.boot()
 
         self._world.at(duration, restart)

@@ -80,6 +80,7 @@ class Loss:
             victims, left = list(world.ids), {}
         for node_id in sorted(victims):
             world.nodes[node_id].lose_disk()
+        world.faults.stay_down.update(set(victims) - set(world.born_ids))
         world.faults.kinds["lost_disks"] += len(victims)
         world.note(f"the disks of {sorted(victims)} are lost")
         return left
