@@ -58,11 +58,13 @@ def test_records_and_messages_are_those_of_the_release(release: Path) -> None:
 
 def test_recorded_logs_do_what_they_did(release: Path) -> None:
     facts = kept.facts_of(release)
-    now = list(kept.carried_out(kept.logs_of(release)))
-    other = [number for number, pair in enumerate(zip(now, facts.logs, strict=True)) if pair[0] != pair[1]]
-    assert not other, (
-        f"the logs {other[:5]} do something else than when version {facts.rules} {ANOTHER_VERSION}"
-    )
+    logs = kept.logs_of(release)
+    for version, then in ({facts.rules: facts.logs_by_newest} | {1: facts.logs}).items():
+        now = list(kept.carried_out(logs, version))
+        other = [number for number, pair in enumerate(zip(now, then, strict=True)) if pair[0] != pair[1]]
+        assert not other, (
+            f"the logs {other[:5]} have other results than when version {version} {ANOTHER_VERSION}"
+        )
 
 
 def test_a_member_goes_on_from_its_files(release: Path, tmp_path: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import asyncio
 import logging
 import os
 import re
@@ -18,9 +19,10 @@ from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.statemachine import released
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ROOT
-from scripts.tools.release import artifacts, kept, making, wheel
+from scripts.tools.release import artifacts, checksums, kept, making, used_cluster, wheel
 
 VERSION_TEXT = re.compile(r"\d+\.\d+\.\d+")
+DEVELOPMENT = r"\.dev\d+"  # the suffix of a version between releases
 # Where the version is said, as text before it and text behind: of CHANGELOG.md the newest with a date, elsewhere each time.
 SAID = {
     "pyproject.toml": ('\nversion = "', '"\n'),
@@ -37,7 +39,9 @@ def said(root: Path = ROOT) -> dict[str, str]:
     found = {}
     for name, (before, behind) in SAID.items():
         text = (root / name).read_text(encoding="utf-8")
-        match = re.search(f"{re.escape(before)}({VERSION_TEXT.pattern}){re.escape(behind)}", text)
+        match = re.search(
+            f"{re.escape(before)}({VERSION_TEXT.pattern}(?:{DEVELOPMENT})?){re.escape(behind)}", text
+        )
         found[name] = match[1] if match else ""
     return found
 
@@ -124,7 +128,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     folder.mkdir(parents=True)
     with tempfile.TemporaryDirectory(prefix="deskraft-wheel-") as made:
         shutil.copy(wheel.build(Path(made)), folder)
+        asyncio.run(used_cluster.record(folder, VERSION, Path(made)))
     making.make(folder, version)
+    checksums.add_new(replacing=version)
     size_kib = sum(file.stat().st_size for file in folder.iterdir()) >> 10
     print(
         f"{folder.relative_to(ROOT)}: {size_kib} KiB. Run ./scripts/test; then\n"

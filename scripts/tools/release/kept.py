@@ -9,13 +9,17 @@
 | `backup.dkb`, `recovery.key` | a sealed backup, and what opens it |
 | `rules.log.xz` | the entries of many small clusters, which the tests of the rules have made |
 | `peers.xz`, `session.json.xz` | conversations of members, and of clients with a node |
+| `cluster.tar.xz`, `answers.json.xz` | a killed three-node cluster with its backup, and what it answered (`used_cluster`) |
+
+A folder is named by the release's version, or by its commit if it had no version of its own. The first release, `a7b097a`, has another
+format and no `release.json`.
 """
 
 from __future__ import annotations
 
 import lzma
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
@@ -33,6 +37,7 @@ KEPT = ROOT / "tests" / "fixtures"
 MEMBER, BACKUP, RECOVERY_KEY, LOGS, PEERS, SESSION, SCHEMAS, FACTS = (
     "member.tar.xz", "backup.dkb", "recovery.key", "rules.log.xz", "peers.xz", "session.json.xz", "schemas.json", "release.json",
 )  # fmt: skip
+CLUSTER, ANSWERS = "cluster.tar.xz", "answers.json.xz"
 T = TypeVar("T")
 
 
@@ -46,11 +51,17 @@ class Facts(Struct, frozen=True):
     backup: tuple[str, str]  # digest, and hash over all tables
     # of each recorded log the digest in the end, which is of all entries before, and the hash over all tables
     logs: list[str]
+    logs_by_newest: list[str] = []  # the same, starting at the version `rules`, if that is not the first
 
 
 def releases() -> list[Path]:
-    """The folders of all that are kept, the oldest first."""
-    return sorted(KEPT.glob("*/"), key=lambda folder: [int(part) for part in folder.name.split(".")])
+    """The folders of the releases whose files open without a migration, the oldest first."""
+
+    def age(folder: Path) -> tuple[int, list[int]]:
+        facts = facts_of(folder)
+        return facts.rules, [int(part) for part in facts.version.split(".")]
+
+    return sorted((path.parent for path in KEPT.glob(f"*/{FACTS}")), key=age)
 
 
 def wheel_of(folder: Path) -> Path:
@@ -78,10 +89,11 @@ def unheard(logs: list[list[bytes]]) -> set[str]:
     return {kind.__name__ for kind in get_args(Command) if kind not in heard} - {RaiseVersion.__name__}
 
 
-def carried_out(logs: list[list[bytes]]) -> Iterator[str]:
-    """What comes of each log by the first version, as `Facts.logs` has it."""
+def carried_out(logs: list[list[bytes]], version: int = 1) -> Iterator[str]:
+    """The result of each log in a cluster that starts at that version, as `Facts.logs` has it."""
     for payloads in logs:
         state = State()
+        state.version = version
         for index, payload in enumerate(payloads, 1):
             state.apply(index, payload)
         yield f"{state.digest.hex()} {state.checksum().hex()}"
@@ -95,6 +107,17 @@ def packed(value: Any) -> bytes:
 def unpacked(path: Path, kind: type[T]) -> T:
     """Inverse of `packed`."""
     return msgspec.json.decode(lzma.decompress(path.read_bytes()), type=kind)
+
+
+def pack(path: Path, folder: Path, names: Iterable[str]) -> None:
+    """Write those entries of a folder to a .tar.xz file, without their owners and times."""
+
+    def anonymous(file: tarfile.TarInfo) -> tarfile.TarInfo:
+        return file.replace(uid=0, gid=0, mtime=0, uname="", gname="", deep=False)
+
+    with tarfile.open(path, "w:xz") as archive:
+        for name in names:
+            archive.add(folder / name, name, filter=anonymous)
 
 
 def unpack_member(folder: Path, into: Path) -> Path:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import shutil
-import tarfile
 import tempfile
 from pathlib import Path
 
@@ -23,7 +22,7 @@ RECORDED_LOGS = ROOT / "tests" / "statemachine" / "files" / kept.LOGS
 
 
 def make(folder: Path, version: str) -> None:
-    """All but the wheel, into an empty folder."""
+    """All but the wheel and the used cluster, into an empty folder."""
     shutil.copy(RECORDED_LOGS, folder / kept.LOGS)
     (folder / kept.PEERS).write_bytes(kept.packed(peers.record()))
     (folder / kept.SCHEMAS).write_bytes(_lines(schemas(VERSION, **WIRE_TYPES)))
@@ -32,8 +31,7 @@ def make(folder: Path, version: str) -> None:
         data = Path(made) / "data"
         examined = examine_directory(data / "n1")
         assert examined.proved, examined.faults
-        with tarfile.open(folder / kept.MEMBER, "w:xz") as archive:
-            archive.add(data / "n1", "n1", filter=_without_whose)
+        kept.pack(folder / kept.MEMBER, data, ["n1"])
     facts = kept.Facts(
         version=version,
         rules=VERSION,
@@ -41,6 +39,7 @@ def make(folder: Path, version: str) -> None:
         rows=examined.state_hash,
         backup=backed_up,
         logs=list(kept.carried_out(kept.logs_of(folder))),
+        logs_by_newest=list(kept.carried_out(kept.logs_of(folder), VERSION)),
     )
     assert rows in (facts.rows, ""), "the files hold another state than the member had"
     (folder / kept.FACTS).write_bytes(_lines(facts))
@@ -56,12 +55,6 @@ async def _use_a_node(made: Path, folder: Path) -> tuple[str, tuple[str, str]]:
         head, frozen = member.backup()
         (folder / kept.BACKUP).write_bytes(b"".join(backup.pieces(head, frozen, [key.backup_key])))
         return member.state.checksum().hex(), (frozen.digest.hex(), frozen.checksum().hex())
-
-
-def _without_whose(file: tarfile.TarInfo) -> tarfile.TarInfo:
-    file.uid = file.gid = file.mtime = 0
-    file.uname = file.gname = ""
-    return file
 
 
 def _lines(value: object) -> bytes:

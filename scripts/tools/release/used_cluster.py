@@ -1,0 +1,272 @@
+"""Records a three-node cluster that a release has run for ten days, and starts it again under the current program.
+
+The recording has a snapshot, a log tail, an archive, a backup, every kind of credential, and the release's answers to many reads. The
+nodes' clocks are set back to the time of the recording, so the same reads have the same answers on any later day.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sysconfig
+import tarfile
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import pyotp
+from msgspec import Struct
+
+from deskraft.node.config.cluster_file import load_config
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.storage.backup_key import RecoveryKey
+from scripts.tools.cluster.clocks import SITECUSTOMIZE, Clock
+from scripts.tools.cluster.cluster import (
+    ADMIN_LOGIN,
+    ADMIN_PASSWORD,
+    SPACES,
+    NodeProcess,
+    ProcessCluster,
+    write_config,
+)
+from scripts.tools.release import kept, wheel
+
+PASSWORD = "a long pass phrase"
+BACKUP, RECOVERY_KEY = "backup.dkb", "recovery.key"
+# A cluster stores its members' addresses. No other test listens on these, so the recorded ports are always free.
+HOSTS = "127.31.{rules}.{number}"
+# fmt: off
+READS = {
+    "": ("/spaces", "/spaces/hq", "/spaces/hq/checkin", "/spaces/hq/availability?date={day1}", "/calendar/{feed}.ics", "/kiosks/{kiosk}"),
+    "ada": (
+        "/me", "/bookings", "/bookings/{archived}", "/bookings/{archived}/history", "/bookings/{moved}/history", "/series", "/me/favourites",
+        "/me/deputies", "/me/calendars", "/me/notifications",
+    ),
+    "bob": ("/me", "/bookings", "/waitlist", "/spaces/hq/day?date={day1}"),
+    ADMIN_LOGIN: ("/admin/users", "/admin/groups/founders", "/admin/spaces/hq", "/admin/webhooks/{webhook}", "/admin/audit"),
+}
+READS_SINCE_2 = {
+    "token": ("/bookings",),
+    "cat": ("/me/factors",),
+    ADMIN_LOGIN: ("/admin/invitations", "/admin/service-accounts", "/admin/mail-texts", "/admin/settings", "/spaces/hq/requests"),
+}
+# fmt: on
+
+
+class Read(Struct, frozen=True):
+    """A GET request and the release's answer: JSON, or the lines of a text."""
+
+    user: str
+    path: str
+    answer: Any
+
+
+class Recording(Struct, frozen=True):
+    """What the release answered before it was killed, and the credentials that it had issued."""
+
+    ended: datetime
+    access_tokens: dict[str, str]  # by user; "token" is an API token
+    refresh_tokens: dict[str, str]
+    totp_secret: str  # of the user cat; empty before rules version 2
+    last_booking: dict[str, Any]  # the body of the last write, sent with the idempotency key "last"
+    reads_at_backup: list[Read]
+    reads: list[Read]
+
+
+class Caller:
+    """Plain HTTP calls to one node, so that the recording does not depend on a client library."""
+
+    def __init__(self, cluster: ProcessCluster, access_tokens: dict[str, str]) -> None:
+        self._cluster = cluster
+        self.access_tokens = dict(access_tokens)
+        self.refresh_tokens: dict[str, str] = {}
+
+    async def send(self, user: str, method: str, path: str, body: Any = None, key: str = "") -> bytes:
+        """The body of a successful answer."""
+        headers = {"Authorization": f"Bearer {self.access_tokens[user]}"} if user else {}
+        headers |= {"Idempotency-Key": key} if key else {}
+        url = self._cluster.urls[0] + (path if path.endswith(".ics") else f"/api/v1{path}")
+        async with self._cluster.session.request(method, url, json=body, headers=headers) as answer:
+            assert answer.ok, f"{method} {path}: {answer.status} {await answer.text()}"
+            return await answer.read()
+
+    async def post(self, user: str, path: str, body: Any = None, method: str = "POST", key: str = "") -> Any:
+        """The JSON of a successful answer."""
+        return json.loads(await self.send(user, method, path, body, key) or b"null")
+
+    async def log_in(self, login: str) -> None:
+        """Later calls as that user use the new session."""
+        password = ADMIN_PASSWORD if login == ADMIN_LOGIN else PASSWORD
+        tokens = await self.post("", "/auth/login", {"login": login, "password": password})
+        self.access_tokens[login], self.refresh_tokens[login] = (
+            tokens["access_token"],
+            tokens["refresh_token"],
+        )
+
+    async def read(self, user: str, path: str) -> Read:
+        """One GET request."""
+        text = (await self.send(user, "GET", path)).decode()
+        return Read(user, path, text.splitlines() if path.endswith(".ics") else json.loads(text))
+
+
+async def record(folder: Path, rules: int, scratch: Path) -> None:
+    """Run the wheel in a release's folder, and add the recording to that folder."""
+    program = wheel.install(kept.wheel_of(folder), scratch / "program")
+    # That program ignores PYTHONPATH, through which `Clock` reaches other nodes.
+    packages = Path(sysconfig.get_path("purelib", vars={"base": str(scratch / "program")}))
+    (packages / "sitecustomize.py").write_text(SITECUSTOMIZE, encoding="utf-8")
+    home = scratch / "cluster"
+    home.mkdir()
+    write_config(home, 3, SPACES, {}, [HOSTS.format(rules=rules, number=number) for number in (1, 2, 3)])
+    key = RecoveryKey.generate()
+    Keyring.add_backup_key(home / "secret", key.backup_key)
+    (home / RECOVERY_KEY).write_text(key.text + "\n", encoding="utf-8")
+    clock = Clock(scratch)
+    clock.jump(timedelta(days=-10))
+    async with started(home, clock, program) as cluster:
+        await cluster.wait_for_version(rules)
+        recording = await _use(cluster, clock, rules)
+        await cluster.wait_until_equal()
+        cluster.kill_all()
+    (folder / kept.ANSWERS).write_bytes(kept.packed(recording))
+    kept.pack(folder / kept.CLUSTER, home, ("cluster.yml", "secret", "data", BACKUP, RECOVERY_KEY))
+
+
+def unpack(folder: Path, into: Path) -> tuple[Recording, Clock]:
+    """Put a release's stopped cluster into a folder. The clock shows the time at which it stopped."""
+    with tarfile.open(folder / kept.CLUSTER) as archive:
+        archive.extractall(into, filter="data")
+    recording = kept.unpacked(folder / kept.ANSWERS, Recording)
+    clock = Clock(into)
+    clock.jump_to(recording.ended)
+    return recording, clock
+
+
+@asynccontextmanager
+async def started(home: Path, clock: Clock, program: tuple[str, ...] = ()) -> AsyncIterator[ProcessCluster]:
+    """The nodes of `home/cluster.yml`, ready to serve; by default they run the current program."""
+    environment = {**os.environ, **clock.environment, "DESKRAFT_ADMIN_PASSWORD": ADMIN_PASSWORD}
+    addresses = load_config(home / "cluster.yml").nodes
+    nodes = [NodeProcess(name, each.api, each.raft, home, environment) for name, each in addresses.items()]
+    async with aiohttp.ClientSession() as session:
+        cluster = ProcessCluster(nodes, home, session)
+        try:
+            for node in nodes:
+                node.program = program or node.program
+                node.start()
+            await cluster.wait_until_ready()
+            yield cluster
+        finally:
+            cluster.kill_all()
+
+
+def differences(before: Any, now: Any, where: str) -> Iterator[str]:
+    """Every value of a recorded answer that is missing or different now. New fields are allowed."""
+    if isinstance(before, dict) and isinstance(now, dict):
+        for name, value in before.items():
+            yield from differences(value, now.get(name, "<missing>"), f"{where}/{name}")
+    elif isinstance(before, list) and isinstance(now, list) and len(before) == len(now):
+        for position, (one, other) in enumerate(zip(before, now, strict=True)):
+            yield from differences(one, other, f"{where}/{position}")
+    elif before != now:
+        yield f"{where}: {now!r} instead of {before!r}"
+
+
+def _place(clock: Clock, seat_id: str, days: int, hour: int = 10) -> dict[str, Any]:
+    start = (clock.now() + timedelta(days=days)).replace(hour=hour, minute=0, second=0, microsecond=0)
+    return {"space_id": "hq", "seat_id": seat_id, "starts_at": start.isoformat()}
+
+
+async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
+    call = Caller(cluster, {})
+    names: dict[str, str] = {}
+    for login in ("ada", "bob", "cat", "eve"):
+        names[login] = (await call.post("", "/auth/register", {"login": login, "password": PASSWORD}))["id"]
+        await call.log_in(login)
+    for hour in (10, 12, 14):
+        old = _place(clock, "A1", 1, hour) | {"note": f"у окна, {hour}:00"}
+        names["archived"] = (await call.post("ada", "/bookings", old))["id"]
+    await call.post("ada", f"/bookings/{names['archived']}/cancel", {"reason": "ill"})
+    await call.post("bob", "/bookings", _place(clock, "A2", 1))
+    cluster.kill_all()
+    clock.jump(timedelta(days=10))
+    for node in cluster:
+        node.start()
+    await cluster.wait_until_ready()
+    for login in (ADMIN_LOGIN, "ada", "bob", "cat"):
+        await call.log_in(login)
+
+    await _use_version_1(call, clock, names)
+    totp_secret = await _use_version_2(call, clock) if rules >= 2 else ""
+    wanted = [
+        (user, path.format_map(names))
+        for reads in (READS, READS_SINCE_2)[:rules]
+        for user, paths in reads.items()
+        for path in paths
+    ]
+    for node in cluster:
+        headers = {"Authorization": f"Bearer {call.access_tokens[ADMIN_LOGIN]}"}
+        async with cluster.session.post(f"{node.url}/api/v1/cluster/snapshot", headers=headers) as answer:
+            assert answer.ok, await answer.text()
+    at_backup = [await call.read(user, path) for user, path in wanted]
+    (cluster.folder / BACKUP).write_bytes(await call.send(ADMIN_LOGIN, "GET", "/cluster/backup"))
+
+    # The log tail. The cancellation promotes one of Bob's waitlist entries.
+    await call.post("ada", f"/bookings/{names['wanted']}/cancel")
+    last = _place(clock, "A9", 4)
+    await call.post("ada", "/bookings", last, key="last")
+    reads = [await call.read(user, path) for user, path in wanted]
+    tokens = call.access_tokens, call.refresh_tokens
+    return Recording(clock.now(), *tokens, totp_secret, last, at_backup, reads)
+
+
+async def _use_version_1(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    async def admin(path: str, body: Any = None, method: str = "POST") -> Any:
+        return await call.post(ADMIN_LOGIN, f"/admin{path}", body, method)
+
+    names["day1"] = (clock.now() + timedelta(days=1)).date().isoformat()
+    await admin("/spaces/hq", {"policy": {"horizon_days": 90, "weekly_minutes": 2400}}, "PATCH")
+    await admin("/spaces/hq/seats", {"id": "N1", "label": "Nook", "zone": "attic", "attributes": ["quiet"]})
+    await admin("/spaces/hq/days", {"first": (clock.now() + timedelta(days=60)).date().isoformat()})
+    await admin("/spaces/hq/checkin", {"grace_minutes": 15})
+    await admin("/groups", {"id": "founders", "name": "Founders"})
+    await admin("/groups/founders/members", {"add": [names["ada"]]})
+    await admin(f"/users/{names['bob']}/staff", {"staff_of": ["hq"]})
+    await admin(f"/users/{names['eve']}/block", {})
+    hook = {"url": "https://hooks.example.org/deskraft", "types": ["deskraft.booking.released"]}
+    names["webhook"] = (await admin("/webhooks", hook))["id"]
+    await admin(f"/webhooks/{names['webhook']}", {"state": "paused"}, "PATCH")
+    names["kiosk"] = (await call.post("bob", "/spaces/hq/kiosks", {"name": "Lobby"}))["key"]
+    names["feed"] = Path((await call.post("ada", "/me/calendars", {}))["url"]).stem
+    await call.post("ada", "/me/favourites", {"seats": [{"space_id": "hq", "seat_id": "A1"}]}, "PUT")
+    await call.post("ada", "/me/deputies", {"logins": ["bob"]}, "PUT")
+    names["wanted"] = (await call.post("ada", "/bookings", _place(clock, "A1", 1)))["id"]
+    names["moved"] = (await call.post("ada", "/bookings", _place(clock, "A2", 1, 12)))["id"]
+    await call.post("ada", f"/bookings/{names['moved']}/move", {"seat_id": "A3"})
+    weekly = {"date": names["day1"], "time": "16:00", "rrule": "FREQ=WEEKLY;COUNT=4"}
+    await call.post("ada", "/series", {"space_id": "hq", "seat_id": "A4", **weekly})
+    await call.post("bob", "/waitlist", _place(clock, "A1", 1))
+    await call.post("bob", "/waitlist", _place(clock, "A3", 1, 12))
+    await call.post("bob", "/bookings", _place(clock, "A5", 1) | {"guest": {"name": "A guest"}})
+
+
+async def _use_version_2(call: Caller, clock: Clock) -> str:
+    """Returns the secret of Cat's authenticator app."""
+    zones = {"zone_rules": [{"zone": "attic", "groups": [], "approval_minutes": 1440}]}
+    await call.post(ADMIN_LOGIN, "/admin/spaces/hq", zones, "PATCH")
+    await call.post("cat", "/bookings", _place(clock, "N1", 3))
+    await call.post(ADMIN_LOGIN, "/admin/invitations", {"expires_in_days": 7, "groups": ["founders"]})
+    await call.post(ADMIN_LOGIN, "/admin/service-accounts", {"login": "lobby"})
+    text = {"language": "en", "kind": "confirmed", "opening": "{usual} The door code is 4711."}
+    await call.post(ADMIN_LOGIN, "/admin/mail-texts", text, "PUT")
+    await call.post(ADMIN_LOGIN, "/admin/keys/rotate", {"algorithm": "EdDSA"})
+    token = {"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90}
+    call.access_tokens["token"] = (await call.post("ada", "/me/tokens", token))["token"]
+    setup = await call.post("cat", "/me/factor-setup", {"kind": "totp", "password": PASSWORD})
+    code = pyotp.TOTP(setup["secret"]).at(clock.now())
+    await call.post("cat", "/me/factors", {"ticket": setup["ticket"], "name": "Phone", "code": code})
+    await call.log_in("ada")  # an access token under the rotated key
+    return str(setup["secret"])

@@ -1,0 +1,74 @@
+"""Data folders with a log tail, and backups, that earlier releases wrote open whole on real nodes."""
+
+import shutil
+from datetime import timedelta
+
+import pyotp
+import pytest
+
+from deskraft.client._async_client import Client
+from deskraft.node.config.cluster_file import load_config
+from deskraft.node.storage.backup import restore_cluster
+from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.statemachine.versions import VERSION
+from scripts.tools.cluster.cluster import ADMIN_LOGIN
+from scripts.tools.release import kept, used_cluster
+from scripts.tools.release.used_cluster import PASSWORD, Caller, differences
+
+each_release = pytest.mark.parametrize("release", kept.releases(), ids=lambda folder: folder.name)
+
+
+async def changed(call, reads):
+    found = []
+    for before in reads:
+        now = (await call.read(before.user, before.path)).answer
+        if before.path == "/admin/audit":  # newest first; an upgrade or a restore adds records
+            now["items"] = now["items"][-len(before.answer["items"]) :]
+        found += differences(before.answer, now, f"{before.user} {before.path}")
+    return found
+
+
+async def log_in_with_second_factor(cluster, clock, recording):
+    code = pyotp.TOTP(recording.totp_secret).at(clock.now() + timedelta(seconds=30))
+    async with Client(cluster.urls, ask_code=[code].pop) as client:
+        return (await client.login("cat", PASSWORD)).access_token
+
+
+@each_release
+async def test_data_folders_open_whole(release, tmp_path):
+    recording, clock = used_cluster.unpack(release, tmp_path)
+    async with used_cluster.started(tmp_path, clock) as cluster:
+        await cluster.wait_for_version(VERSION)
+        call = Caller(cluster, recording.access_tokens)
+        assert not await changed(call, recording.reads)
+
+        bookings = await call.read("ada", "/bookings")
+        retried = await call.post("ada", "/bookings", recording.last_booking, key="last")
+        assert retried in bookings.answer["items"]
+        assert await call.read("ada", "/bookings") == bookings
+        await call.post("", "/auth/refresh", {"refresh_token": recording.refresh_tokens["bob"]})
+        await call.log_in("ada")
+        if recording.totp_secret:
+            assert await log_in_with_second_factor(cluster, clock, recording)
+        await cluster.wait_until_equal()
+        cluster.assert_no_traceback()
+
+
+@each_release
+async def test_a_backup_restores_whole(release, tmp_path):
+    recording, clock = used_cluster.unpack(release, tmp_path)
+    shutil.rmtree(tmp_path / "data")
+    key = RecoveryKey.from_text((tmp_path / used_cluster.RECOVERY_KEY).read_text())
+    restore_cluster(tmp_path / used_cluster.BACKUP, load_config(tmp_path / "cluster.yml"), key)
+    async with used_cluster.started(tmp_path, clock) as cluster:
+        await cluster.wait_for_version(VERSION)
+        call = Caller(cluster, {})
+        for login in (ADMIN_LOGIN, "ada", "bob"):
+            await call.log_in(login)
+        if recording.totp_secret:
+            call.access_tokens["cat"] = await log_in_with_second_factor(cluster, clock, recording)
+        # A restore ends sessions, API tokens and invitations on purpose.
+        reads = [r for r in recording.reads_at_backup if r.user != "token" and r.path != "/admin/invitations"]
+        by_logging_in = ("/sessions", "/used_at")
+        assert not [d for d in await changed(call, reads) if not d.partition(":")[0].endswith(by_logging_in)]
+        cluster.assert_no_traceback()

@@ -1,0 +1,21 @@
+"""A release's fixtures never change once they are recorded."""
+
+from scripts.tools.release import checksums
+
+
+def test_every_fixture_is_listed_and_unchanged():
+    assert checksums.found() == checksums.listed(), (
+        "restore a changed fixture from git; list a new one with: python -m scripts.tools.release.checksums"
+    )
+
+
+def test_listing_new_files_does_not_accept_a_changed_one(tmp_path):
+    (tmp_path / checksums.NAME).touch()
+    (tmp_path / "1.0.0").mkdir()
+    (tmp_path / "1.0.0/old").write_text("as released")
+    checksums.add_new(tmp_path)
+    (tmp_path / "1.0.0/old").write_text("changed")
+    (tmp_path / "1.0.0/new").write_text("added")
+    checksums.add_new(tmp_path)
+    differing = checksums.found(tmp_path).items() - checksums.listed(tmp_path).items()
+    assert [name for name, _ in differing] == ["1.0.0/old"]
