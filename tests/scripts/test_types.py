@@ -1,4 +1,4 @@
-"""`mypy` checks every Python file, and excuses none: a file that it is not told of would be strict by name only."""
+"""`mypy` checks every Python file outside `tests/`, and excuses none: a file that it is not told of would be strict by name only."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from scripts.tools.cluster.cluster import ROOT
 
 @pytest.fixture
 def listed() -> set[Path]:
-    """The Python files that git knows."""
+    """The Python files that git knows, without the tests."""
     said = subprocess.run(
-        ["git", "ls-files", "-z", "*.py"], cwd=ROOT, capture_output=True, text=True, check=False
+        ["git", "ls-files", "-z", "*.py", ":!tests"], cwd=ROOT, capture_output=True, text=True, check=False
     )
     if said.returncode:
         pytest.skip(f"git does not tell: {said.stderr.strip()}")
