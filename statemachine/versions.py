@@ -22,7 +22,7 @@ from msgspec import Struct, msgpack
 from deskraft.statemachine.records import Record
 
 MIN_VERSION = 1
-VERSION = 2
+VERSION = 3
 VERSIONS = range(MIN_VERSION, VERSION + 1)  # those that this program can run
 
 # By the name of a command, another record, a table or a word: the version that it came with. A new field stands here as "CheckIn.note"; it counts

@@ -52,6 +52,7 @@ def test_a_change_of_what_a_log_does_raises_the_version() -> None:
 
 def test_a_released_version_is_told_as_it_was(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(RELEASED, 1, "as released")
+    monkeypatch.delitem(RELEASED, 2)
     assert rules_fingerprint.fingerprints(range(1, 3)) == ("as released", rules_fingerprint.fingerprint())
 
 
