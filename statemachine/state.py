@@ -192,6 +192,7 @@ from deskraft.statemachine.records.sso import (
 )
 from deskraft.statemachine.snapshot import codec
 from deskraft.statemachine.snapshot.codec import FrozenState, SnapshotError
+from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP
 from deskraft.statemachine.store.occupancy import SeatDays
 from deskraft.statemachine.store.tables import (
     DIGEST_BYTES,
@@ -404,24 +405,27 @@ class State(Tables):
         self.index = index
         self.occupancy.recent.index = self.changes.index = index
         results: list[tuple[int, str, str, Outcome]] = []
+        steps = self.steps
         try:
             batch = decode_batch(payload)
         except ValueError:  # the bytes are the same on every member, so every member comes here
             context = ApplyContext(index, self.now_ms)
             results.append((0, "", "", context.refuse("malformed")))
         else:
+            context = ApplyContext(index, max(self.now_ms, batch.stamp_ms))
+            steps.begin_entry(context, len(batch.envelopes))
             if batch.stamp_ms > self.now_ms:
                 self.now_ms = batch.stamp_ms
-                self.expire()
-                login_throttle.expire(self)
-                address_consent.expire(self)
-            context = ApplyContext(index, self.now_ms)
-            if self.accounts.erasing:
+                if steps.upkeep(EXPIRY):
+                    self.expire()
+                    login_throttle.expire(self)
+                    address_consent.expire(self)
+            if self.accounts.erasing and steps.upkeep(ERASURE):
                 administration.erase_bookings(self, context)
             timers.carry_out(self, context)
-            if self.now_ms >= self.archive.mark.sweep_at_ms:
+            if self.now_ms >= self.archive.mark.sweep_at_ms and steps.upkeep(SWEEP):
                 settling.sweep(self, payload, len(batch.envelopes))
-            for data in batch.envelopes:
+            for position, data in enumerate(batch.envelopes):
                 try:
                     envelope = decode_envelope(data)
                 except ValueError:
@@ -430,12 +434,26 @@ class State(Tables):
                 if envelope is None or needed(envelope, self.version) > self.version:
                     results.append((0, "", "", context.refuse("malformed")))
                     continue
-                outcome = self._decide(envelope, context)
+                runs = steps.command(position, envelope)
+                outcome = self._decide(envelope, context) if runs else self._refuse_skipped(envelope, context)
                 results.append((envelope.request_id, envelope.scope, envelope.key, outcome))
-        sinks.make_room(self, context.events, index)
+        if context.events and steps.upkeep(FEED_OVERFLOW):
+            sinks.make_room(self, context.events, index)
+        steps.end_steps()
         self.feed.extend(index, context.events)
         self.digest = self._next_digest(payload, [result[3] for result in results])
+        steps.context = None
         return Applied(results, context.events)
+
+    def _refuse_skipped(self, envelope: Envelope, context: ApplyContext) -> Outcome:
+        """The refusal is stored under the command's key: a retry would raise as the command did."""
+        outcome = context.refuse("malformed")
+        scope, key = envelope.scope, envelope.key
+        if self.remembered(scope, key) is None:
+            lasting, keep_ms = keep_class(envelope.keep_ms)
+            terms = Remembered(scope, key, envelope.fingerprint, lasting, self.now_ms + keep_ms, outcome)
+            self.idempotency.remember(key_name(scope, key), terms)
+        return outcome
 
     def _decide(self, envelope: Envelope, context: ApplyContext) -> Outcome:
         key = envelope.key
@@ -533,10 +551,12 @@ class State(Tables):
         """The earliest moment at which a timer fires, when an entry with that stamp comes; None when nothing
         will.
         """
-        if self.accounts.erasing:
+        suspended = self.timers.suspended
+        if self.accounts.erasing and ERASURE not in suspended:
             return self.now_ms  # the next entries finish erasing an account
         first = self.timers.first()
-        if (mark := self.archive.mark).timed and (first is None or mark.sweep_at_ms < first[0]):
+        mark = self.archive.mark
+        if mark.timed and SWEEP not in suspended and (first is None or mark.sweep_at_ms < first[0]):
             return mark.sweep_at_ms
         return None if first is None else first[0]
 

@@ -37,6 +37,8 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
         if first is None or first[0] > context.now_ms:
             return
         due = first[1]
+        if not tables.steps.upkeep(due):
+            continue
         subject_id = due[len(WAITER_DUE) :]
         if due.startswith(WAITER_DUE):
             waiter = tables.waitlist.by_id[subject_id]

@@ -19,6 +19,7 @@ from deskraft.statemachine.records import Space
 from deskraft.statemachine.records.backups import BackupSchedule
 from deskraft.statemachine.records.key_ring import DataKey, SigningKey
 from deskraft.statemachine.records.spaces import SeatDetails
+from deskraft.statemachine.steps import Steps
 from deskraft.statemachine.store.accounts import AccountStore
 from deskraft.statemachine.store.audit_log import AuditLog
 from deskraft.statemachine.store.bookings import BookingStore
@@ -57,6 +58,7 @@ class Tables:
         self.views = LivingViews()  # no part of the state either
         self.changes = LastChanges()  # nor this
         self.timers = Timers()
+        self.steps = Steps(self.timers)  # no part of the state
         self.sso = SsoStore()
         self.accounts = AccountStore(self.views, self.changes, self.sso)
         self.registration = RegistrationStore(self.timers)

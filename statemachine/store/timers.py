@@ -24,10 +24,13 @@ class Timers:
     def __init__(self) -> None:
         self.due_ms: dict[str, int] = {}  # by subject
         self._heap: list[tuple[int, str]] = []  # the same, plus stale entries of cancelled or reset timers
+        self.suspended: dict[
+            str, None
+        ] = {}  # subjects that never come due (`statemachine.steps`); not derived
 
     def set(self, subject: str, at_ms: int) -> None:
         """From now on it is due at this moment, and at no other."""
-        if self.due_ms.get(subject) == at_ms:
+        if self.due_ms.get(subject) == at_ms or subject in self.suspended:
             return
         self.due_ms[subject] = at_ms
         heappush(self._heap, (at_ms, subject))
@@ -38,6 +41,11 @@ class Timers:
     def cancel(self, subject: str) -> None:
         """Cancel the subject's timer."""
         self.due_ms.pop(subject, None)
+
+    def suspend(self, subject: str) -> None:
+        """Cancel the subject's timer, and ignore `set` for it from now on."""
+        self.suspended[subject] = None
+        self.cancel(subject)
 
     def first(self) -> tuple[int, str] | None:
         """The earliest deadline and its subject. Pops stale heap entries on the way."""

@@ -17,6 +17,7 @@ from deskraft.statemachine.state import State, restore
 LEFT_OUT = {
     "views": "frozen views of this very process",
     "changes": "when it was last changed what nodes have kept answers about: no rule looks there",
+    "steps": "how far `apply` has come within an entry",
     "alternatives": "the last answer, found again when it is asked for",
 }
 
