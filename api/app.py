@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Iterable
 
 from aiohttp import web
 
-from deskraft.api import diagnosis, health, receipts
+from deskraft.api import deprecated, diagnosis, health, receipts
 from deskraft.api.account import address_refusal, calendar_feed, choices, devices, me, notifications, tokens
 from deskraft.api.admin import (
     backups,
@@ -146,6 +146,7 @@ API_CALLS = (
     *routes.CALLS,
     *webhooks.CALLS,
     *sinks.CALLS,
+    *deprecated.CALLS,
 )
 SERVICES = web.AppKey("services", Services)
 

@@ -59,7 +59,7 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
     command = OpenCalendar(feed_id, secret_hash, body.space_id or "", body.seat_id or "", body.names)
     outcome = await context.carry_out(command, body)
     assert isinstance(outcome.result, CalendarFeed)
-    return json_answer(_view(context, outcome.result), context.index, status=201)
+    return json_answer(view_of(context, outcome.result), context.index, status=201)
 
 
 async def list_feeds(context: RequestContext, _: None) -> web.Response:
@@ -67,7 +67,7 @@ async def list_feeds(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     feeds = state.accounts.calendars.get(context.user_of(state, identity).id, {})
-    return json_answer(CalendarsView([_view(context, feed) for feed in feeds.values()]), context.index)
+    return json_answer(CalendarsView([view_of(context, feed) for feed in feeds.values()]), context.index)
 
 
 async def close_feed(context: RequestContext, _: None) -> web.Response:
@@ -110,10 +110,11 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
 def feeds_of(context: RequestContext, state: State, user_id: str) -> list[CalendarView]:
     """The feeds of a user without their secret addresses."""
     feeds = state.accounts.calendars.get(user_id, {}).values()
-    return [replace(_view(context, feed), path=None, url=None) for feed in feeds]
+    return [replace(view_of(context, feed), path=None, url=None) for feed in feeds]
 
 
-def _view(context: RequestContext, feed: CalendarFeed) -> CalendarView:
+def view_of(context: RequestContext, feed: CalendarFeed) -> CalendarView:
+    """A feed with its address, for its owner."""
     secret = context.services.feed_secrets.of(feed)
     path = None if secret is None else f"/calendar/{secret}.ics"
     return CalendarView(

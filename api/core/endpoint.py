@@ -50,15 +50,16 @@ class Deprecation:
     """
 
     since: datetime
-    sunset: datetime
+    sunset: datetime | None  # None: it stays
     link: str
 
     @cached_property
     def headers(self) -> tuple[tuple[str, str], ...]:
         """The headers of every response of the deprecated endpoint."""
+        sunset = self.sunset and format_datetime(self.sunset.astimezone(UTC), usegmt=True)
         return (
             ("Deprecation", f"@{int(self.since.timestamp())}"),
-            ("Sunset", format_datetime(self.sunset.astimezone(UTC), usegmt=True)),
+            *([("Sunset", sunset)] if sunset else []),
             ("Link", f'<{self.link}>; rel="deprecation"; type="text/html"'),
         )
 

@@ -268,7 +268,7 @@ def _responses(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any
 
 
 def _headers(call: Endpoint, *more: str) -> dict[str, Any]:
-    dated = ("Deprecation", "Sunset", "Link") if call.deprecated is not None else ()
+    dated = tuple(name for name, _ in call.deprecated.headers) if call.deprecated is not None else ()
     names = dict.fromkeys(("Deskraft-Index", "Deskraft-Digest", "Deskraft-Request", *dated, *more))
     return {name: {"$ref": f"#/components/headers/{name}"} for name in names}
 

@@ -10,13 +10,11 @@ effect everywhere at once; a write's session is validated inside `apply`.
 from __future__ import annotations
 
 import asyncio
-import hashlib
 import math
 import re
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
-import msgspec
 from aiohttp import web
 from yarl import URL
 
@@ -24,6 +22,7 @@ from deskraft.api.auth.access_tokens import PREFIX, hash_of_token
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.scopes import NEVER, covers, scope_of
 from deskraft.api.auth.tokens import Identity, UnknownHere
+from deskraft.api.core import fingerprints
 from deskraft.api.core.access_log import PERSON
 from deskraft.api.core.client_address import Client, client_of
 from deskraft.api.core.endpoint import Endpoint
@@ -52,8 +51,6 @@ MAX_CACHED_QUERY_CHARACTERS = 200
 IF_MATCH_PATTERN = r'(?:\*|"[0-9a-f.-]{1,64}")'
 
 _ETAG = re.compile(r'"([0-9a-f.]{1,40})(?:-[0-9a-f]{1,23})?"')
-
-_encode = msgspec.json.Encoder(order="sorted").encode
 
 
 def _parse_query(call: Endpoint, raw_query: str) -> dict[str, Any]:
@@ -362,27 +359,34 @@ class RequestContext:
     async def _execute(
         self, command: Command, scope: str, key: str | None, body: Body, session_id: str
     ) -> Outcome:
-        services = self.services
-        outcome: Outcome | None = None
-        if key is not None:
-            self._refuse_without_keys(command, scope, key)
-        # While the secret is being rotated the key may have been used under another line: ask for each, the
-        # active one first. A reused key changes nothing, so asking again is harmless.
-        keys = tuple(services.fingerprint_keys.values())
-        for kid_key in keys if key is not None else keys[:1]:
-            fingerprint = b"" if key is None else self._fingerprint(kid_key, body)
-            outcome = await services.replica.execute(
-                command,
-                scope=scope,
-                key=key,
-                fingerprint=fingerprint,
-                session_id=session_id,
-                timeout_seconds=self.remaining_seconds(),
-                origin=None if type(command) in UNATTRIBUTED else self._origin(),
-            )
-            if outcome.code != "key-reused":
-                break
-        assert outcome is not None
+        replica = self.services.replica
+        execute = partial(
+            replica.execute,
+            command,
+            scope=scope,
+            key=key,
+            session_id=session_id,
+            origin=None if type(command) in UNATTRIBUTED else self._origin(),
+        )
+        if key is None:
+            return await execute(fingerprint=b"", timeout_seconds=self.remaining_seconds())
+        self._refuse_without_keys(command, scope, key)
+        keys, method, path = (
+            self.services.fingerprint_keys,
+            self.request.method,
+            self.request.rel_url.raw_path,
+        )
+        text = fingerprints.text_to_store(body, replica.state.version)
+        fingerprint = fingerprints.fingerprint(keys.active, method, path, text)
+        outcome = await execute(fingerprint=fingerprint, timeout_seconds=self.remaining_seconds())
+        if outcome.code != "key-reused":
+            return outcome
+        # The same request may be stored in another release's form, or under another line of the secret.
+        known = replica.state.remembered(scope, key)
+        if known is None:  # it has just expired
+            return await execute(fingerprint=fingerprint, timeout_seconds=self.remaining_seconds())
+        if fingerprints.matches(known.fingerprint, keys.values(), method, path, self.call.path, body):
+            return await execute(fingerprint=known.fingerprint, timeout_seconds=self.remaining_seconds())
         return outcome
 
     def _refuse_without_keys(self, command: Command, scope: str, key: str) -> None:
@@ -397,12 +401,6 @@ class RequestContext:
                 f"The oldest of them ends in {seconds} seconds. Without a key the request is carried out."
             )
             raise Refusal("too-many-keys", detail, headers={"Retry-After": str(seconds)})
-
-    def _fingerprint(self, kid_key: bytes, body: Body) -> bytes:
-        """Fingerprint the request as sent, not as decoded, so that a release with more fields computes the same value."""
-        path = self.request.rel_url.raw_path.encode()
-        text = b"\n".join((self.request.method.encode(), path, _encode(body.sent)))
-        return hashlib.blake2b(text, key=kid_key, digest_size=16).digest()
 
 
 _REFUSED_ALIKE = frozenset(

@@ -244,6 +244,9 @@ NEEDED: dict[str, dict[str, Any]] = {
 }  # fmt: skip
 ENDING = {"logout", "refresh", "people.log_out_everywhere", "people.erase"}
 NO_METHOD = {
+    "POST /api/v1/me/calendar": "deprecated: the client uses /api/v1/me/calendars",
+    "GET /api/v1/me/calendar": "deprecated: the client uses /api/v1/me/calendars",
+    "DELETE /api/v1/me/calendar": "deprecated: the client uses /api/v1/me/calendars",
     "POST /cancel": "another name of POST /api/v1/bookings/{booking_id}/cancel",
     "POST /api/v1/auth/browser": "for pages: it sets a cookie, which is of no use to programs",
     "POST /api/v1/auth/browser/token": "for pages: it takes that cookie",
