@@ -31,6 +31,7 @@ from deskraft.client.admin.tables import Tables
 from deskraft.client.admin.webhooks import Webhooks
 from deskraft.client.bookings import Bookings
 from deskraft.client.cluster import Membership
+from deskraft.client.deprecated import DeprecatedCalls
 from deskraft.client.door import Door
 from deskraft.client.errors import Unauthenticated
 from deskraft.client.events import Events
@@ -44,6 +45,7 @@ __all__ = ["Client", "new_key"]
 
 class Client(
     Browsing,
+    DeprecatedCalls,
     Bookings,
     Door,
     SecurityLog,

@@ -315,8 +315,13 @@ class Bookings(BaseClient):
         """The addresses there are."""
         return (await self._read(_CALENDARS, Calendars, signed=True)).items
 
-    async def close_calendar(self, calendar_id: str) -> None:
-        """Revoke a feed URL, if it exists."""
+    async def close_calendar(self, calendar_id: str | None = None) -> None:
+        """Revoke a feed URL, if it exists; without an id, that of one's own bookings."""
+        if calendar_id is None:
+            for feed in await self.calendars():
+                if feed.space_id is None:
+                    await self.close_calendar(feed.id)
+            return
         path = f"{_CALENDARS}/{quote(calendar_id, safe='')}"
         await self._decided(Call("DELETE", path, key=self.make_key()), signed=True)
 

@@ -21,6 +21,7 @@ import msgspec
 from deskraft.client._node_selection import ServerListError, parse_servers
 from deskraft.client.cli import terminal
 from deskraft.client.cli.credentials import Logins, LoginsError, default_path
+from deskraft.client.cli.deprecated import problem_json
 from deskraft.client.errors import BadAnswer, NoNodeAnswers, OutcomeUnknown, Refused, Unauthenticated
 
 if TYPE_CHECKING:  # imported when a call is made: aiohttp takes longer to load than `--help` to print
@@ -155,7 +156,7 @@ def run(work: Callable[[Client], Awaitable[T]], explain: Callable[[Refused], Non
         return asyncio.run(_with_client(servers(), work, keys))
     except Refused as refused:
         if wants_json():
-            print_json(refused.problem)
+            print_json(problem_json(refused.problem))
         else:
             terminal.echo(f"Refused: {_describe(refused)}", err=True)
             if explain is not None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import ItemsView, Iterator, KeysView, ValuesView
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
@@ -72,6 +73,36 @@ class WeekView(Struct, frozen=True):
     fri: HoursView | None
     sat: HoursView | None
     sun: HoursView | None
+
+    # Deprecated: the first release had a dictionary here, so it can be read as one.
+
+    def __getitem__(self, day: str) -> HoursView | None:
+        return self._as_dict()[day]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(WEEKDAYS)
+
+    def __len__(self) -> int:
+        return len(WEEKDAYS)
+
+    def get(self, day: str, default: HoursView | None = None) -> HoursView | None:
+        """As of a dictionary."""
+        return self._as_dict().get(day, default)
+
+    def keys(self) -> KeysView[str]:
+        """As of a dictionary."""
+        return self._as_dict().keys()
+
+    def values(self) -> ValuesView[HoursView | None]:
+        """As of a dictionary."""
+        return self._as_dict().values()
+
+    def items(self) -> ItemsView[str, HoursView | None]:
+        """As of a dictionary."""
+        return self._as_dict().items()
+
+    def _as_dict(self) -> dict[str, HoursView | None]:
+        return {day: getattr(self, day) for day in WEEKDAYS}
 
 
 class SpecialDaysView(Struct, frozen=True):

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.deprecated import calendars_json
 from deskraft.client.models import Calendar
 
 if TYPE_CHECKING:
@@ -65,14 +66,14 @@ def calendar(
 
     found = context.run(work)
     if off:
-        context.show({"items": []}, "The address is deleted.")
+        context.show(calendars_json([]), "The address is deleted.")
         return
     table = render.table("Shows", "", "Address")
     for each in found:
         place = "/".join(filter(None, (each.space_id, each.seat_id))) or "your bookings"
         table.add_row(place, "with names" if each.names else "", each.url or _HIDDEN)
     nothing = "You have no calendar address. Create one with: deskraft calendar --new"
-    context.show({"items": found}, table if found else nothing + context.server_option())
+    context.show(calendars_json(found), table if found else nothing + context.server_option())
 
 
 COMMANDS: dict[str, click.Command] = {"calendar": calendar}

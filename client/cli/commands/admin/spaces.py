@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -18,6 +19,8 @@ from deskraft.client.cli.commands.admin.space_consent import carry_out, changing
 from deskraft.client.cli.commands.admin.tables import closures, holidays
 from deskraft.client.cli.commands.door import kiosk, now, qr
 from deskraft.client.cli.commands.policy_options import NO_LIMITS, format_policy, limit_options
+from deskraft.client.cli.deprecated import listed_space_json
+from deskraft.client.errors import Refused
 from deskraft.client.models import (
     DayPart,
     GroupName,
@@ -64,10 +67,16 @@ def list_spaces(everything: bool) -> None:
       deskraft space list --all
     """
 
+    managed: dict[str, ManagedSpace] = {}
+
     async def work(client: Client) -> list[ManagedSpace | Space]:
-        if not everything:
-            return list(await client.spaces())
-        return list(await client.premises.spaces())
+        if everything:
+            return list(await client.premises.spaces())
+        spaces = await client.spaces()
+        if context.wants_json():
+            with suppress(Refused):  # only administrators see retired seats
+                managed.update((each.space.id, each) for each in await client.premises.spaces())
+        return list(spaces)
 
     found = context.run(work, explain)
     table = render.table("Space", "Name", "Zone", "Opens", "Slot", "Seats", "")
@@ -76,7 +85,10 @@ def list_spaces(everything: bool) -> None:
         retired = "retired" if isinstance(one, ManagedSpace) and one.retired else ""
         hours, slot = f"{here.opens}-{here.closes}", f"{here.slot_minutes} min"
         table.add_row(here.id, here.name, here.timezone, hours, slot, str(len(here.seats)), retired)
-    context.show({"items": found}, table)
+    items = [
+        one if isinstance(one, ManagedSpace) else listed_space_json(one, managed.get(one.id)) for one in found
+    ]
+    context.show({"items": items}, table)
 
 
 @space.command()

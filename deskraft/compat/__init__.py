@@ -1,0 +1,1 @@
+"""Code that exists only for what earlier releases offered or stored."""

@@ -1,0 +1,12 @@
+"""Deprecated: the top-level package `client` of the first release. Use `from deskraft import Client, AsyncClient`.
+
+The wheel installs this folder as `client`. Each module offers its former names, taken from `deskraft.client`.
+"""
+
+import warnings
+
+warnings.warn(
+    "the package client is deprecated: use `from deskraft import Client, AsyncClient`",
+    DeprecationWarning,
+    stacklevel=2,
+)
