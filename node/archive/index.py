@@ -1,6 +1,7 @@
 """The SQLite index of the archive: which rows to read, and what reports count. Everything here blocks.
 
 It holds nothing that the segments do not, and is thrown away whenever it is in doubt. One thread writes; any thread may read.
+Batches have a checksum, and all other tables a mirror (`node.archive.mirrored`).
 Rows go in and out as JSON arrays, one statement for many: `sqlite3` gives up the interpreter lock for each row, and beside a busy event loop it
 would wait for it each time.
 """
@@ -19,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import DecodeError, json, msgpack
 
-from deskraft.node.archive import columns, segments
+from deskraft.node.archive import columns, mirrored, segments
 from deskraft.node.archive.pacing import paced
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, decode_facts, decode_personal
 from deskraft.statemachine.records import CELLS_PER_DAY, ERASED
@@ -27,7 +28,7 @@ from deskraft.statemachine.records import CELLS_PER_DAY, ERASED
 if TYPE_CHECKING:
     from deskraft.node.archive.wanted import Wanted
 
-FORMAT = 3
+FORMAT = 4
 PERIOD_CELLS = 8 * CELLS_PER_DAY  # of one row of `taken`
 CACHE_KIB = 32 << 10  # while it is written
 _PERIOD_BYTES = PERIOD_CELLS // 8
@@ -39,13 +40,15 @@ PRAGMA synchronous = NORMAL;
 PRAGMA secure_delete = ON;
 PRAGMA journal_size_limit = {4 << 20};
 PRAGMA cache_size = -{CACHE_KIB};
-CREATE TABLE IF NOT EXISTS mark (format, origin, count, hash, redactions);
-CREATE TABLE IF NOT EXISTS by_id (key, number, PRIMARY KEY (key, number)) WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS by_owner (key, position, number, space, status, start, cells, PRIMARY KEY (key, position)) WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS by_day (space, day, more_days, block, PRIMARY KEY (space, day, more_days, block)) WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS taken (space, period, seats, PRIMARY KEY (space, period));
-CREATE TABLE IF NOT EXISTS batches (id INTEGER PRIMARY KEY, space, last_start, first_start, segment, data);
-CREATE INDEX IF NOT EXISTS batches_by_start ON batches (space, last_start, first_start, segment);
+CREATE TABLE IF NOT EXISTS batches (id INTEGER PRIMARY KEY, data);
+"""
+_MIRRORED = """
+CREATE TABLE IF NOT EXISTS mark{copy} (format, origin, count, hash, redactions);
+CREATE TABLE IF NOT EXISTS by_id{copy} (key, number, PRIMARY KEY (key, number)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS by_owner{copy} (key, position, number, space, status, start, cells, PRIMARY KEY (key, position)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS by_day{copy} (space, day, more_days, block, PRIMARY KEY (space, day, more_days, block)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS by_start{copy} (space, last_start, batch, first_start, segment, PRIMARY KEY (space, last_start, batch)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS taken{copy} (space, period, seats, PRIMARY KEY (space, period));
 """
 
 _decode_seats = msgpack.Decoder(dict[str, bytes]).decode
@@ -70,7 +73,7 @@ def remove(path: Path) -> None:
 
 
 class Index:
-    """Covers `rows` rows, whose rolling hash is `hash`, without what `redactions` took. Methods raise `sqlite3.Error`."""
+    """Covers `rows` rows, whose rolling hash is `hash`, without what `redactions` took. Damage may raise any exception."""
 
     def __init__(self, path: Path, view: ArchiveView) -> None:
         if not path.exists():
@@ -81,9 +84,9 @@ class Index:
         self._reading = sqlite3.connect(path, check_same_thread=False)
         self._origin = view.hashes[0]
         try:
-            self._writing.executescript(_SCHEMA)
-            mark = self._writing.execute("SELECT * FROM mark").fetchone()
-        except sqlite3.Error:
+            self._writing.executescript(_SCHEMA + "".join(mirrored.for_both(_MIRRORED)))
+            mark = next(iter(mirrored.rows(self._writing, "SELECT * FROM mark{copy}")), None)
+        except Exception:
             self.close()
             raise
         if mark is not None and mark[:2] != (FORMAT, self._origin):
@@ -143,19 +146,17 @@ class Index:
 
     def add_batches(self, segment: int, rows: list[Row]) -> None:
         """Enter all redacted rows of a full segment for reports."""
-        self._writing.executemany(
-            "INSERT INTO batches VALUES (NULL, ?, ?, ?, ?, ?)",
-            (
-                (batch.space_id, batch.starts[-1], batch.starts[0], segment, columns.pack(batch))
-                for batch in columns.batches_of((decode_facts(row.facts), row.owner) for row in paced(rows))
-            ),
-        )
+        starts = []
+        for batch in columns.batches_of((decode_facts(row.facts), row.owner) for row in paced(rows)):
+            added = self._writing.execute("INSERT INTO batches VALUES (NULL, ?)", (columns.pack(batch),))
+            starts.append((batch.space_id, batch.starts[-1], added.lastrowid, batch.starts[0], segment))
+        self._insert("by_start", starts)
 
     def _insert(self, table: str, rows: list[Any]) -> None:
         if rows:
             values = ", ".join(f"json_extract(value, '$[{at}]')" for at in range(len(rows[0])))
-            statement = f"INSERT OR IGNORE INTO {table} SELECT {values} FROM json_each(?)"  # noqa: S608 - our own names
-            self._writing.execute(statement, (json.encode(rows).decode(),))
+            statement = f"INSERT OR IGNORE INTO {table}{{copy}} SELECT {values} FROM json_each(?)"  # noqa: S608 - our own names
+            mirrored.change(self._writing, statement, json.encode(rows).decode())
 
     def _require(self, table: str, rows: list[Any]) -> None:
         execute = self._writing.execute
@@ -163,15 +164,15 @@ class Index:
             f"t.{name} = json_extract(j.value, '$[{at}]')"
             for at, name, *_ in execute(f"PRAGMA table_info({table})")
         )
-        query = f"SELECT count(*) FROM json_each(?) j CROSS JOIN {table} t ON {equal}"  # noqa: S608 - our own names
-        if execute(query, (json.encode(rows).decode(),)).fetchall() != [(len(rows),)]:
+        query = f"SELECT count(*) FROM json_each(?) j CROSS JOIN {table}{{copy}} t ON {equal}"  # noqa: S608 - our own names
+        if mirrored.value(self._writing, query, json.encode(rows).decode()) != len(rows):
             raise sqlite3.DatabaseError(f"rows are missing in {table}")
 
     def _add_taken(self, place: tuple[str, int], more: dict[str, int], check: bool) -> None:
-        found = self._writing.execute(
-            "SELECT seats FROM taken WHERE space = ? AND period = ?", place
-        ).fetchone()
-        seats = _seats(found[0]) if found else {}
+        found = mirrored.value(
+            self._writing, "SELECT seats FROM taken{copy} WHERE space = ? AND period = ?", *place
+        )
+        seats = {} if found is None else _seats(found)
         if check:
             if any(
                 bits & ~int.from_bytes(seats.get(seat_id, b""), "little") for seat_id, bits in more.items()
@@ -182,16 +183,14 @@ class Index:
             seats[seat_id] = (bits | int.from_bytes(seats.get(seat_id, b""), "little")).to_bytes(
                 _PERIOD_BYTES, "little"
             )
-        self._writing.execute(
-            "REPLACE INTO taken VALUES (?, ?, ?)", (*place, zlib.compress(msgpack.encode(seats), 1))
-        )
+        data = zlib.compress(msgpack.encode(seats), 1)
+        mirrored.change(self._writing, "REPLACE INTO taken{copy} VALUES (?, ?, ?)", *place, data)
 
     def commit(self, rows: int, rolling_hash: bytes, redactions: int) -> None:
         """Say what the index covers now."""
-        self._writing.execute("DELETE FROM mark")
-        self._writing.execute(
-            "INSERT INTO mark VALUES (?, ?, ?, ?, ?)", (FORMAT, self._origin, rows, rolling_hash, redactions)
-        )
+        mark = (FORMAT, self._origin, rows, rolling_hash, redactions)
+        mirrored.change(self._writing, "DELETE FROM mark{copy}")
+        mirrored.change(self._writing, "INSERT INTO mark{copy} VALUES (?, ?, ?, ?, ?)", *mark)
         self._writing.commit()
         self._writing.execute("PRAGMA shrink_memory")
         self.rows, self.hash, self.redactions = rows, rolling_hash, redactions
@@ -200,15 +199,18 @@ class Index:
         """Take away whose the redacted rows were, down to the bytes."""
         keys = [owner_key(user_id, series) for user_id in redaction.users for series in (False, True)]
         execute = self._writing.execute
-        execute(
-            "DELETE FROM by_owner WHERE key IN (SELECT value FROM json_each(?))",
-            (json.encode(keys).decode(),),
+        mirrored.change(
+            self._writing,
+            "DELETE FROM by_owner{copy} WHERE key IN (SELECT value FROM json_each(?))",
+            json.encode(keys).decode(),
         )
         for cell in set(redaction.cutoffs.values()):
             spaces = [space_id for space_id, cutoff in redaction.cutoffs.items() if cutoff == cell]
-            execute(
-                "DELETE FROM by_owner WHERE start + cells < ? AND space IN (SELECT value FROM json_each(?))",
-                (cell, json.encode(spaces).decode()),
+            mirrored.change(
+                self._writing,
+                "DELETE FROM by_owner{copy} WHERE start + cells < ? AND space IN (SELECT value FROM json_each(?))",
+                cell,
+                json.encode(spaces).decode(),
             )
         erased = frozenset(keys)
         for number, data in execute("SELECT id, data FROM batches"):
@@ -227,7 +229,7 @@ class Index:
 
     def _numbers(self, query: str, *values: object) -> list[Any]:
         with self._lock:
-            ((text,),) = self._reading.execute(query, values).fetchall()
+            text = mirrored.value(self._reading, query, *values)
         try:
             return sorted(_decode_numbers(text))
         except DecodeError as error:
@@ -236,7 +238,7 @@ class Index:
     def with_ids(self, ids: Iterable[str], rows: int) -> list[int]:
         """The rows that may have one of these ids."""
         return self._numbers(
-            "SELECT json_group_array(number) FROM by_id WHERE key IN (SELECT value FROM json_each(?)) AND number < ?",
+            "SELECT json_group_array(number) FROM by_id{copy} WHERE key IN (SELECT value FROM json_each(?)) AND number < ?",
             json.encode([id_key(each) for each in ids]).decode(),
             rows,
         )
@@ -245,7 +247,7 @@ class Index:
         """Position and number of a user's newest rows among `positions`, oldest first."""
         return self._numbers(
             """SELECT json_group_array(json_array(position, number)) FROM (
-                SELECT position, number FROM by_owner
+                SELECT position, number FROM by_owner{copy}
                 WHERE key = ? AND position >= ? AND position < ? AND number < ? AND space = coalesce(?, space) AND status = coalesce(?, status)
                     AND start >= ? AND start < ? AND start + cells >= ? AND start + cells < ?
                 ORDER BY position DESC LIMIT ?)""",
@@ -265,7 +267,7 @@ class Index:
     ) -> list[int]:
         """The blocks, by their first row, with bookings that begin on the UTC days of these cells and reach that of `ends_after`."""
         return self._numbers(
-            "SELECT json_group_array(DISTINCT block) FROM by_day WHERE space = ? AND day BETWEEN ? AND ? "
+            "SELECT json_group_array(DISTINCT block) FROM by_day{copy} WHERE space = ? AND day BETWEEN ? AND ? "
             "AND day + more_days >= ? AND block >= ? AND block < ?",
             space_id,
             first_cell // CELLS_PER_DAY,
@@ -278,7 +280,7 @@ class Index:
     def batch_ids(self, space_id: str, first_cell: int, end_cell: int, before: int) -> list[int]:
         """The batches of the segments `before` that one that may have bookings which begin in these cells. A rebuilt index has the same ids."""
         return self._numbers(
-            "SELECT json_group_array(id) FROM batches WHERE space = ? AND last_start >= ? AND first_start < ? AND segment < ?",
+            "SELECT json_group_array(batch) FROM by_start{copy} WHERE space = ? AND last_start >= ? AND first_start < ? AND segment < ?",
             space_id,
             first_cell,
             end_cell,
@@ -290,10 +292,12 @@ class Index:
         is_redacted = self.redactions >= redaction.serial
         with self._lock:
             rows = self._reading.execute(
-                "SELECT data FROM batches WHERE id IN (SELECT value FROM json_each(?))",
+                "SELECT id, data FROM batches WHERE id IN (SELECT value FROM json_each(?))",
                 (json.encode(ids).decode(),),
             ).fetchall()
-        found = [_batch(data) for (data,) in rows]
+        if sorted(number for number, _ in rows) != sorted(ids):
+            raise sqlite3.DatabaseError("a batch is missing")
+        found = [_batch(data) for _, data in rows]
         if is_redacted:
             return found
         erased = frozenset(map(columns.person_key, redaction.users))
@@ -303,12 +307,8 @@ class Index:
         """By seat, the taken cells of `[first_cell, end_cell)`; bit 0 is the first."""
         first, last = first_cell // PERIOD_CELLS, (end_cell - 1) // PERIOD_CELLS
         with self._lock:
-            found = dict(
-                self._reading.execute(
-                    "SELECT period, seats FROM taken WHERE space = ? AND period BETWEEN ? AND ?",
-                    (space_id, first, last),
-                )
-            )
+            query = "SELECT period, seats FROM taken{copy} WHERE space = ? AND period BETWEEN ? AND ?"
+            found = dict(mirrored.rows(self._reading, query, space_id, first, last))
         periods = [
             _seats(found[period]) if period in found else {} for period in paced(range(first, last + 1))
         ]

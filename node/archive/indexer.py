@@ -18,6 +18,7 @@ from deskraft.statemachine.archive.rows import ArchiveView, Row, chained, segmen
 INDEX_NAME = "archive-index.sqlite"
 SEGMENTS_PER_COMMIT = 16  # each commit rewrites a page for every user
 MIN_FREE_BYTES = 64 << 20  # the rest of the disk is the journal's
+_NOT_OF_THE_INDEX = (StorageError, OSError)  # errors of segments and of the disk
 
 T = TypeVar("T")
 log = logging.getLogger("deskraft.archive")
@@ -45,7 +46,9 @@ class Indexer:
         for last_attempt in (False, True):
             try:
                 self._step(view, redact)
-            except sqlite3.Error as error:
+            except _NOT_OF_THE_INDEX:
+                raise
+            except Exception as error:  # a damaged file can make SQLite and its wrapper raise anything
                 if self._stopping:
                     return
                 log.warning("%s is built anew: %s", INDEX_NAME, error)
@@ -116,13 +119,15 @@ class Indexer:
         return segments.load(self._disk, view, segment_of(first))[first - span.start :]
 
     def check(self, view: ArchiveView, segment: int) -> None:
-        """Compare the index with a segment, for SQLite has no checksums; if they differ, the next step rebuilds it. Raises as `step`."""
+        """Compare the index with a segment, to find damage before a reader does; if they differ, the next step rebuilds it. Raises as `step`."""
         index = self._index
         if index is None or index.rows < view.rows or index.redactions > view.redaction.serial:
             return
         try:
             index.add(view.span(segment).start, segments.load(self._disk, view, segment), check=True)
-        except sqlite3.Error as error:
+        except _NOT_OF_THE_INDEX:
+            raise
+        except Exception as error:  # noqa: BLE001 - as in `step`
             if not self._stopping:
                 log.warning("%s is damaged: %s", INDEX_NAME, error)
                 self._doubted = index
@@ -130,11 +135,13 @@ class Indexer:
     def search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
         """On any thread. Raises StorageError."""
         index = self._index
-        if index is None or index.rows < view.rows:
+        if index is None or index is self._doubted or index.rows < view.rows:
             raise StorageError(f"{INDEX_NAME} is being built anew")
         try:
             return query(index)
-        except sqlite3.Error as error:
+        except _NOT_OF_THE_INDEX:
+            raise
+        except Exception as error:  # as in `step`
             self._doubted = index
             raise StorageError(f"{INDEX_NAME} is damaged, and is built anew: {error}") from error
 

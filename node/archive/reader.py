@@ -172,7 +172,19 @@ class ArchiveReader:
         return await self._turns.take(lambda: self._on(self._readers, task))
 
     async def _search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
+        """If the search finds the index damaged, it is repeated once: a small index is rebuilt in time."""
         indexer, give_up_at = self._indexer, time.monotonic() + WAIT_SECONDS
+        await self._until_indexed(view, give_up_at)
+        try:
+            return await self._read(lambda: indexer.search(view, query))
+        except ArchiveUnavailableError:
+            if indexer.covers(view):
+                raise
+        await self._until_indexed(view, give_up_at)
+        return await self._read(lambda: indexer.search(view, query))
+
+    async def _until_indexed(self, view: ArchiveView, give_up_at: float) -> None:
+        indexer = self._indexer
         while not indexer.covers(view):
             step = self._advance(view, False)
             if view.rows - indexer.rows > WAIT_ROWS or time.monotonic() >= give_up_at:
@@ -182,7 +194,6 @@ class ArchiveReader:
             await asyncio.wait([step], timeout=give_up_at - time.monotonic())
             if step.done() and self.trouble:
                 raise ArchiveUnavailableError(self.trouble)
-        return await self._read(lambda: indexer.search(view, query))
 
     def _rows(self, view: ArchiveView, numbers: list[int]) -> list[Row]:
         if len(self._cached) >= MAX_CACHED_ROWS:

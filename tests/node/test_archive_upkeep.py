@@ -97,7 +97,18 @@ def test_damage_that_sqlite_does_not_notice_is_found(disk: RealDisk, state: Stat
             assert not indexer.covers(view)
 
 
-async def test_hidden_rows_come_back_by_themselves(
+async def test_a_hidden_row_is_found_by_the_same_request(
+    disk: RealDisk, state: State, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
+    view = state.archive.view()
+    with closing(reader.ArchiveReader(disk, disk.path, Mock())) as archive:
+        assert await archive.with_ids(view, ["b"])
+        harm_index(disk, "DELETE FROM by_id")
+        assert await archive.with_ids(view, ["b"])
+
+
+async def test_the_background_check_finds_rows_missing_in_both_copies(
     disk: RealDisk, state: State, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
@@ -106,6 +117,7 @@ async def test_hidden_rows_come_back_by_themselves(
     with closing(reader.ArchiveReader(disk, disk.path, Mock())) as archive:
         assert await archive.with_ids(view, ["b"])
         harm_index(disk, "DELETE FROM by_id")
+        harm_index(disk, "DELETE FROM by_id_mirror")
         found = await archive.with_ids(view, ["b"])
         assert not found
         upkeep = asyncio.create_task(archive.keep_up(lambda: state, count(0, reader.CHECK_EVERY_MS).__next__))
@@ -152,4 +164,4 @@ async def test_reading_ahead_survives_a_damaged_index_and_keeps_no_wrong_row(
         rows = await archive.with_ids(world.state.archive.view(), ["a", "b"])
         harm_index(disk, f"UPDATE by_owner SET {harm} WHERE position = 0")
         await archive.read_ahead(world.state)  # an exception would stop the member
-        assert archive.newest.of(world.state, "ann") == ({1: rows["b"]} if harm == "number = 1" else {})
+        assert archive.newest.of(world.state, "ann") == {0: rows["a"], 1: rows["b"]}

@@ -1,0 +1,79 @@
+"""No flipped bit in the archive's index fails a start or changes an answer."""
+
+from __future__ import annotations
+
+import random
+from contextlib import closing
+
+import pytest
+
+from deskraft.node.archive import index as index_module
+from deskraft.node.archive import mirrored
+from deskraft.node.archive.index import Index, remove
+from deskraft.node.archive.indexer import INDEX_NAME, Indexer
+from deskraft.node.archive.wanted import Wanted
+from deskraft.node.errors import StorageError
+from deskraft.node.storage.disk import RealDisk
+from deskraft.statemachine.archive.rows import ArchiveView
+from scripts.tools.model.builders import FREE_CELL, SEATS
+from tests.node.test_archive import archive, disk
+
+__all__ = ["disk"]
+
+
+@pytest.fixture(autouse=True)
+def no_syncs(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(
+        index_module, "_SCHEMA", "PRAGMA synchronous = OFF;" + index_module._SCHEMA.replace("NORMAL", "OFF")
+    )
+
+
+def answers(disk: RealDisk, view: ArchiveView) -> object:
+    """Of every kind of search, after a start. Detected damage costs one rebuild."""
+
+    def search(index: Index) -> object:
+        return (
+            index.with_ids("abcdefx", view.rows),
+            [index.owned(user, Wanted("confirmed", "hq"), range(9), 9, view.rows) for user in ("ann", "bob")],
+            index.blocks("hq", FREE_CELL, FREE_CELL + 1, FREE_CELL, range(view.rows)),
+            index.batches(index.batch_ids("hq", FREE_CELL, FREE_CELL + 1, 1), view.redaction),
+            index.taken("hq", list(SEATS), FREE_CELL, FREE_CELL + 288),
+            (index.rows, index.hash, index.redactions),
+        )
+
+    with closing(Indexer(disk, disk.path)) as indexer:
+        indexer.step(view, True)
+        try:
+            return indexer.search(view, search)
+        except StorageError:
+            indexer.step(view, True)
+            return indexer.search(view, search)
+
+
+def wrong_answers(disk: RealDisk, flips: int) -> int:
+    """Each flip hits an index that lacks the last row, so that it is also written to."""
+    path, rng = disk.path / INDEX_NAME, random.Random(1)
+    answers(disk, archive(disk, "abcde"))
+    sound, view = path.read_bytes(), archive(disk)
+    expected = answers(disk, view)
+    used, wrong = [at for at, byte in enumerate(sound) if byte], 0
+    schema = [at for at in used if at < 4096]
+    for number in range(flips):
+        data = bytearray(sound)
+        data[rng.choice(used[len(schema) :] if number % 4 else schema)] ^= 1 << rng.randrange(8)
+        remove(path)
+        path.write_bytes(data)
+        wrong += answers(disk, view) != expected
+    return wrong
+
+
+@pytest.mark.parametrize("flips", [300, pytest.param(10_000, marks=pytest.mark.nightly)])
+def test_no_flipped_bit_fails_a_start_or_changes_an_answer(disk: RealDisk, flips: int) -> None:
+    assert wrong_answers(disk, flips) == 0
+
+
+def test_without_the_comparison_some_flips_change_an_answer(
+    disk: RealDisk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(mirrored, "_require_equal", lambda *_: None)
+    assert wrong_answers(disk, 60) > 0
