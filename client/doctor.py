@@ -159,8 +159,14 @@ def _differences(nodes: Mapping[str, Node]) -> Iterator[Finding]:
         yield Finding("fault", "", "secret", text, fix)
     without = [member_id for member_id, each in reported.items() if not each.backup_keys]
     if without:
-        fix = "deskraft init makes a recovery key and adds to the secret file. Copy that to every member, then: deskraft cluster reload"
-        yield Finding("warning", ", ".join(without), "secret", "cannot make backups: no backup key", fix)
+        fix = "Keep a copy of that file, or run deskraft init, copy the secret file to every member, then: deskraft cluster reload"
+        yield Finding(
+            "warning",
+            ", ".join(without),
+            "secret",
+            "no recovery key: backups open only with the secret file they were made under",
+            fix,
+        )
     zones = {member_id: each.timezone_data for member_id, each in reported.items() if each.timezone_data}
     if len(set(zones.values())) > 1:
         text = "the time zone databases differ: " + ", ".join(f"{id_} {name}" for id_, name in zones.items())

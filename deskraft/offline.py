@@ -6,6 +6,7 @@ They belong to the server's rooms, since they replay with the code that runs; `c
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 import tempfile
 import time
@@ -35,7 +36,7 @@ _with_config = click.option(
     type=click.Path(path_type=Path),
     default=Path("cluster.yml"),
     show_default=True,
-    help="The cluster.yml of the new cluster.",
+    help="The cluster.yml of the cluster that is made or examined.",
 )
 
 
@@ -60,6 +61,35 @@ def _recovery_key(path: Path) -> RecoveryKey:
         context.fail(f"{path}: {error.strerror}")
     except RecoveryError as error:
         context.fail(f"{path}: {error}")
+
+
+_with_secret_file = click.option(
+    "--secret-file",
+    metavar="FILE",
+    type=click.Path(path_type=Path, dir_okay=False),
+    help="Without a recovery key: the secret file that the backup was made under. [default: that of --config]",
+)
+
+
+def _opening_key(
+    path: Path, key_path: Path | None, secret_file: Path | None, config_path: Path
+) -> RecoveryKey | None:
+    """The key for a backup: the one named, or else one that the cluster's own secret file gives. Raises StorageError or OSError."""
+    from deskraft.node.storage.backup import UnprovedBackupError
+    from deskraft.node.storage.backup_secret import key_for
+
+    if key_path is not None:
+        if secret_file is not None:
+            raise click.UsageError("--identity and --secret-file exclude each other")
+        return _recovery_key(key_path)
+    if secret_file is None:
+        own = _config(config_path).secret_file if config_path.is_file() else None
+        return key_for(path, own) if own is not None and os.access(own, os.R_OK) else None
+    if (key := key_for(path, secret_file)) is None:
+        raise UnprovedBackupError(
+            f"{secret_file} does not open {path.name}: try the secret file that the cluster had then, or the recovery key (--identity)"
+        )
+    return key
 
 
 def _config(path: Path) -> Config:
@@ -163,14 +193,22 @@ def _show(key: RecoveryKey, cluster: str) -> None:
     help="The folder of one member that is stopped, or of several: their folders in it.",
 )
 @_with_recovery_key("The recovery key that FILE is to be proved with.")
+@_with_secret_file
+@_with_config
 @context.everywhere
-def verify(path: Path | None, data_dir: Path | None, key_path: Path | None) -> None:
+def verify(
+    path: Path | None,
+    data_dir: Path | None,
+    key_path: Path | None,
+    secret_file: Path | None,
+    config_path: Path,
+) -> None:
     """Prove that nothing is lost, doubled or damaged.
 
     Of all members, of a stopped member's files, or of a backup. Without FILE and --data-dir every running
     member reports the digest of its state at one entry of the log. With --data-dir journal and snapshots are read
-    whole and replayed; nothing there is changed. A backup is proved with the recovery key; without it only damage
-    is found. Exit status 0: proved, 1: not.
+    whole and replayed; nothing there is changed. A backup is proved with the recovery key or, if the cluster had
+    none, with its secret file; without either only damage is found. Exit status 0: proved, 1: not.
 
     \b
     Examples:
@@ -178,21 +216,28 @@ def verify(path: Path | None, data_dir: Path | None, key_path: Path | None) -> N
       deskraft cluster verify --data-dir data/n1
       deskraft cluster verify monday.backup --identity recovery.key
     """
-    if key_path is not None and path is None:
-        raise click.UsageError("--identity is for a backup: name its FILE as well")
+    if (key_path or secret_file) and path is None:
+        raise click.UsageError(
+            f"{'--identity' if key_path else '--secret-file'} is for a backup: name its FILE as well"
+        )
     if path is not None and data_dir is not None:
         raise click.UsageError("FILE and --data-dir exclude each other")
     if path is None and data_dir is None:
         verify_members()
         return
-    from deskraft.node.storage.verify import examine_backup, examine_directories
+    from deskraft.node.errors import StorageError
+    from deskraft.node.storage.verify import Examined, examine_backup, examine_directories
 
     if data_dir is not None:
         folders = _folders(data_dir)
         examined = examine_directories(folders)
     else:
         assert path is not None
-        examined = [examine_backup(path, None if key_path is None else _recovery_key(key_path))]
+        try:
+            examined = [examine_backup(path, _opening_key(path, key_path, secret_file, config_path))]
+        except (StorageError, OSError) as error:
+            examined = [Examined(str(path))]
+            examined[0].faults.append(str(error))
     _end_with(examined)
 
 
@@ -251,9 +296,12 @@ def _backup_file(source: str, config_path: Path) -> Iterator[Path]:
 @click.argument("source", metavar="FILE", type=click.Path())
 @_with_config
 @_with_recovery_key("The recovery key, which opens FILE and proves who made it.")
+@_with_secret_file
 @click.option("--drill", is_flag=True, help="Rehearse it in a temporary folder, and change nothing.")
 @context.everywhere
-def restore(source: str, config_path: Path, key_path: Path | None, drill: bool) -> None:
+def restore(
+    source: str, config_path: Path, key_path: Path | None, secret_file: Path | None, drill: bool
+) -> None:
     """Make the folders of a new cluster's members from a backup.
 
     All at once and offline. FILE may also be a folder or s3://BUCKET/PREFIX: then the newest scheduled backup
@@ -268,18 +316,20 @@ def restore(source: str, config_path: Path, key_path: Path | None, drill: bool) 
     Examples:
       deskraft cluster restore s3://backups/deskraft --identity recovery.key --drill
       deskraft cluster restore monday.backup --identity recovery.key --config cluster.yml
+      deskraft cluster restore monday.backup --secret-file old-secret
     """
     from deskraft.node.errors import StorageError
     from deskraft.node.storage.backup import restore_cluster
 
-    if key_path is None:
-        raise click.UsageError(
-            "a backup opens with the recovery key alone, which deskraft init showed when the cluster was prepared: "
-            "put it into a file and say --identity KEYFILE"
-        )
-    config, key = None if drill else _config(config_path), _recovery_key(key_path)
+    config = None if drill else _config(config_path)
     try:
         with _backup_file(source, config_path) as path:
+            key = _opening_key(path, key_path, secret_file, config_path)
+            if key is None:
+                raise click.UsageError(
+                    "this backup opens with the recovery key, which deskraft init showed: put it into a file and say --identity KEYFILE. "
+                    "If the cluster never ran init, name the secret file that it had then: --secret-file FILE"
+                )
             if config is None:
                 from deskraft.node import restore_drill
 

@@ -27,6 +27,7 @@ from deskraft.node.replica import UnavailableError
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup import BackupHead
+from deskraft.node.storage.backup_secret import backup_keys_of
 from deskraft.node.storage.loading import on_daemon_thread
 from deskraft.statemachine.archive.rows import ArchiveView
 from deskraft.statemachine.records.backups import BackupSchedule
@@ -154,8 +155,6 @@ class ScheduledBackups:
 
     async def _make(self, location: Location, shown: str) -> None:
         """Raises UnavailableError, StorageError or OSError."""
-        if not self._secret.backup_keys:
-            raise StorageError("there is no backup key in the secret file: run deskraft init")
         await self._host.read_index(READ_INDEX_SECONDS)  # everything confirmed until now is in it
         head, frozen = self._host.backup()
         name = name_of(head)
@@ -183,7 +182,7 @@ class ScheduledBackups:
         )
         try:
             waiting = bytearray()
-            async for piece in backup.stream(head, frozen, self._secret.backup_keys, self._segment):
+            async for piece in backup.stream(head, frozen, backup_keys_of(self._secret), self._segment):
                 waiting += piece
                 if len(waiting) >= WRITE_BYTES:
                     await asyncio.to_thread(_write, descriptor, bytes(waiting))

@@ -4,7 +4,7 @@ The state is frozen after a linearizable read, so everything acknowledged before
 the file is encoded incrementally between other requests, as fast as the client takes it and no faster than PAUSE_SECONDS allow.
 Meanwhile each change costs some extra memory (`statemachine.store.frozen_view`), so one backup at a time is served, with a time limit.
 
-It is encrypted in chunks for the recovery key, which no node has; a node without a backup key in its secret file makes none.
+It is encrypted in chunks for the recovery key, which no node has; without one, under keys derived from the cluster secret.
 
 The response starts within the request timeout and may outlast it. A node that fails in between cuts the connection; the file's end
 then lacks its checksum, so that truncation is always detected (`node.storage.backup`).
@@ -27,6 +27,7 @@ from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer
 from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup as backups
+from deskraft.node.storage.backup_secret import backup_keys_of
 
 PAUSE_SECONDS = 0.002  # after each piece, for everybody else
 MAX_BACKUP_SECONDS = 3600.0  # then the connection is cut
@@ -39,8 +40,6 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     """The state of the cluster as a file."""
     user = await administrator(context)
     services = context.services
-    if not services.secret.backup_keys:
-        raise Refusal("no-backup-key")
     if services.concurrency.backup:
         raise Refusal(
             "overloaded",
@@ -57,7 +56,7 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     answer.headers["Cache-Control"] = "no-store"
     answer.body = _paced(
         services.concurrency,
-        backups.stream(head, frozen, services.secret.backup_keys, services.replica.archive.segment),
+        backups.stream(head, frozen, backup_keys_of(services.secret), services.replica.archive.segment),
     )
     return answer
 
@@ -86,6 +85,7 @@ CALLS = (
         "The whole state as an encrypted file",
         backup,
         {200: bytes},
+        # Only nodes of earlier releases answer `no-backup-key`.
         problems=("forbidden", "no-backup-key", "overloaded", "unavailable", "outcome-unknown"),
         media_type=MEDIA_TYPE,
         streamed=True,

@@ -70,6 +70,10 @@ async def take_up(services: Services) -> ReloadView:
         renewed = certificates.differing_from(services.certificates)
         services.certificates = certificates
         changed = sorted({*read.changed, *renewed})
+        if not services.secret.backup_keys and set(services.secret.kids) - set(secret.kids):
+            log.warning(
+                "event=secret-removed: earlier backups may open only with the former secret file. Keep a copy of it"
+            )
         changed += [SECRET] if services.secret.take_over(secret) else []
         services.config = read.config
         services.passwords.breached = read.config.web.authentication.breached_passwords

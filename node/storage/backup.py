@@ -12,6 +12,8 @@ left out, changed places or came from another file are noticed. The proof is com
 
 Between the state and the proofs is a frame for each segment of the archive (`node.archive.segments`), identified by its first bytes.
 
+A cluster without a recovery key uses keys derived from its secret instead: `node.storage.backup_secret`.
+
 A restored cluster is a new one: `node.storage.new_cluster`. Passwords are those of the backup, and so is everything else but the sessions.
 """
 
@@ -190,6 +192,16 @@ def _frames(path: Path) -> Iterator[bytes]:
             )
 
 
+def opens(path: Path, key: RecoveryKey) -> bool:
+    """Whether the file was encrypted for this key, judged by its first frame. Raises CorruptBackupError or OSError."""
+    try:
+        key.open(next(_frames(path)))
+    except RecoveryError:
+        check(path)  # damage would look like another key
+        return False
+    return True
+
+
 def read(path: Path, key: RecoveryKey) -> tuple[BackupHead, State]:
     """Open a backup, prove it, and read its state. `archive_of` reads the rest.
 
@@ -260,10 +272,14 @@ def _reseal(state: State, config: Config, key: RecoveryKey) -> None:
     """Seal data keys and client secrets for the new cluster's secret file, which may share no line with the old one. Raises StorageError."""
 
     def anew(sealed: Sealed, label: str) -> Sealed:
-        if str(key.backup_key.recipient) not in sealed.recipients:
-            return sealed
         try:
-            return sealing.seal(Keyring.load(config.secret_file), key.open(sealed.recovery), label)
+            if key.keyring is not None:
+                plain = sealing.unseal(key.keyring, sealed, label)
+            else:
+                plain = (
+                    key.open(sealed.recovery) if str(key.backup_key.recipient) in sealed.recipients else None
+                )
+            return sealed if plain is None else sealing.seal(Keyring.load(config.secret_file), plain, label)
         except (SecretError, RecoveryError) as error:
             raise StorageError(
                 f"the keys in the backup have to be sealed for the new cluster; run deskraft init first: {error}"

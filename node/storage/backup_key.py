@@ -22,7 +22,10 @@ from __future__ import annotations
 import hmac
 from collections.abc import Sequence
 from hashlib import blake2b
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
+
+if TYPE_CHECKING:
+    from deskraft.node.config.keyring import Keyring
 
 BACKUP_KEY_MARK = "backup-key "
 _IDENTITY_MARK = "AGE-SECRET-KEY-1"
@@ -91,12 +94,16 @@ def _checked(recipient: str, proof_key: bytes) -> str:
 
 
 class RecoveryKey:
-    """The operators' private key. `text` is the line; its representation shows the public half only."""
+    """The operators' private key. `text` is the line; its representation shows the public half only.
 
-    __slots__ = ("_identity", "backup_key")
+    `keyring` is the secret file that it was derived from, for a cluster without a recovery key (`node.storage.backup_secret`).
+    """
 
-    def __init__(self, identity: Any) -> None:
+    __slots__ = ("_identity", "backup_key", "keyring")
+
+    def __init__(self, identity: Any, keyring: Keyring | None = None) -> None:
         """Take an `x25519.Identity` of pyrage."""
+        self.keyring = keyring
         self._identity = identity
         proof_key = hmac.digest(self.text.encode(), _PROOF_KEY_PURPOSE, "sha256")
         self.backup_key = BackupKey(str(identity.to_public()), proof_key)
@@ -107,6 +114,13 @@ class RecoveryKey:
         from pyrage import x25519
 
         return cls(x25519.Identity.generate())
+
+    @classmethod
+    def from_seed(cls, seed: bytes, keyring: Keyring) -> Self:
+        """The key whose secret is these 32 bytes, derived from the keyring."""
+        from pyrage import x25519
+
+        return cls(x25519.Identity.from_str(_identity_text(seed)), keyring)
 
     @classmethod
     def from_text(cls, text: str) -> Self:
@@ -146,6 +160,20 @@ class RecoveryKey:
 
     def __reduce__(self) -> str:
         raise TypeError("a key is not for serializing")
+
+
+def _identity_text(seed: bytes) -> str:
+    """An age identity in Bech32 (BIP 173), the only form in which pyrage takes one. pyrage verifies the checksum."""
+    prefix = _IDENTITY_MARK[:-1].lower().encode()
+    padded = int.from_bytes(seed, "big") << 4
+    data = [padded >> shift & 31 for shift in range(255, -1, -5)]
+    check = 1
+    for value in (*(each >> 5 for each in prefix), 0, *(each & 31 for each in prefix), *data, *bytes(6)):
+        top, check = check >> 25, (check & 0x1FFFFFF) << 5 ^ value
+        for bit, term in enumerate((0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)):
+            check ^= term * (top >> bit & 1)
+    data += [(check ^ 1) >> shift & 31 for shift in range(25, -1, -5)]
+    return _IDENTITY_MARK + "".join("QPZRY9X8GF2TVDW0S3JN54KHCE6MUA7L"[each] for each in data)
 
 
 def seal(piece: bytes, keys: Sequence[BackupKey]) -> bytes:

@@ -105,7 +105,8 @@ def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
         if key is None:
             backup.check(path)
             examined.unproved.append(
-                "who made it, and what is in it. That takes the recovery key: repeat with --identity KEYFILE"
+                "who made it, and what is in it. That takes the recovery key: repeat with --identity KEYFILE "
+                "or, for a cluster that never ran deskraft init, with --secret-file FILE"
             )
             return examined
         head, state = backup.read(path, key)

@@ -12,11 +12,13 @@ from deskraft.api.app import SERVICES
 from deskraft.client._async_client import Client
 from deskraft.client.backups import fetch
 from deskraft.client.errors import DeskraftError, NoNodeAnswers
+from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.node.storage.backup_secret import key_for
 from deskraft.node.storage.verify import examine_backup
-from tests.api.conftest import SECRET, Node, expect_problem
+from tests.api.conftest import SECRET, SECRET_LINE, Node, expect_problem
 
 PATH = "/api/v1/cluster/backup"
 KEY = RecoveryKey.generate()
@@ -29,11 +31,22 @@ def backup_keys(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.parametrize("backup_keys", [()], indirect=True)
-async def test_without_a_backup_key_there_is_no_backup(node: Node) -> None:
-    """Never one that anybody could read or forge; the refusal says what to do."""
-    problem = await expect_problem(await node.get(PATH, await node.admin()), 409, "no-backup-key")
-    assert "deskraft init" in problem["detail"]
-    assert len(node.replica.state.audit) == 0
+async def test_without_a_recovery_key_the_secret_file_opens_it(node: Node, tmp_path: Path) -> None:
+    path, secret = tmp_path / "b", tmp_path / "secret"
+    path.write_bytes(await (await node.get(PATH, await node.admin())).read())
+    assert b"Europe/Moscow" not in path.read_bytes()
+    Keyring.create(secret)
+    assert key_for(path, secret) is None
+    secret.write_text(f"{secret.read_text()}{SECRET_LINE}\n")
+    assert examine_backup(path, key_for(path, secret)).proved
+
+
+async def test_with_a_recovery_key_the_secret_file_does_not(node: Node, tmp_path: Path) -> None:
+    path, secret = tmp_path / "b", tmp_path / "secret"
+    path.write_bytes(await (await node.get(PATH, await node.admin())).read())
+    secret.touch(0o600)
+    secret.write_text(SECRET_LINE)
+    assert key_for(path, secret) is None
 
 
 async def test_only_administrators_may(node: Node) -> None:

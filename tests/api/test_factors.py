@@ -21,7 +21,6 @@ from deskraft.api.factors import codes
 from deskraft.api.factors.step_up_calls import JUDGED_BY_LOG, JUDGED_BY_NODE
 from deskraft.api.keys.upkeep import maintain_keys
 from deskraft.client._async_client import Client
-from deskraft.client.errors import Refused
 from deskraft.console import main
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.node.config.keyring import Keyring
@@ -297,9 +296,10 @@ async def test_the_client_asks_once_for_calls_that_wait_together(
         await client.login("alice", PASSWORD)
         node.replica.advance(300)
         ends = await asyncio.gather(
-            *(client.stream_backup(client.servers[0], print) for _ in range(2)), return_exceptions=True
+            *(client.stream_backup(client.servers[0], len) for _ in range(2)), return_exceptions=True
         )
-    assert [each.code for each in ends if isinstance(each, Refused)] == ["no-backup-key"] * 2
+    # Both are past the step-up; a node serves one backup at a time.
+    assert all(isinstance(each, int) or each.code == "overloaded" for each in ends), ends
     assert len(alice.recovery) == 8
 
 

@@ -118,7 +118,7 @@ async def test_a_token_for_backups_can_do_nothing_else(node: Node) -> None:
     assert opened == ["/api/v1/cluster/backup"]
     for scope in ("admin:cluster", "admin:backup"):
         token = (await make(node, await node.admin(), scope))["token"]
-        await expect_problem(await node.get(opened[0], token), 409, "no-backup-key")  # so it was let in
+        assert (await (await node.get(opened[0], token)).read()).startswith(b"DKRBACK1")
     for path in ("/api/v1/admin/settings", "/api/v1/admin/users", "/api/v1/bookings"):
         await expect_problem(await node.get(path, token), 403, "not-in-scope")
     await expect_problem(await node.post("/api/v1/cluster/reload", {}, token), 403, "not-in-scope")

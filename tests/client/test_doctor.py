@@ -81,7 +81,7 @@ def test_nothing_is_found_where_nothing_is() -> None:
             "archive",
             "no snapshot",
         ),
-        ({"backup_keys": 0}, "warning", "secret", "cannot make backups"),
+        ({"backup_keys": 0}, "warning", "secret", "open only with the secret file"),
         ({"backup_trouble": "No such file"}, "fault", "backup", "failed: No such file"),
         ({"backup_every_minutes": 60}, "warning", "backup", "no backup has been made yet"),
         (

@@ -17,6 +17,7 @@ from deskraft.node.raft.membership import Configuration, ConfigurationAt
 from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.node.storage.backup_secret import key_for
 from deskraft.node.storage.verify import examine_backup
 from deskraft.statemachine.records.backups import BackupSchedule
 from deskraft.statemachine.state import FrozenState, State
@@ -121,12 +122,17 @@ async def test_only_who_leads_makes_them_and_all_see_them(ground: FakeHost) -> N
     assert os.listdir(ground.state.backup_schedule[0].folder) == before
 
 
+async def test_without_a_recovery_key_it_is_made_under_the_secret(ground: FakeHost, tmp_path: Path) -> None:
+    await made(ground).turn()
+    (tmp_path / "secret").touch(0o600)
+    (tmp_path / "secret").write_text("s" * 40)
+    (path,) = files(tmp_path)
+    assert key_for(path, tmp_path / "secret") is not None
+
+
 async def test_a_failure_is_told_and_tried_again(
     ground: FakeHost, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    without_key = made(ground)
-    await without_key.turn()
-    assert "deskraft init" in without_key.trouble
     ground.state.backup_schedule = [BackupSchedule(60, 2, str(tmp_path / "missing"))]
     backups = made(ground, KEY)
     await backups.turn()

@@ -15,6 +15,7 @@ import click
 
 from deskraft.client.backups import Backup, fetch
 from deskraft.client.cli import completion, context, render, terminal
+from deskraft.client.errors import DeskraftError
 from deskraft.client.models import BackupSchedule, SeatHistory, Settings, Sightings
 from deskraft.client.receipts import Compared, compare
 
@@ -22,6 +23,10 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 DEFAULT_KEPT = 28
+NO_RECOVERY_KEY = (
+    "This cluster has no recovery key, so a backup opens only with the secret file that it was made under. "
+    "Keep a copy of that file away from the members, also after you change the secret, or run deskraft init."
+)
 _UNIT_MINUTES = {"m": 1, "h": 60, "d": 24 * 60}
 
 
@@ -34,6 +39,7 @@ def backup(path: Path, force: bool) -> None:
 
     Users, spaces, bookings, outcomes. The file is checked as it comes, and there is none unless it is whole. It
     is encrypted: only the recovery key that deskraft init showed opens it, and proves that the cluster made it.
+    Without a recovery key it is encrypted under the cluster's secret: keep a copy of the secret file.
     With - it goes to standard output, also when whole.
 
     \b
@@ -49,25 +55,43 @@ def backup(path: Path, force: bool) -> None:
     if not path.absolute().parent.is_dir():
         context.fail(f"there is no folder {path.absolute().parent}")
     try:
-        taken: Backup = context.run(lambda client: fetch(client, path))
+        taken, under_secret = context.run(lambda client: _fetch(client, path))
     except OSError as error:
         context.fail(f"{path}: {error.strerror or error}")
     context.show(
         taken,
         f"{taken.path}: everything up to entry {taken.index}, {taken.size_bytes} bytes, from {taken.server}",
-        f"Prove it where the recovery key is: deskraft cluster verify {taken.path} --identity KEYFILE",
+        f"Prove it where cluster.yml and the secret file are: deskraft cluster verify {taken.path}"
+        if under_secret
+        else f"Prove it where the recovery key is: deskraft cluster verify {taken.path} --identity KEYFILE",
+        hint=NO_RECOVERY_KEY if under_secret else "",
     )
 
 
 def _backup_to_output() -> None:
     with tempfile.TemporaryDirectory(prefix="deskraft-") as folder:
         path = Path(folder) / "backup"
-        taken: Backup = context.run(lambda client: fetch(client, path))
+        taken, under_secret = context.run(lambda client: _fetch(client, path))
         with path.open("rb") as file:
             shutil.copyfileobj(file, sys.stdout.buffer)
     terminal.echo(
         f"everything up to entry {taken.index}, {taken.size_bytes} bytes, from {taken.server}", err=True
     )
+    if under_secret:
+        terminal.echo(NO_RECOVERY_KEY, err=True)
+
+
+async def _fetch(client: Client, path: Path) -> tuple[Backup, bool]:
+    taken = await fetch(client, path)
+    return taken, await lacks_recovery_key(client, taken.server)
+
+
+async def lacks_recovery_key(client: Client, server: str) -> bool:
+    """Whether that node encrypts backups under the cluster secret; False when it does not say, as to a token for backups only."""
+    try:
+        return not (await client.diagnosis(server)).backup_keys
+    except DeskraftError:
+        return False
 
 
 @click.command()

@@ -18,6 +18,7 @@ from rich.live import Live
 from rich.text import Text
 
 from deskraft.client.cli import completion, context, render, terminal
+from deskraft.client.cli.commands.admin.backup import NO_RECOVERY_KEY, lacks_recovery_key
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import Changed, Cluster, Leader, Member, Reloaded, Snapshot
 
@@ -457,6 +458,8 @@ def reload(node_id: str | None) -> None:
       deskraft cluster reload --node n2
     """
 
+    advice: list[str] = []
+
     async def work(client: Client) -> tuple[list[Reloaded], dict[str, str], dict[str, str]]:
         urls = client.member_urls(await client.cluster())
         if node_id is not None:
@@ -469,6 +472,8 @@ def reload(node_id: str | None) -> None:
         for member_id, url in urls.items():
             try:
                 reloaded.append(await client.reload(url))
+                if "secret" in reloaded[-1].changed and not advice and await lacks_recovery_key(client, url):
+                    advice.append(NO_RECOVERY_KEY)
             except Refused as error:
                 if error.code != "change-refused":
                     raise
@@ -483,6 +488,7 @@ def reload(node_id: str | None) -> None:
     context.show(
         {"reloaded": reloaded, "refused": refused, "silent": silent},
         *map(_what_was_taken_up, reloaded),
+        *advice,
         hint="\n".join(f"{member_id}: {why}" for member_id, why in {**refused, **silent}.items()),
     )
     if refused or silent:
