@@ -28,6 +28,7 @@ CASES = (
     *HISTORY_CASES,
     "page",
 )
+WORST_SIZES = ("usual", "tenfold", "limits")
 PAIRED_CASES = HTTP_CASES[:-1]
 STORES = ("postgres", "etcd", "rqlite")
 PEERS = ("aiohttp", *STORES)
@@ -76,6 +77,10 @@ cases (all of them unless --case names some):
   archive       with --past archived bookings: pages of history, reports of a year, snapshots, a new member
   page          the web page in Chromium: the first render of 200 seats × 14 hours, and changes of other people as they
                 are seen; left out where there is no Chromium
+
+a case that runs alone, and only when named:
+  worst         the worst case of every command, timer and read, at --sizes: the longest turn of the event loop and the total
+                work, in CPU time; a command or timer is given up after --seconds. Try: --only waitlist,GiveUpDays --sizes limits
 
 peers, measured beside the nodes in the same run:
   aiohttp       a server that answers a constant; what a request costs is reported as a multiple of its cost
@@ -131,9 +136,22 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     )
     parser.add_argument(
         "--case",
-        type=lambda text: list_of(CASES, text),
+        type=lambda text: list_of((*CASES, "worst"), text),
         metavar="LIST",
         help="which cases",
+    )
+    parser.add_argument(
+        "--only",
+        type=lambda text: text.split(","),
+        metavar="LIST",
+        help="of worst: the cases whose names contain one of these texts",
+    )
+    parser.add_argument(
+        "--sizes",
+        type=lambda text: list_of(WORST_SIZES, text),
+        default=list(WORST_SIZES),
+        metavar="LIST",
+        help=f"of worst: some of {', '.join(WORST_SIZES)} (default: all)",
     )
     parser.add_argument(
         "--peers",
@@ -201,6 +219,10 @@ def parse(arguments: list[str]) -> argparse.Namespace:
         parser.error(f"a paired run has these cases: {', '.join(PAIRED_CASES)}, failover")
     if chosen.paired and chosen.seconds > (most := MAX_SECONDS // (others + 2)):
         parser.error(f"--seconds: at most {most} with so many systems")
+    if "worst" in chosen.case and (len(chosen.case) > 1 or chosen.record):
+        parser.error("the case worst runs alone, and is not recorded")
+    if chosen.case != ["worst"] and (chosen.only or chosen.sizes != list(WORST_SIZES)):
+        parser.error("--only and --sizes are for --case worst")
     if chosen.draw:
         chosen.case = []
     return chosen

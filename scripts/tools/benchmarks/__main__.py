@@ -38,6 +38,7 @@ from scripts.tools.benchmarks.page_figures import PageFigures
 from scripts.tools.benchmarks.pauses import PauseFigures
 from scripts.tools.benchmarks.people import SetupFailedError
 from scripts.tools.benchmarks.processes import ROOT, disk_sync_ms, python_work_ms
+from scripts.tools.benchmarks.worst import run as worst
 
 GOAL_CASES: dict[str, Callable[[Path, Namespace], Coroutine[None, None, dict[str, float]]]] = {
     "state": state.run,
@@ -67,6 +68,8 @@ def main() -> int:
         recorded.draw()
         print(f"bench: docs/{recorded.PAGE} is drawn")
         return 0
+    if chosen.case == ["worst"]:
+        return worst.main(chosen)
     try:
         commit = recorded.commit() if chosen.record else ""
     except (subprocess.CalledProcessError, OSError):

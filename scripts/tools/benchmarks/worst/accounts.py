@@ -1,0 +1,215 @@
+"""Fills the tables of an `Office` that are about accounts, logs and delivery."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.api.auth.feed_secrets import hash_of
+from deskraft.statemachine import limits
+from deskraft.statemachine.accounts import audit, security_log
+from deskraft.statemachine.commands.delivery import CreateWebhook
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.records import (
+    AccountStatus,
+    Group,
+    LoginFailures,
+    OpenRequest,
+    OwnChoices,
+    Session,
+)
+from deskraft.statemachine.records.access_tokens import AccessToken, AddServiceAccount
+from deskraft.statemachine.records.calendar_feed import OpenCalendar
+from deskraft.statemachine.records.delivery import DeadLetter, PendingRetry
+from deskraft.statemachine.records.factors import Factor, Passkey, UserFactors
+from deskraft.statemachine.records.kiosks import AddKiosk
+from deskraft.statemachine.records.notifications import Notifications
+from deskraft.statemachine.records.pictures import PutPicture
+from deskraft.statemachine.records.registration import Invitation
+from deskraft.statemachine.records.sso import LinkedIdentity, Provider, ProviderSession, PutProvider
+from scripts.tools.benchmarks.worst.office import (
+    ADMIN,
+    MEMBER,
+    ORIGIN,
+    REGULAR,
+    REVISION,
+    SPACE,
+    Office,
+    secret_hash,
+)
+from scripts.tools.model.builders import DAY_MS, HOUR_MS
+
+OWN_FEED, SPACE_FEED, KIOSK_KEY = "o" * 43, "s" * 43, "k" * 43
+RECOVERY_HASHES = tuple(secret_hash(f"code{number}") for number in range(limits.RECOVERY_CODES))
+PROVIDER = Provider(
+    "idp", "IdP", "https://idp.example", "deskraft", None, ("openid",), "login", "email", "groups", "admins", "", (), "approve", 12
+)  # fmt: skip
+PICTURE = PutPicture(SPACE, "", "image/png", 100, 100, 100, bytes(limits.MAX_PICTURE_BYTES))
+MONTH = 2027 * 12
+
+
+def fill(office: Office) -> Office:
+    """Add the rows, and return the office."""
+    _add_single_rows(office)
+    _add_groups(office)
+    _add_people(office)
+    _add_members(office)
+    _add_logs(office)
+    _add_sinks(office)
+    return office
+
+
+def _add_single_rows(office: Office) -> None:
+    office.prepare(PutProvider(PROVIDER))
+    office.prepare(PICTURE)
+    office.prepare(AddServiceAccount("robot", "robot", "robot", "user", ""))
+    office.prepare(OpenCalendar("own", hash_of(OWN_FEED)), MEMBER)
+    office.prepare(OpenCalendar("space", hash_of(SPACE_FEED), SPACE, "", names=True))
+    office.prepare(AddKiosk("kiosk", SPACE, "", "Lobby", initials=True, secret_hash=hash_of(KIOSK_KEY)))
+    for number in range(office.size.request(limits.MAX_KIOSKS_PER_SPACE) - 2):
+        office.prepare(
+            AddKiosk(
+                f"kiosk{number}", SPACE, "", "Door", initials=False, secret_hash=hash_of(f"kiosk{number}")
+            )
+        )
+
+
+def _add_groups(office: Office) -> None:
+    accounts = office.state.accounts
+    for group_id in office.groups:
+        accounts.put_group(Group(group_id, group_id, REVISION))
+    room = limits.MAX_GROUP_MEMBERS - limits.MAX_GROUP_CHANGES
+    for person in office.people[-min(room, len(office.people) // 2) :]:
+        accounts.put_standing(AccountStatus(person, groups=tuple(office.groups[:2])))
+    for person in office.people[-office.size.table(1_000) :]:
+        accounts.put_standing(AccountStatus(person, groups=tuple(office.groups[:2]), staff_of=(SPACE,)))
+
+
+def _add_people(office: Office) -> None:
+    """Everybody is logged in through the provider, has a token and notifications, and names the member as a deputy."""
+    state, size, now_ms = office.state, office.size, office.now_ms
+    for person in office.people:
+        _add_session(office, f"s-{person}", person)
+        state.sso.add_session(ProviderSession(f"s-{person}", PROVIDER.id, person, now_ms + DAY_MS))
+        state.sso.put_identity(LinkedIdentity(PROVIDER.id, person, person, now_ms))
+        state.notifications.put_settings(_settings(person))
+        state.accounts.put_choices(OwnChoices(person, deputies=(MEMBER,), shown_to="everybody"))
+    for person in office.people[: limits.MAX_TOKENS - 3 * limits.MAX_TOKENS_PER_USER]:
+        _add_token(office, f"t-{person}", person)
+    for number in range(size.table(limits.MAX_FAILURE_ROWS)):
+        state.accounts.put_login_failures(LoginFailures(f"a{number}", 1, now_ms))
+    for number in range(size.table(limits.MAX_INVITATIONS - 1)):
+        name = f"i{number}"
+        state.registration.put(
+            Invitation(
+                name,
+                secret_hash(name),
+                ADMIN,
+                "user",
+                (),
+                1,
+                "",
+                "en",
+                now_ms,
+                now_ms + 2 * HOUR_MS,
+                REVISION,
+            )
+        )
+
+
+def _add_members(office: Office) -> None:
+    state, now_ms = office.state, office.now_ms
+    for user_id in (MEMBER, REGULAR):
+        for number in range(limits.MAX_SESSIONS_PER_USER - 1):
+            _add_session(office, f"s-{user_id}-{number}", user_id)
+        for number in range(limits.MAX_TOKENS_PER_USER - 1):
+            _add_token(office, f"t-{user_id}-{number}", user_id)
+        state.notifications.put_settings(_settings(user_id))
+        state.accounts.put_choices(
+            OwnChoices(user_id, favourites=favourites(office)[1:], shown_to="everybody")
+        )
+    state.sso.put_identity(LinkedIdentity(PROVIDER.id, REGULAR, REGULAR, now_ms))
+    factors = (Factor("app", "App", b"seed", None), Factor("key", "Key", b"", Passkey(b"id", b"key", 0)))
+    for user_id in (MEMBER, ADMIN):
+        fresh = ((f"s-{user_id}", now_ms + limits.STEP_UP_MS),)
+        state.accounts.put_factors(UserFactors(user_id, factors, RECOVERY_HASHES, fresh=fresh))
+
+
+def favourites(office: Office) -> tuple[tuple[str, str], ...]:
+    """The last seats of the space, as many as one may like."""
+    return tuple(
+        (SPACE, seat.id) for seat in office.space.seats[-office.size.request(limits.MAX_FAVOURITES) :]
+    )
+
+
+def add_requests(office: Office, due_ms: int, count: int) -> None:
+    """Make bookings that people wait for into requests that lapse at `due_ms`."""
+    for booking in office.held_by_waiters[:count]:
+        office.state.bookings.move(replace(booking, status="requested"))
+        office.state.requests.put(OpenRequest(booking.id, due_ms))
+
+
+def _settings(user_id: str) -> Notifications:
+    address = f"{user_id}@example.com"
+    return Notifications(
+        user_id, address, "en", ("confirmed",), 30, True, 0, 0, REVISION, MONTH, ("requests",)
+    )
+
+
+def _add_session(office: Office, session_id: str, user_id: str) -> None:
+    now_ms = office.now_ms
+    office.state.accounts.add_session(
+        Session(session_id, user_id, 0, now_ms, now_ms, now_ms + 2 * HOUR_MS, REVISION)
+    )
+
+
+def _add_token(office: Office, token_id: str, user_id: str) -> None:
+    now_ms = office.now_ms
+    token = AccessToken(
+        token_id,
+        user_id,
+        "Token",
+        secret_hash(token_id),
+        ("read",),
+        now_ms,
+        now_ms + 2 * HOUR_MS,
+        0,
+        REVISION,
+    )
+    office.state.accounts.put_token(token)
+
+
+def _add_logs(office: Office) -> None:
+    """The audit log is full, of records by as many people as possible. The member fills one chain of the security log."""
+    state, people = office.state, office.people
+    for number in range(office.size.table(limits.MAX_AUDIT_RECORDS)):
+        person = people[number % len(people)]
+        audit.record(state, state.index, number, person, "visibility-changed", person, "everybody")
+    state.index += 1
+    context = ApplyContext(state.index, office.now_ms)
+    for fact in (
+        security_log.Fact("logged-in", MEMBER, actor=MEMBER),
+        security_log.Fact("log-in-failed", MEMBER, anonymous=True),
+    ):
+        for _ in range(office.size.table(limits.MAX_EXPENDABLE_RECORDS)):
+            security_log.record(state, context, fact, ORIGIN)
+
+
+def _add_sinks(office: Office) -> None:
+    state, size = office.state, office.size
+    held, dead = (
+        size.table(limits.MAX_HELD_EVENTS - limits.MAX_SETTLED_ROWS),
+        size.table(limits.MAX_DEAD_LETTERS),
+    )
+    rows = state.feed.after((0, 0), held + dead)
+    for number in range(limits.MAX_SINKS - 1):
+        sink_id = f"hook{number}"
+        office.prepare(CreateWebhook(sink_id, "https://hooks.example/", "", (), (), "key"))
+        state.outbox.put_sink(replace(state.outbox.sinks[sink_id], cursor=rows[-1][:2]))
+        for index, position, event in rows[:held]:
+            state.outbox.put_held(
+                PendingRetry(sink_id, (index, position), event, 1, office.now_ms, "refused")
+            )
+        for index, position, event in rows[held:]:
+            state.outbox.put_dead_letter(
+                DeadLetter(sink_id, (index, position), event, 9, office.now_ms, "refused")
+            )

@@ -1,0 +1,52 @@
+"""Measures log entries. Each `apply` is one turn of a node's event loop."""
+
+from __future__ import annotations
+
+import signal
+from types import FrameType
+
+from deskraft.statemachine.commands import encode_batch
+from deskraft.statemachine.state import State
+from scripts.tools.benchmarks.worst.meters import Meter, Work
+from scripts.tools.benchmarks.worst.office import Office
+from scripts.tools.benchmarks.worst.registry import EntryCase
+
+GAVE_UP = "given up"
+
+
+def measure(case: EntryCase, office: Office, meter: Meter, cpu_seconds: float) -> dict[str, Work]:
+    """Apply the entry of a case, then empty ones for as long as the state asks for them, or until `cpu_seconds` are spent.
+
+    It changes the office and this process's signal handlers.
+    """
+    built = case.build(office)
+    commands = [] if built is None else built if isinstance(built, list) else [built]
+    office.now_ms += 1
+    envelopes = [office.envelope_of(each, case.by) for each in commands]
+    state, work = office.state, Work()
+    signal.signal(signal.SIGVTALRM, _give_up)
+    signal.setitimer(signal.ITIMER_VIRTUAL, cpu_seconds)
+    try:
+        with meter.running():
+            codes = _apply(state, encode_batch(office.now_ms, envelopes), meter, work)
+            if codes - {case.expect}:
+                work.problem = f"answered {', '.join(sorted(codes))}, not {case.expect}"
+            while state.due_ms is not None and state.due_ms <= office.now_ms:
+                _apply(state, encode_batch(office.now_ms, []), meter, work)
+    except TimeoutError:
+        work.problem = GAVE_UP
+    signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+    return {case.name: work}
+
+
+def _apply(state: State, payload: bytes, meter: Meter, work: Work) -> set[str]:
+    before = meter.read()
+    try:
+        applied = state.apply(state.index + 1, payload)
+    finally:
+        work.add_turn(meter.read() - before)
+    return {outcome.code for *_, outcome in applied.results}
+
+
+def _give_up(_number: int, _frame: FrameType | None) -> None:
+    raise TimeoutError

@@ -1,0 +1,97 @@
+"""Measures HTTP requests on the real application, served on loopback from the state of an office."""
+
+from __future__ import annotations
+
+import asyncio
+import selectors
+from collections.abc import Iterable
+from pathlib import Path
+from typing import cast
+
+import aiohttp
+from aiohttp import web
+
+from deskraft.api.app import SERVICES, build_app
+from deskraft.api.core.aiohttp_server import ApiRunner
+from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.replica import Replica
+from scripts.tools.benchmarks.worst.accounts import add_requests
+from scripts.tools.benchmarks.worst.meters import Meter, Work
+from scripts.tools.benchmarks.worst.office import Office
+from scripts.tools.benchmarks.worst.reads import PLACEHOLDERS
+from scripts.tools.benchmarks.worst.registry import RequestCase
+from scripts.tools.model.builders import DAY_MS
+from tests.api.fake_replica import FakeReplica
+
+PATIENCE_SECONDS = 600.0  # instead of a request's deadline, which would cut the work short on a busy machine
+NODES = {"n1": NodeAddress("127.0.0.1", 7001, "127.0.0.1", 8001)}
+CONFIG = Config("worst", NODES, Path("data"), Path("data/secret"), 50_000, Bootstrap("root", "UNUSED", ()))
+SECRET = Keyring(["the secret of a benchmark, which protects nothing at all"])
+
+
+class _TurnSelector(selectors.DefaultSelector):
+    """An event loop polls once in each turn, so the work between two polls is one turn."""
+
+    def __init__(self, meter: Meter) -> None:
+        super().__init__()
+        self.work = Work()
+        self._meter = meter
+        self._began = meter.read()
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        self.work.add_turn(self._meter.read() - self._began)
+        ready = super().select(timeout)
+        self._began = self._meter.read()
+        return ready
+
+
+def measure(cases: Iterable[RequestCase], office: Office, meter: Meter) -> dict[str, Work]:
+    """Send each request once, so that no cache has its answer. It changes the office."""
+    add_requests(office, office.now_ms + DAY_MS, office.size.waiters)
+    selector = _TurnSelector(meter)
+    with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(selector)) as runner:
+        return runner.run(_send_all(cases, office, meter, selector))
+
+
+async def _send_all(
+    cases: Iterable[RequestCase], office: Office, meter: Meter, selector: _TurnSelector
+) -> dict[str, Work]:
+    fake = FakeReplica()
+    fake.state, fake.clock_ms = office.state, office.now_ms
+    replica = cast("Replica", fake)
+    app = build_app(
+        replica, SECRET, CONFIG, "n1", budget_seconds=PATIENCE_SECONDS, request_seconds=PATIENCE_SECONDS
+    )
+    server = ApiRunner(app, replica)
+    await server.setup()
+    await web.TCPSite(server, "127.0.0.1", 0).start()
+    found = {}
+    try:
+        async with aiohttp.ClientSession(
+            f"http://127.0.0.1:{server.addresses[0][1]}", auto_decompress=False
+        ) as client:
+            for case in cases:
+                token = app[SERVICES].access_tokens.issue(office.state.accounts.sessions[f"s-{case.by}"])
+                body = None if case.body is None else case.body(office)
+                await asyncio.sleep(0)
+                selector.work = found[case.name] = Work()
+                with meter.running():
+                    found[case.name].problem = await _send(client, case, token, body)
+                    await asyncio.sleep(0)
+                selector.work = Work()
+    finally:
+        await server.cleanup()
+    return found
+
+
+async def _send(client: aiohttp.ClientSession, case: RequestCase, token: str, body: object) -> str:
+    """What is wrong with the answer; empty if nothing is."""
+    path = case.route.format_map(PLACEHOLDERS) + case.query
+    headers = {"Authorization": f"Bearer {token}"}
+    async with client.request(case.method, path, json=body, headers=headers, allow_redirects=False) as answer:
+        if answer.status not in case.statuses:
+            return f"answered {answer.status}: {(await answer.read())[:300]!r}"
+        async for _ in answer.content.iter_any():
+            pass
+    return ""

@@ -1,0 +1,105 @@
+"""Runs worst cases, each in a forked copy of one office, and prints their table."""
+
+from __future__ import annotations
+
+import gc
+import json
+import multiprocessing
+from argparse import Namespace
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import asdict
+from functools import partial
+from multiprocessing.connection import Connection
+
+from deskraft.demo import say
+from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
+    account_commands,
+    accounts,
+    booking_commands,
+    entries,
+    operation_commands,
+    requests,
+    timers,
+)
+from scripts.tools.benchmarks.worst.meters import Meter, Work
+from scripts.tools.benchmarks.worst.office import Office
+from scripts.tools.benchmarks.worst.registry import ENTRIES, REQUESTS
+from scripts.tools.benchmarks.worst.sizes import SIZES
+
+TARGET_MS = 50.0
+
+
+def names(parts: Iterable[str] = ("",)) -> list[str]:
+    """The cases whose names contain one of these texts."""
+    wanted = [part.casefold() for part in parts]
+    return [name for name in (*ENTRIES, *REQUESTS) if any(part in name.casefold() for part in wanted)]
+
+
+def measure(
+    office: Office, chosen: list[str], meter: Meter, cpu_seconds: float = 60.0
+) -> Iterator[tuple[str, Work]]:
+    """The work of each case. The office stays as it is. An entry's case is given up after `cpu_seconds`."""
+    for name in chosen:
+        if name in ENTRIES:
+            yield from _in_fork(partial(entries.measure, ENTRIES[name], office, meter, cpu_seconds)).items()
+    if cases := [REQUESTS[name] for name in chosen if name in REQUESTS]:
+        yield from _in_fork(partial(requests.measure, cases, office, meter)).items()
+
+
+def _in_fork(task: Callable[[], dict[str, Work]]) -> dict[str, Work]:
+    def child(pipe: Connection) -> None:
+        gc.freeze()  # as a node does with its state
+        pipe.send(task())
+
+    context = multiprocessing.get_context("fork")
+    ours, theirs = context.Pipe(duplex=False)
+    process = context.Process(target=child, args=(theirs,))
+    process.start()
+    theirs.close()
+    with ours:
+        try:
+            found: dict[str, Work] = ours.recv()
+        except EOFError:
+            raise RuntimeError("a worst case raised an exception; its traceback is above") from None
+        finally:
+            process.join()
+    return found
+
+
+def main(chosen: Namespace) -> int:
+    """Print the table. 1: a case did not do what it declares; 2: no case has such a name. A missed target is only reported."""
+    cases = names(chosen.only or ("",))
+    if not cases:
+        say(f"no worst case has one of these in its name: {', '.join(chosen.only)}")
+        return 2
+    found: dict[str, dict[str, Work]] = {name: {} for name in cases}
+    for size in chosen.sizes:
+        say(f"worst cases, size {size}: building the state")
+        gc.disable()
+        office = accounts.fill(Office(SIZES[size]))
+        gc.freeze()
+        gc.enable()
+        for done, (name, work) in enumerate(measure(office, cases, Meter(), chosen.seconds), 1):
+            found[name][size] = work
+            if done % 25 == 0:
+                say(f"worst cases, size {size}: {done} of {len(cases)}")
+    print(table(found, chosen.sizes), flush=True)
+    if chosen.json is not None:
+        chosen.json.write_text(json.dumps(found, default=asdict, indent=1) + "\n")
+    return int(
+        any(work.problem not in ("", entries.GAVE_UP) for works in found.values() for work in works.values())
+    )
+
+
+def table(found: dict[str, dict[str, Work]], sizes: list[str]) -> str:
+    """The cases by their longest turn at the last size, and how many miss the target there."""
+    last = sizes[-1]
+    lines = ["CPU in ms: longest turn / total (turns)", "".join(f"{size:>26}" for size in sizes)]
+    for name, works in sorted(found.items(), key=lambda item: -item[1][last].longest_turn):
+        cells = (f"{work.longest_turn:.0f} / {work.total:.0f} ({work.turns})" for work in works.values())
+        notes = "".join(f"  [{size}: {work.problem}]" for size, work in works.items() if work.problem)
+        mark = "MISS" if works[last].longest_turn > TARGET_MS else ""
+        lines.append(f"{''.join(f'{each:>26}' for each in cells)}  {mark:4}  {name}{notes}")
+    missed = sum(works[last].longest_turn > TARGET_MS for works in found.values())
+    lines.append(f"{missed} of {len(found)} cases have a turn above {TARGET_MS:.0f} ms at the size {last}.")
+    return "\n".join(lines)

@@ -1,0 +1,107 @@
+"""The worst cases of what time alone causes: many timers of one kind are due at once."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine import limits
+from deskraft.statemachine.commands import SetCheckIn
+from deskraft.statemachine.records import CELL_MS, GUEST, BookingDetails, OwnChoices, PendingCheckIn
+from deskraft.statemachine.records.bursts import Burst
+from deskraft.statemachine.records.notifications import Reminder
+from deskraft.statemachine.records.registration import RegistrationRule, SetRegistration, UnusedAccount
+from deskraft.statemachine.records.waitlist import Postponed
+from deskraft.statemachine.store import timers as kinds
+from scripts.tools.benchmarks.worst.accounts import add_requests
+from scripts.tools.benchmarks.worst.office import MEMBER, SPACE, Office, cell
+from scripts.tools.benchmarks.worst.registry import timer
+from scripts.tools.model.builders import DAY_MS, HOUR_MS
+
+
+def _count(office: Office) -> int:
+    return office.size.request(2 * limits.MAX_DUE_PER_ENTRY)
+
+
+@timer(kinds.BOOKING_DUE, "no-shows")
+def _no_shows(office: Office) -> None:
+    office.prepare(SetCheckIn(SPACE, 15))
+    for booking in office.held_by_waiters[: _count(office)]:
+        office.state.check_ins.put_expected(PendingCheckIn(booking.id, office.now_ms))
+
+
+@timer(kinds.REQUEST_DUE, "requests lapse")
+def _requests_lapse(office: Office) -> None:
+    add_requests(office, office.now_ms, _count(office))
+
+
+@timer(kinds.WAITER_DUE, "waits end")
+def _waits_end(office: Office) -> None:
+    for waiter in office.waiters[: limits.MAX_WAITING_PER_DAY]:
+        office.state.timers.set(kinds.WAITER_DUE + waiter.id, office.now_ms)
+
+
+@timer(kinds.POSTPONED_DUE, "postponed waiters")
+def _postponed(office: Office) -> None:
+    for waiter in office.waiters[: limits.MAX_WAITING_PER_DAY]:
+        office.state.waitlist.put_postponed(Postponed(waiter.id, office.now_ms))
+
+
+@timer(kinds.REMINDER_DUE, "reminders")
+def _reminders(office: Office) -> None:
+    for booking in office.held_by_waiters[: _count(office)]:
+        office.state.notifications.put_reminder(Reminder(booking.id, office.now_ms))
+
+
+@timer(kinds.GUEST_DUE, "guests are forgotten")
+def _guests(office: Office) -> None:
+    for hour in range(_count(office)):
+        booking = office.add_booking(GUEST, 0, cell(-60, hour))
+        office.state.bookings.put_details(BookingDetails(booking.id, "", "Guest", office.now_ms))
+
+
+@timer(kinds.BURST_DUE, "followers are notified")
+def _followers(office: Office) -> None:
+    for person in office.people[: limits.MAX_FOLLOWERS]:
+        office.state.accounts.put_choices(OwnChoices(person, colleagues=(MEMBER,)))
+    office.state.notifications.put_burst(Burst("bookings", MEMBER, 0, office.now_ms))
+
+
+@timer(kinds.BURST_DUE, "staff are notified")
+def _staff(office: Office) -> None:
+    add_requests(office, office.now_ms + DAY_MS, office.size.table(limits.MAX_AFFECTED))
+    for space_id in office.state.spaces.by_id:
+        office.state.notifications.put_burst(Burst("requests", space_id, 0, office.now_ms))
+
+
+@timer(kinds.SECURITY_DUE, "security records expire")
+def _security_records(office: Office) -> None:
+    log, age_ms = office.state.security, (limits.SECURITY_LOG_DAYS + 2) * DAY_MS
+    for record in list(log.records.values()):
+        log.drop_oldest(record.chain)
+        log.add(replace(record, at_ms=record.at_ms - age_ms))
+
+
+@timer(kinds.LAPSE_DUE, "unused accounts")
+def _unused_accounts(office: Office) -> None:
+    """The first account that the sweep may erase is the last one that it looks at."""
+    office.prepare(SetRegistration(RegistrationRule(lapse_days=limits.MIN_LAPSE_DAYS)))
+    accounts = office.state.accounts
+    accounts.put_user(replace(accounts.users[MEMBER], id="unused", login="unused", login_key="unused"))
+    office.state.registration.unused["unused"] = UnusedAccount("unused", 1, 1)
+
+
+@timer("expiry", "sessions, tokens and invitations expire")
+def _expiry(office: Office) -> None:
+    office.now_ms += 3 * HOUR_MS
+
+
+@timer("archive", "bookings are archived")
+def _archive(office: Office) -> None:
+    for waiter in office.waiters:
+        office.state.waitlist.drop(waiter)
+    office.now_ms = office.state.now_ms = cell(1) * CELL_MS + limits.ARCHIVE_AFTER_MS
+    office.state.archive.mark = replace(office.state.archive.mark, timed=True)
+    for _ in range(len(office.people)):  # what expires meanwhile is another case
+        office.state.expire()
+        if not office.state.accounts.tokens:
+            break
