@@ -51,11 +51,13 @@ class RequestMetrics:
 
     def lines(self) -> list[str]:
         """The series of this object."""
-        lines = _header("deskraft_http_requests_total", "counter", "Requests answered.")
+        lines = _header(
+            "deskraft_http_requests_total", "counter", "Requests answered, by route, method and status."
+        )
         for (route, method, status), count in sorted(self._answers.items()):
             labels = f'route="{route}",method="{method}",status="{status}"'
             lines.append(f"deskraft_http_requests_total{{{labels}}} {count}")
-        lines += _header("deskraft_http_request_seconds", "histogram", "Time to answer a request.")
+        lines += _header("deskraft_http_request_seconds", "histogram", "Time to answer a request, by route.")
         for route, buckets in sorted(self._buckets.items()):
             name = "deskraft_http_request_seconds"
             lines += _histogram(name, f'route="{route}"', BUCKETS_SECONDS, buckets, self._seconds[route])
@@ -79,7 +81,7 @@ def render(
     lines += _one(
         "deskraft_idempotency_keys",
         "gauge",
-        "Keys of clients that are remembered.",
+        "Idempotency keys of clients that are stored.",
         len(replica.state.idempotency.client_keys),
     )
     lines += _one("deskraft_event_streams", "gauge", "Open streams of events.", len(streams))
@@ -90,32 +92,47 @@ def render(
     for name, kind, text, value in (
         ("journal_bytes", "gauge", "Size of the journal.", statistics.journal_bytes),
         ("journal_syncs_total", "counter", "Syncs of the journal to disk.", statistics.journal_syncs),
-        ("journal_sync_seconds_total", "counter", "Time spent in them.", statistics.journal_sync_seconds),
+        (
+            "journal_sync_seconds_total",
+            "counter",
+            "Time spent in journal syncs.",
+            statistics.journal_sync_seconds,
+        ),
         ("entries_applied_total", "counter", "Log entries applied.", statistics.entries_applied),
         ("commands_applied_total", "counter", "Commands applied.", statistics.commands_applied),
         ("snapshots_written_total", "counter", "Snapshots written.", statistics.snapshots_written),
-        ("snapshots_installed_total", "counter", "Snapshots taken over.", statistics.snapshots_installed),
+        ("snapshots_installed_total", "counter", "Snapshots from a leader.", statistics.snapshots_installed),
         ("elections_total", "counter", "Elections begun here.", statistics.elections),
         ("leader_changes_total", "counter", "Changes of leader seen.", statistics.leader_changes),
         ("read_rounds_total", "counter", "Rounds that confirmed reads.", statistics.read_rounds),
         ("commands_pending", "gauge", "Commands waiting for their outcome.", statistics.commands_pending),
         ("snapshot_index", "gauge", "Log index of the last snapshot.", statistics.snapshot_index),
         ("archive_rows", "gauge", "Bookings and series in the archive.", statistics.archive_rows),
-        ("archive_pending_rows", "gauge", "Those not written yet.", statistics.archive_pending_rows),
-        ("archive_indexed_rows", "gauge", "Those that can be searched.", statistics.archive_indexed_rows),
-        ("archive_damaged_segments", "gauge", "Files to be repaired.", statistics.archive_damaged_segments),
-        ("archive_blocks_snapshots", "gauge", "By a damaged file.", int(statistics.archive_blocks_snapshots)),
+        ("archive_pending_rows", "gauge", "Rows not written yet.", statistics.archive_pending_rows),
+        ("archive_indexed_rows", "gauge", "Searchable archive rows.", statistics.archive_indexed_rows),
+        (
+            "archive_damaged_segments",
+            "gauge",
+            "Archive files to repair.",
+            statistics.archive_damaged_segments,
+        ),
+        (
+            "archive_blocks_snapshots",
+            "gauge",
+            "1: a damaged archive file prevents snapshots.",
+            int(statistics.archive_blocks_snapshots),
+        ),
         ("archive_missing_rows", "gauge", "Rows still to be fetched.", statistics.archive_missing_rows),
         ("archive_fetched_segments_total", "counter", "Files fetched.", statistics.archive_fetched_segments),
         ("disk_free_bytes", "gauge", "Room left on the disk of data_dir.", statistics.disk_free_bytes),
         ("disk_reserve_bytes", "gauge", "Room that should be left.", statistics.disk_reserve_bytes),
         ("disk_low", "gauge", "Whether less than the reserve is left.", int(statistics.disk_low)),
         ("no_room", "gauge", "Whether a quorum lacks its reserve.", int(not statistics.may_grow)),
-        ("clock_skew_seconds", "gauge", "Clock of the node less the median.", statistics.clock_skew_seconds),
+        ("clock_skew_seconds", "gauge", "Node's clock minus the median.", statistics.clock_skew_seconds),
     ):
         lines += _one(f"deskraft_{name}", kind, text, value)
     name = "deskraft_certificate_ends_timestamp_seconds"
-    lines += _header(name, "gauge", "When a certificate ends, in Unix time.")
+    lines += _header(name, "gauge", "Expiry of a certificate in Unix time, by setting.")
     lines += [f'{name}{{setting="{each.setting}"}} {each.ends_at:.0f}' for each in certificates.there()]
     schedule = next(iter(replica.state.backup_schedule), None)
     for name, text, value in (
@@ -126,12 +143,12 @@ def render(
         ),
         (
             "deskraft_backup_timestamp_seconds",
-            "When the newest was made, in Unix time.",
+            "Unix time of the newest scheduled backup that this node sees; 0: none.",
             backups.last_made_at if backups else 0,
         ),
         (
             "deskraft_backup_failing",
-            "Whether the last attempt of this node failed.",
+            "Whether this node's last scheduled backup failed.",
             int(bool(backups and backups.trouble)),
         ),
     ):
@@ -168,43 +185,43 @@ def _outbox_lines(state: State) -> list[str]:
         (
             "deskraft_outbox_behind",
             "gauge",
-            "Events after the cursor of a sink.",
+            "Events after the cursor, by sink and kind.",
             lambda each: state.feed.count_after(each.cursor),
         ),
         (
             "deskraft_outbox_held",
             "gauge",
-            "Events that are tried again.",
+            "Events awaiting a retry, by sink and kind.",
             lambda each: len(state.outbox.held[each.id]),
         ),
         (
             "deskraft_outbox_dead_letters",
             "gauge",
-            "Events given up.",
+            "Events whose delivery was abandoned, by sink and kind.",
             lambda each: len(state.outbox.dead_letters[each.id]),
         ),
         (
             "deskraft_outbox_delivered_total",
             "counter",
-            "Events that a sink has taken.",
+            "Events delivered, by sink and kind.",
             lambda each: each.delivered,
         ),
         (
             "deskraft_outbox_missed_total",
             "counter",
-            "Events that fell out of the feed first.",
+            "Events dropped from the feed before delivery, by sink and kind.",
             lambda each: each.missed,
         ),
         (
             "deskraft_outbox_troubled",
             "gauge",
-            "Whether a sink does not answer.",
+            "1: the sink is unavailable; by sink and kind.",
             lambda each: int(each.troubled_ms > 0),
         ),
         (
             "deskraft_outbox_active",
             "gauge",
-            "Whether a sink is delivered to.",
+            "0: the sink is paused or disabled; by sink and kind.",
             lambda each: int(each.state == "active"),
         ),
     )
@@ -225,8 +242,13 @@ def _pause_lines(collector: Collector, loop_lag: LoopLag) -> list[str]:
     lines += _histogram(name, "", LAG_BUCKETS_SECONDS, loop_lag.buckets, loop_lag.total_seconds)
     for name, kind, text, value in (
         ("gc_pause_seconds_total", "counter", "Pauses of the garbage collector.", collector.pause_seconds),
-        ("gc_longest_pause_seconds", "gauge", "The longest of them.", collector.longest_pause_seconds),
-        ("gc_freezes_total", "counter", "How often what lives on was frozen.", collector.freezes),
+        (
+            "gc_longest_pause_seconds",
+            "gauge",
+            "Longest pause of the collector.",
+            collector.longest_pause_seconds,
+        ),
+        ("gc_freezes_total", "counter", "Times that live objects were frozen.", collector.freezes),
     ):
         lines += _one(f"deskraft_{name}", kind, text, value)
     return lines
@@ -238,9 +260,12 @@ def _cluster_lines(status: ClusterStatus) -> list[str]:
     lines += _one("deskraft_applied_index", "counter", "Log index applied.", status.applied_index)
     lines += _one("deskraft_leader", "gauge", "Whether the node leads.", int(status.role == "leader"))
     lines += _one(
-        "deskraft_leader_known", "gauge", "Whether it knows a leader.", int(status.leader_id is not None)
+        "deskraft_leader_known",
+        "gauge",
+        "Whether the node knows a leader.",
+        int(status.leader_id is not None),
     )
-    lines += _one("deskraft_cluster_version", "gauge", "Version the cluster works by.", status.version)
+    lines += _one("deskraft_cluster_version", "gauge", "Active version of the rules.", status.version)
     name = "deskraft_peer_lag_entries"
     lines += _header(name, "gauge", "Committed entries that a reachable member lacks; on the leader.")
     lines += [
@@ -248,7 +273,7 @@ def _cluster_lines(status: ClusterStatus) -> list[str]:
         for member in status.members
         if status.role == "leader" and member.reachable and member.match_index is not None
     ]
-    lines += _header("deskraft_peer_reachable", "gauge", "Whether a member is reachable from here.")
+    lines += _header("deskraft_peer_reachable", "gauge", "Whether a peer was heard lately, by member.")
     lines += [
         f'deskraft_peer_reachable{{member="{member.id}"}} {int(member.reachable)}'
         for member in status.members

@@ -19,7 +19,6 @@ from scripts.tools.model.logs import Batch, logs
 from scripts.tools.planted_defects.planted import CONTROLS
 from scripts.tools.planted_defects.registry import CAUGHT, Directed, Elsewhere, InLogs, InWorld, pinned_seeds
 from scripts.tools.planted_defects.search import complaint, search
-from scripts.tools.planted_defects.table import PAGE, page_with_table
 
 __all__ = ["real_clock_afterwards"]
 
@@ -108,8 +107,5 @@ def test_every_row_has_a_control() -> None:
     assert [row for row in NEEDED_ROWS if row not in rows] == []
 
 
-def test_the_table_is_up_to_date() -> None:
-    """docs/internals/planted-defects.md says what is planted here; pinned seeds belong to controls that there are."""
-    page = PAGE.read_text()
-    assert page_with_table(page) == page, "run python -m scripts.tools.planted_defects.search --all --pin"
+def test_pinned_seeds_belong_to_controls() -> None:
     assert sorted(pinned_seeds()) == sorted(names(InWorld))

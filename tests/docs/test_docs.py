@@ -6,8 +6,6 @@ compared with a running cluster by `scripts/make_api_samples.py --check`, which 
 
 from __future__ import annotations
 
-import ast
-import importlib
 import json
 import re
 import subprocess
@@ -19,13 +17,6 @@ from typing import Any
 
 import pytest
 
-from deskraft.api import metrics
-from deskraft.api.app import API_CALLS
-from deskraft.api.core.openapi import document
-from deskraft.api.core.problems import KINDS
-from deskraft.node.replica import Statistics
-from deskraft.statemachine.limits import __file__ as limits_file
-from scripts.make_event_samples import page_with
 from scripts.tools.chaos import recorded
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -75,57 +66,6 @@ def test_relative_links_lead_somewhere(path: Path) -> None:
             assert anchor in anchors(file.read_text(encoding="utf-8")), f"{path.name}: {target}"
 
 
-def test_every_route_is_told() -> None:
-    text = page("api-reference.md")
-    for route, operations in document(API_CALLS, "test")["paths"].items():
-        for method in operations:
-            assert re.search(rf"^### .*`{method.upper()} {re.escape(route)}`$", text, re.MULTILINE), (
-                f"{method} {route}"
-            )
-
-
-def test_what_each_call_heeds_is_told() -> None:
-    def word(heeded: bool) -> str:
-        return "yes" if heeded else "–"
-
-    wanted = [
-        f"| `{call.method} {call.path}` | {word(call.takes_key)} | {word(call.matched)} | {word(call.tagged)} | {word(call.paged)} |"
-        for call in API_CALLS
-    ]
-    told = re.findall(r"^\| `[A-Z]+ /.*` \| .* \| .* \| .* \| .* \|$", page("api-reference.md"), re.MULTILINE)
-    assert sorted(told) == sorted(wanted)
-
-
-def test_every_problem_is_told_with_its_status() -> None:
-    rows = dict(re.findall(r"^\| `([a-z-]+)` \| (\d{3}) \|", page("api-reference.md"), re.MULTILINE))
-    assert rows == {code: str(kind.status) for code, kind in KINDS.items()}
-
-
-def test_what_a_key_keeps_is_told() -> None:
-    """The column "Kept": refusals of the log are kept, but for those that the state machine does not remember."""
-    from deskraft.statemachine.outcomes import Code
-    from deskraft.statemachine.state import _NOT_REMEMBERED
-
-    kept = dict(
-        re.findall(r"^\| `([a-z-]+)` \| \d{3} \| (yes|no|–) \|", page("api-reference.md"), re.MULTILINE)
-    )
-    decided = set(Code.__args__) - {"ok", "key-reused"}  # type: ignore[attr-defined]  # a Literal has its values there
-    assert {code for code, word in kept.items() if word == "yes"} == decided - _NOT_REMEMBERED
-
-
-def test_every_metric_is_told_and_exists() -> None:
-    source = Path(metrics.__file__).read_text(encoding="utf-8")
-    existing = set(re.findall(r"\"(deskraft_[a-z_]+)\"", source)) | {
-        f"deskraft_{name}"
-        for name in re.findall(r"^\s+\(\"([a-z_]+)\", \"(?:gauge|counter)\"", source, re.MULTILINE)
-    }
-    assert len(existing) > len(Statistics.__struct_fields__)
-    told = set(re.findall(r"^\| `(deskraft_[a-z_]+)", page("operations.md"), re.MULTILINE))
-    assert told == existing
-    mentioned = set(re.findall(r"`[^`]*?(deskraft_[a-z_]+)", page("operations.md")))
-    assert mentioned <= existing
-
-
 def quoted_messages() -> Iterator[str]:
     """What operations.md quotes of a node: the first columns of its tables of log lines, messages and reasons."""
     text = page("operations.md")
@@ -150,36 +90,6 @@ def test_quoted_messages_are_those_of_the_code(quoted: str) -> None:
     assert wanted or quoted in ("cluster.yml: …", "journal-….seg: …"), quoted
     for piece in wanted:
         assert piece in source, f"{quoted!r}: {piece!r}"
-
-
-def limits_told() -> Iterator[tuple[str, str, str]]:
-    yield from re.findall(
-        r"^\| `([A-Z_]+)` \| ([\d.]+)(?: s)? \| `([\w/]+\.py)` \|", page("architecture.md"), re.MULTILINE
-    )
-
-
-@pytest.mark.parametrize(("name", "value", "file"), list(limits_told()))
-def test_the_limits_are_those_of_the_code(name: str, value: str, file: str) -> None:
-    module = importlib.import_module(
-        "deskraft." + file.removesuffix("/__init__.py").removesuffix(".py").replace("/", ".")
-    )
-    assert float(getattr(module, name)) == float(value), f"{name} is {getattr(module, name)} in {file}"
-
-
-def test_no_limit_of_the_state_is_missing() -> None:
-    tree = ast.parse(Path(limits_file).read_text(encoding="utf-8"))
-    names = {
-        target.id
-        for node in tree.body
-        if isinstance(node, ast.Assign)
-        for target in node.targets
-        if isinstance(target, ast.Name)
-    }
-    internal = {name for name in names if name.startswith("MAX_ALTERNATIVES_")} | {
-        "MAX_CELL", "MAX_STAMP_MS", "MAX_SESSION_LIFETIME_MS", "MAX_ID_CHARS", "MAX_KEY_CHARS", "MAX_SCOPE_CHARS",
-        "MAX_FINGERPRINT_BYTES", "MAX_KEYS_COUNTED", "MAX_TEXT_CHARS", "MAX_GRID_WINDOWS", "MAX_WINDOW_SLOTS",
-    }  # fmt: skip
-    assert names - internal <= {name for name, _, _ in limits_told()}
 
 
 def test_constants_named_in_the_text_exist() -> None:
@@ -263,28 +173,6 @@ def test_every_dependency_is_told() -> None:
         assert f"`{name}`" in text, name
 
 
-def test_the_commands_and_tags_of_the_log_are_those_of_the_code() -> None:
-    from deskraft.node.raft import messages
-    from deskraft.statemachine import commands
-
-    text = page("data.md")
-    for kind in (*commands.Command.__args__, *messages.Message.__args__):
-        row = re.search(rf"^\|(?: (\d+) \|)? `{kind.__name__}` \|(?: (\d+) \|)? (.*) \|$", text, re.MULTILINE)
-        assert row is not None, kind.__name__
-        assert int(row[1] or row[2]) == kind.__struct_config__.tag, kind.__name__
-        told = re.sub(r"\([^)]*\)", "", row[3]).replace("–", "")
-        assert [field.strip() for field in told.split(",") if field.strip()] == list(
-            kind.__struct_fields__
-        ), kind.__name__
-
-
-def test_every_table_of_the_state_is_told() -> None:
-    from deskraft.statemachine.snapshot.tables import TABLES
-
-    told = page("data.md").partition("| Primary | By |")[2].partition("| Derived |")[0]
-    assert [name for name in TABLES if f"`{name}`" not in told] == []
-
-
 def test_mermaid_blocks_are_closed_and_of_known_kinds() -> None:
     for path in PAGES:
         for block in re.findall(
@@ -294,12 +182,6 @@ def test_mermaid_blocks_are_closed_and_of_known_kinds() -> None:
             opened = len(re.findall(r"^\s*(?:alt|par|loop|opt|subgraph)\b", block, re.MULTILINE))
             closed = len(re.findall(r"^\s*end\s*$", block, re.MULTILINE))
             assert opened == closed, path.name
-
-
-def test_every_event_is_told() -> None:
-    """With the example that the code makes of it."""
-    text = page("events.md")
-    assert page_with(text) == text, "run scripts/make_event_samples.py"
 
 
 @pytest.mark.timeout(120)

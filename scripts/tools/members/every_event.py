@@ -1,4 +1,4 @@
-"""One event of every kind, with something of everything in it: for tests and for the samples of docs/integrating/events.md."""
+"""One event of every kind, with something of everything in it: for tests and for the samples of the generated reference."""
 
 from __future__ import annotations
 

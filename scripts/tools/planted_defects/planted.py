@@ -1,4 +1,4 @@
-"""Every planted defect, by name: the rows of docs/internals/planted-defects.md.
+"""Every planted defect, by name: the rows of docs/reference/generated/planted-defects.md.
 
 What is taken away is in `worlds`, `rules`, `promised`, `outbox`, `directed` and `regressions`; here it is said what must then be found, and how.
 """

@@ -95,7 +95,7 @@ class Elsewhere:
 
 @dataclass(frozen=True)
 class Control:
-    """One row of the table in docs/internals/planted-defects.md."""
+    """One row of the table in docs/reference/generated/planted-defects.md."""
 
     name: str
     row: str  # of the table of defects, or the invariant

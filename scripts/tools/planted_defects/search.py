@@ -1,7 +1,7 @@
 """Find the seeds that show the planted defects, and pin them.
 
     python -m scripts.tools.planted_defects.search NAME --seeds 200     one control: tries seeds until one shows it, and says what it showed
-    python -m scripts.tools.planted_defects.search --all --pin          all controls in worlds; writes seeds.json and the table in docs/
+    python -m scripts.tools.planted_defects.search --all --pin          all controls in worlds; writes seeds.json
 
 A seed names a world only as long as the code that draws from it stays as it is. When the product or the simulator changes, the controls
 go through their whole budget and still find the defects; `--all --pin` then brings the table up to date.
@@ -16,7 +16,6 @@ import time
 
 from scripts.tools.planted_defects.planted import CONTROLS
 from scripts.tools.planted_defects.registry import CAUGHT, Control, InWorld, pin, pinned_seeds
-from scripts.tools.planted_defects.table import write
 
 
 def complaint(by: InWorld, seed: int, *, guarded: bool) -> str | None:
@@ -48,9 +47,7 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="NAME")
     parser.add_argument("--all", action="store_true", help="all controls that are caught in worlds")
     parser.add_argument("--seeds", type=int, help="how many seeds to try (else the budget of each control)")
-    parser.add_argument(
-        "--pin", action="store_true", help="write the seeds found to seeds.json and the table to docs/"
-    )
+    parser.add_argument("--pin", action="store_true", help="write the seeds found to seeds.json")
     arguments = parser.parse_args()
     wanted = [control for name, control in CONTROLS.items() if (arguments.all or name in arguments.names)]
     missed = 0
@@ -70,7 +67,7 @@ def main() -> int:
         if arguments.pin:
             pin(control.name, found[0])
     if arguments.pin:
-        write()
+        print("Update the reference: python scripts/make_reference.py")
     return 1 if missed else 0
 
 

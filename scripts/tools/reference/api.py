@@ -1,0 +1,160 @@
+"""The pages about the HTTP API: endpoints, their JSON types, and error codes."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from functools import cache
+from typing import Any, get_args
+
+from scripts.tools.reference.source import docstring, find, link, quoted, table
+
+Schema = dict[str, Any]
+ACCESS = {
+    "public": "no authentication",
+    "optional": "a token is optional",
+    "user": "needs a token",
+    "node": "answered by the node alone",
+    "page": "for the cluster's own web page",
+}
+BOUNDS = {
+    "minimum": "≥ {}",
+    "maximum": "≤ {}",
+    "minLength": "≥ {} characters",
+    "maxLength": "≤ {} characters",
+    "minItems": "≥ {} items",
+    "maxItems": "≤ {} items",
+    "format": "{}",
+}
+ROUTE_IN_DOCSTRING = re.compile(r"^`[A-Z]+ /\S*`(?:, [^.]*)?\.\s*")
+
+
+@cache
+def _document() -> Schema:
+    document: Schema = find("document")(find("API_CALLS"), "demo")
+    return document
+
+
+def _type(schema: Schema, page: str = "") -> str:
+    if "$ref" in schema:
+        return link(schema["$ref"].rpartition("/")[2], page)
+    if "anyOf" in schema:
+        return " or ".join(_type(each, page) for each in schema["anyOf"])
+    if "enum" in schema:
+        return quoted(json.dumps(value) for value in schema["enum"])
+    kind = schema.get("type", "any")
+    if isinstance(schema.get("items"), dict):
+        kind = f"array of {_type(schema['items'], page)}"
+    bounds = [text.format(schema[key]) for key, text in BOUNDS.items() if key in schema]
+    return f"{kind} ({', '.join(bounds)})" if bounds else str(kind)
+
+
+def _area(path: str) -> str:
+    """The section of an endpoint: the first word of its path, or the first two below `admin`."""
+    if not path.startswith("/api/v1/"):
+        return "Outside /api/v1"
+    words = path.split("/")[3:]
+    return "/".join(words[: 2 if words[0] == "admin" else 1])
+
+
+def _codes(call: Any) -> list[str]:
+    return [code for _, codes in sorted(find("problems_of")(call).items()) for code in codes]
+
+
+def _access(call: Any) -> str:
+    facts = [ACCESS[call.access]]
+    if call.access in ("user", "optional"):
+        scope = find("scope_of")(call.method, call.path)
+        facts.append(
+            {"never": "sessions only, no access tokens", "": "any scope"}.get(scope, f"scope `{scope}`")
+        )
+    if "step-up-needed" in _codes(call):
+        facts.append("may need a step-up")
+    return "; ".join(facts)
+
+
+def _endpoint(call: Any) -> Iterator[str]:
+    operation = _document()["paths"][call.path][call.method.lower()]
+    yield f"### {call.method} {call.path}"
+    yield f"**{call.summary}.** {ROUTE_IN_DOCSTRING.sub('', docstring(call.handler))}".strip()
+    facts = {"Access": _access(call)}
+    for media_type, content in operation.get("requestBody", {}).get("content", {}).items():
+        facts["Body"] = _type(content["schema"], "types.md")
+        facts["Body"] += ", optional" * call.body_optional + " as a form" * media_type.endswith("urlencoded")
+        if example := content.get("example"):
+            facts["Example"] = f"`{json.dumps(example, ensure_ascii=False)}`"
+    responses = []
+    for status in call.answers:
+        contents = operation["responses"][str(status)].get("content", {})
+        bodies = [
+            _type(content["schema"], "types.md") if "$ref" in content["schema"] else f"`{media_type}`"
+            for media_type, content in contents.items()
+        ]
+        responses.append(f"{status} {' or '.join(bodies)}".strip())
+    facts["Response"] = "; ".join(responses)
+    supported = {"Idempotency-Key": call.takes_key, "If-Match": call.matched, "If-None-Match": call.tagged}
+    facts["Headers"] = quoted(name for name, used in supported.items() if used)
+    facts["Errors"] = quoted(code for code in _codes(call) if code in call.problems)
+    yield "\n".join(f"- {name}: {text}" for name, text in facts.items() if text)
+    if call.query:
+        rows = [
+            (f"`{each.name}`" + ", required" * each.required, _type(each.schema), each.description)
+            for each in call.query
+        ]
+        yield table(("Parameter", "Type", "Meaning"), rows)
+
+
+def endpoints() -> Iterator[str]:
+    """api.md"""
+    areas: dict[str, list[Any]] = {}
+    for call in sorted(find("API_CALLS"), key=lambda call: (_area(call.path), call.path, call.method)):
+        areas.setdefault(_area(call.path), []).append(call)
+    yield "# API reference"
+    yield (
+        "Every endpoint, with the [errors](errors.md) that are specific to it. The [API guide](../../integrating/api.md) has the rules "
+        "that all endpoints share. A node serves the complete schema as `GET /openapi.json`."
+    )
+    yield " · ".join(link(area) for area in areas)
+    for area, calls in areas.items():
+        yield f"## {area}"
+        for call in calls:
+            yield from _endpoint(call)
+
+
+def types() -> Iterator[str]:
+    """types.md"""
+    yield "# API types"
+    yield "The JSON bodies of the [API](api.md). A field with a default may be omitted."
+    for name, schema in sorted(_document()["components"]["schemas"].items()):
+        yield f"## {name}"
+        yield "\n".join(line.strip() for line in schema.get("description", "").splitlines())
+        rows = []
+        for field, each in schema.get("properties", {}).items():
+            default = f"`{json.dumps(each['default'])}`" if "default" in each else "omitted"
+            required = field in schema.get("required", ())
+            rows.append((f"`{field}`", _type(each), "" if required else default, each.get("description", "")))
+        if rows:
+            yield table(("Field", "Type", "Default", "Meaning"), rows)
+
+
+def errors() -> Iterator[str]:
+    """errors.md"""
+    cached = set(get_args(find("Code"))) - {"key-reused"} - find("_NOT_REMEMBERED")
+    yield "# Error codes"
+    yield (
+        "The `type` of an [error](../../integrating/api.md#errors) is `urn:deskraft:problem:` and one of these codes. "
+        "*Retry* marks responses with `Retry-After`. *Cached* marks refusals that are stored under the `Idempotency-Key` "
+        "when the log decided them; what a node refuses before it proposes a command is never cached."
+    )
+    rows = [
+        (
+            f"`{code}`",
+            kind.status,
+            "yes" * kind.retry,
+            "yes" * (code in cached),
+            f"{kind.title}. {kind.detail}",
+        )
+        for code, kind in sorted(find("KINDS").items(), key=lambda item: (item[1].status, item[0]))
+    ]
+    yield table(("Code", "Status", "Retry", "Cached", "Meaning"), rows)
