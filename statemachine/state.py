@@ -385,11 +385,12 @@ class Applied(Struct):
     """The result of applying one entry.
 
     `results` holds (request_id, scope, key, outcome) for every envelope in order; an undecodable one has request_id 0. `events` holds
-    (position, event) for every change in order.
+    (position, event) for every change in order. `work` is what the entry cost, in units of roughly a microsecond (`context.py`).
     """
 
     results: list[tuple[int, str, str, Outcome]]
     events: list[tuple[int, Event]]
+    work: int = 0
 
 
 class State(Tables):
@@ -443,7 +444,7 @@ class State(Tables):
         self.feed.extend(index, context.events)
         self.digest = self._next_digest(payload, [result[3] for result in results])
         steps.context = None
-        return Applied(results, context.events)
+        return Applied(results, context.events, context.work)
 
     def _refuse_skipped(self, envelope: Envelope, context: ApplyContext) -> Outcome:
         """The refusal is stored under the command's key: a retry would raise as the command did."""
