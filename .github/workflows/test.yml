@@ -29,4 +29,6 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      # The checkout belongs to the runner's user, and git in the container refuses another user's repository.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ./scripts/test

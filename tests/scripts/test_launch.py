@@ -30,9 +30,10 @@ PASSWORD = "a pass phrase for the demo"
 
 
 class Launch:
-    """Runs `deskraft demo` over a cluster.yml of its own, in this interpreter's environment."""
+    """Runs `deskraft demo` over a cluster.yml of its own, by default in this interpreter's environment."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, python: str = sys.executable) -> None:
+        self._python = python
         self.folder = folder
         self.data = folder / "data"
         self.ports = free_ports(6)
@@ -56,7 +57,7 @@ class Launch:
         if password is not None:
             environment["DESKRAFT_ADMIN_PASSWORD"] = password
         command = [
-            sys.executable,
+            self._python,
             "-m",
             "deskraft.console",
             "demo",

@@ -1,68 +1,141 @@
-"""The wheel by itself: one package, with the page in it, that runs a cluster far from any checkout."""
-
-from __future__ import annotations
+"""Every way of installing gives a program that runs a cluster and books a desk, away from the checkout."""
 
 import os
 import subprocess
 import sys
+import tomllib
+import venv
 import zipfile
 from datetime import date, timedelta
-from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
 
-from scripts.tools.release.wheel import build
+from deskraft.demo import SAMPLE
+from scripts.tools.cluster.cluster import ROOT
+from scripts.tools.release.wheel import build, copy_source, empty_environment
 from tests.scripts.test_launch import Launch
 
 
+def run(*command, **options):
+    ended = subprocess.run(command, capture_output=True, text=True, check=False, **options)
+    assert ended.returncode == 0, ended.stdout + ended.stderr
+    return ended.stdout
+
+
 @pytest.fixture(scope="module")
-def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def wheel(tmp_path_factory):
     return build(tmp_path_factory.mktemp("wheel"))
 
 
-def test_only_one_name_is_installed(wheel: Path) -> None:
-    names = zipfile.ZipFile(wheel).namelist()
-    assert {name.partition("/")[0].partition("-")[0] for name in names} == {"deskraft"}
-    assert {
-        "deskraft/api/web/index.html",
-        "deskraft/api/web/locales/ru.json",
-        "deskraft/cluster.yml",
-        "deskraft/py.typed",
-    } <= {*names}
+def committed(folder):
+    source = copy_source(folder / "repository")
+    identity = ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"]
+    for words in (["init"], ["add", "--force", ".", ":!tests", ":!docs"], ["commit", "--message=source"]):
+        run("git", *identity, *words, cwd=source)
+    return source
 
 
-def test_it_runs_a_cluster_and_books_a_desk(
-    wheel: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    installed, folder = tmp_path / "installed", tmp_path / "folder"
-    folder.mkdir()
-    zipfile.ZipFile(wheel).extractall(installed)
-    # before the checkout, which this interpreter has installed as well
-    monkeypatch.setenv("PYTHONPATH", str(installed))
+def as_sdist(folder):
+    code = "import sys, setuptools.build_meta as backend; backend.build_sdist(sys.argv[1])"
+    run(sys.executable, "-c", code, folder, cwd=copy_source(folder / "source"))
+    return next(folder.glob("*.tar.gz"))
+
+
+def as_zip(folder):
+    """As a code host serves it. Python unpacks its symbolic links as text files."""
+    run(
+        "git",
+        "archive",
+        "--prefix=deskraft/",
+        "--output",
+        folder / "source.zip",
+        "HEAD",
+        cwd=committed(folder),
+    )
+    return folder / "source.zip"
+
+
+def as_git_url(folder):
+    return f"git+{committed(folder).as_uri()}"
+
+
+def book_a_desk(python, folder, monkeypatch):
+    monkeypatch.delenv("PYTHONPATH", raising=False)
     monkeypatch.chdir(folder)
-    where = [sys.executable, "-c", "import deskraft.node.raft.core as it; print(it.__file__)"]
-    assert str(installed) in subprocess.run(where, capture_output=True, text=True, check=True).stdout
-    launch = Launch(folder)
+    code = (
+        "import deskraft.api.app as app, deskraft.demo as demo; print(app.__file__, demo.SAMPLE.read_text())"
+    )
+    location, _, sample = run(python, "-c", code).partition(" ")
+    assert location.startswith(str(python.parents[1]))
+    assert sample.strip() == SAMPLE.read_text().strip()
+    launch = Launch(folder, str(python))
     try:
         launch.start(password="a-long-enough-pass-phrase")
         launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
-        environment = {
-            **os.environ,
-            "XDG_CONFIG_HOME": str(tmp_path),
+        environment = os.environ | {
+            "XDG_CONFIG_HOME": str(folder),
             "DESKRAFT_PASSWORD": "seven-desks-by-the-window",
+            "DESKRAFT_SERVER": f"http://127.0.0.1:{launch.ports[1]}",
         }
         day = (date.today() + timedelta(days=1)).isoformat()
         for words in (["register", "ada"], ["login", "ada"], ["book", "A1", day, "12:00"], ["history"]):
-            command = [
-                sys.executable,
-                "-m",
-                "deskraft.console",
-                *words,
-                "--server",
-                f"http://127.0.0.1:{launch.ports[1]}",
-            ]
-            ended = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-            assert ended.returncode == 0, ended.stdout + ended.stderr
-        assert "A1" in ended.stdout
+            output = run(python.with_name("deskraft"), *words, env=environment)
+        assert "A1" in output
     finally:
         launch.end()
+
+
+def test_the_wheel_has_the_page_and_no_stray_package(wheel):
+    names = set(zipfile.ZipFile(wheel).namelist())
+    assert {name.partition("/")[0].partition("-")[0] for name in names} <= {"deskraft", "client"}
+    assert {"deskraft/api/web/index.html", "deskraft/api/web/locales/ru.json", "deskraft/py.typed"} <= names
+
+
+def test_the_sample_is_the_cluster_file_of_the_repository():
+    assert SAMPLE.read_bytes() == (ROOT / "cluster.yml").read_bytes(), "cp cluster.yml deskraft/"
+
+
+@pytest.mark.parametrize("pack", [None, as_sdist, as_zip, as_git_url], ids=["wheel", "sdist", "zip", "git"])
+def test_an_installation_books_a_desk(pack, wheel, tmp_path, monkeypatch):
+    python, packages = empty_environment(tmp_path / "environment")
+    source = pack(tmp_path) if pack else wheel
+    without_links = {
+        "GIT_CONFIG_COUNT": "1",
+        "GIT_CONFIG_KEY_0": "core.symlinks",
+        "GIT_CONFIG_VALUE_0": "false",
+    }
+    options = ["--no-deps", "--no-build-isolation", "--no-compile", "--ignore-installed", "--no-cache-dir"]
+    run(python, "-m", "pip", "install", *options, source, env=os.environ | without_links, cwd=tmp_path)
+    released = {name for name in zipfile.ZipFile(wheel).namelist() if ".dist-info/" not in name}
+    assert not {name for name in released if not (packages / name).is_file()}
+    book_a_desk(python, tmp_path, monkeypatch)
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(1200)
+def test_the_lowest_allowed_versions_work(wheel, tmp_path, monkeypatch):
+    """Needs a package index. Also runs the tests that depend most on the libraries' behaviour."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    extras = project["optional-dependencies"]
+    wanted = map(Requirement, [*project["dependencies"], *extras["nats"], *extras["otel"], *extras["s3"]])
+    floors = [
+        f"{each.name}=={bound.version}"
+        for each in wanted
+        for bound in each.specifier
+        if "=" in bound.operator
+    ]
+    venv.create(tmp_path / "environment", with_pip=True)
+    python = tmp_path / "environment/bin/python"
+    run(python, "-m", "pip", "install", wheel, *floors)
+    book_a_desk(python, tmp_path, monkeypatch)
+
+    tools = ["pytest", "pytest-asyncio", "pytest-timeout", "hypothesis", "jsonschema", "aiosmtpd", "trustme"]
+    run(python, "-m", "pip", "install", *tools, "icalendar", *floors)
+    tests = [
+        "tests/api/test_passkeys.py",
+        "tests/api/test_days.py",
+        "tests/api/test_keys.py",
+        "tests/node/transports",
+    ]
+    run(python, "-m", "pytest", "-q", "-W", "ignore::DeprecationWarning", *tests, cwd=ROOT)

@@ -29,6 +29,7 @@ def build(wheel: Path, folder: Path, *, fast: bool = False) -> Path:
     """Make the package in `folder`; `fast` hardly compresses it. Raises CalledProcessError."""
     python = Path("/usr/bin/python3").resolve()
     version, architecture = wheel.name.split("-")[1], run("dpkg", "--print-architecture")
+    version = version.replace(".dev", "~dev")  # dpkg sorts a tilde before the release
     package = folder / f"deskraft_{version}_{architecture}.deb"
     with tempfile.TemporaryDirectory(prefix="deskraft-deb-") as temporary:
         root = Path(temporary)
