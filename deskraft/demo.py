@@ -39,7 +39,7 @@ from deskraft.node.config.cluster_file import Config, ConfigError, NodeAddress, 
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.storage.backup_key import RecoveryError, RecoveryKey
 
-SAMPLE = Path(__file__).with_name("cluster.yml")  # a copy of the repository's cluster.yml; a test compares them
+SAMPLE = Path(__file__).with_name("cluster.yml")  # a test keeps it equal to the repository's
 
 READY_SECONDS = 60.0
 STOP_SECONDS = 20.0

@@ -88,7 +88,7 @@ def book_a_desk(python, folder, monkeypatch):
 
 def test_the_wheel_has_the_page_and_no_stray_package(wheel):
     names = set(zipfile.ZipFile(wheel).namelist())
-    assert {name.partition("/")[0].partition("-")[0] for name in names} <= {"deskraft", "client"}
+    assert {name.partition("/")[0].partition("-")[0] for name in names} == {"deskraft", "client"}
     assert {"deskraft/api/web/index.html", "deskraft/api/web/locales/ru.json", "deskraft/py.typed"} <= names
 
 
