@@ -64,6 +64,7 @@ from deskraft.api.events import routes
 from deskraft.api.events.hub import EventHub
 from deskraft.api.factors import login as factor_login
 from deskraft.api.factors import manage as factors
+from deskraft.api.history import giving_up
 from deskraft.api.keys import routes as keys
 from deskraft.api.keys.signing import SigningRing
 from deskraft.api.metrics import RequestMetrics
@@ -131,6 +132,7 @@ API_CALLS = (
     *health.CALLS,
     *diagnosis.CALLS,
     *members.CALLS,
+    *giving_up.CALLS,
     *reload.CALLS,
     *keys.CALLS,
     *receipts.CALLS,

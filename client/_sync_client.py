@@ -256,6 +256,7 @@ class Client(Blocking):
     remove_member = call(_async_client.Client.remove_member)
     replace_member = call(_async_client.Client.replace_member)
     transfer_leadership = call(_async_client.Client.transfer_leadership)
+    give_up_segment = call(_async_client.Client.give_up_segment)
     hold_upgrades = call(_async_client.Client.hold_upgrades)
     write_snapshot = call(_async_client.Client.write_snapshot)
     reload = call(_async_client.Client.reload)

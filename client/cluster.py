@@ -17,6 +17,7 @@ from deskraft.client.models import (
     Changed,
     Cluster,
     Diagnosis,
+    GivenUpSegment,
     Leader,
     Receipt,
     Reloaded,
@@ -73,6 +74,18 @@ class Membership(BaseClient):
     async def hold_upgrades(self, held: bool = True, *, key: str | None = None) -> Upgrade:
         """Keep the cluster's version though all members could run the next, or let it rise again."""
         return await self._write("/api/v1/cluster/upgrade", {"held": held}, Upgrade, signed=True, key=key)
+
+    async def give_up_segment(
+        self, segment: int, *, force: bool = False, key: str | None = None
+    ) -> GivenUpSegment:
+        """Delete the past bookings of a damaged file of the archive for good, so that snapshots, backups and new members work again.
+
+        Raises Refused: "segment-not-lost" if a member has a sound copy or, without `force`, an unreachable one may have.
+        """
+        body = {"segment": segment, "force": force}
+        return await self._write(
+            "/api/v1/cluster/archive/give-up", body, GivenUpSegment, signed=True, key=key
+        )
 
     async def settings(self) -> Settings:
         """The settings of the whole cluster."""

@@ -260,7 +260,10 @@ def _archive(member_id: str, reported: Diagnosis) -> Iterator[Finding]:
         text = f"damaged files in its archive: {reported.archive_damaged_segments}"
         if reported.archive_blocks_snapshots:
             text += "; it writes no snapshot, so its journal grows"
-        fix = "It asks the other members for copies. If this lasts: docs/operating/operations.md#no-member-has-a-sound-segment"
+        fix = (
+            "It asks the other members for copies. If none has one, take the file from a backup, or give its bookings up: "
+            f"deskraft cluster give-up-segment {next(iter(reported.damaged_segments), 'NUMBER')}"
+        )
         yield Finding("fault", member_id, "archive", text, fix)
     if reported.archive_rows - reported.archive_indexed_rows > UNINDEXED_ROWS:
         text = f"it has indexed {reported.archive_indexed_rows} of {reported.archive_rows} archived rows, and cannot serve them yet"

@@ -76,6 +76,7 @@ Member = cluster.MemberStatus
 Changed = cluster.ChangeView
 Leader = cluster.LeaderView
 Upgrade = cluster.UpgradeView
+GivenUpSegment = cluster.GivenUpSegmentView
 Snapshot = cluster.SnapshotView
 Reloaded = cluster.ReloadView
 Receipt = cluster.ReceiptView

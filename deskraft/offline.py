@@ -444,6 +444,7 @@ def _outlook(survivor: Survivor) -> dict[str, object]:
         "confirmed_index": survivor.confirmed,
         "changed_at": survivor.at,
         "lost_members": survivor.lost,
+        "missing_segments": survivor.missing_segments,
     }
 
 
@@ -454,6 +455,11 @@ def _prospect(survivor: Survivor) -> str:
         f"{survivor.node_id} has most: its log ends with entry {survivor.index} of term {survivor.term}, "
         f"the last change in it is of {survivor.at:%Y-%m-%d %H:%M:%S} UTC.",
         f"LOST: what {lost} confirmed after that without {survivor.node_id}. Nobody can say how much it was, or whether there was any.",
+    ]
+    lines += [
+        f"MISSING: segment {number} of the archive. Booking will work; history, backups and new members will not, until you "
+        f"bring a sound copy of the file or run: deskraft cluster give-up-segment {number}"
+        for number in survivor.missing_segments
     ]
     if unconfirmed:
         lines.append(

@@ -442,6 +442,11 @@ class Member:
         """See `Replica.sightings`."""
         return self._driver.sightings.newest_first()
 
+    def members_without_segment(self, segment: int) -> set[str]:
+        """See `Replica.members_without_segment`."""
+        keeper = self._driver.pipeline.archive
+        return keeper.peers_without(segment) | {self.node_id} if segment in keeper.damaged else set()
+
     def not_ready_because(self) -> str | None:
         """See `Replica.not_ready_because`."""
         core = self._driver.core
@@ -531,6 +536,7 @@ class Member:
             archive_pending_rows=core.state.archive.pending_rows,
             archive_indexed_rows=self.archive.indexed_rows,
             archive_damaged_segments=len(self._driver.pipeline.archive.damaged),
+            archive_damaged=tuple(sorted(self._driver.pipeline.archive.damaged)),
             archive_missing_rows=self._driver.pipeline.archive.missing_rows,
             archive_blocks_snapshots=self._driver.pipeline.archive.blocks_snapshots,
             archive_fetched_segments=self._driver.pipeline.archive.fetched,

@@ -304,6 +304,8 @@ class Pipeline:
         """Hand a message to whom it is for; whether a turn has to follow before the next tick."""
         match message:
             case m.SnapshotOffer():
+                if self.archive.is_stalled and not self.halted:  # a later one may have given the segment up
+                    self.fetcher.drop_older_than(message.index)
                 self.fetcher.on_offer(self.core, peer_id, message)
             case m.SnapshotChunk():
                 self.fetcher.on_chunk(peer_id, message)
@@ -413,6 +415,7 @@ class Pipeline:
         if (
             (core.state.born and not self.snapshot_index and entries >= FIRST_SNAPSHOT_ENTRIES)
             or entries >= self._snapshot_every_entries
+            or self.snapshot_index < core.state.archive.given_up_at  # new members cannot install an older one
             or (entries > 1 and (journal_bytes >= SNAPSHOT_JOURNAL_BYTES or core.log_is_over_budget()))
         ):
             self.snapshot()

@@ -93,6 +93,7 @@ class Statistics(Struct, frozen=True):
     archive_missing_rows: int = 0
     archive_blocks_snapshots: bool = False
     archive_fetched_segments: int = 0
+    archive_damaged: tuple[int, ...] = ()  # the numbers of these segments
 
 
 class Replica(Protocol):
@@ -192,6 +193,10 @@ class Replica(Protocol):
 
     def sightings(self) -> list[ObservedEvent]:
         """The cluster events observed since this process started, newest first."""
+        ...
+
+    def members_without_segment(self, segment: int) -> set[str]:
+        """Those, this one included, that are known to have no sound copy of a segment of the archive. The others are being asked."""
         ...
 
     def not_ready_because(self) -> str | None:

@@ -127,6 +127,8 @@ class SnapshotSender:
         fetch = self._fetches.get(peer_id)
         if fetch is None or fetch.name not in names:
             return names[-1]
+        if snapshot_files.index_of(fetch.name) < core.state.archive.given_up_at:
+            return names[-1]  # the older one needs a segment that nobody has
         return fetch.name if core.journal.first_index <= snapshot_files.index_of(fetch.name) else names[-1]
 
     def tick(self, core: Core, now: float) -> None:
@@ -255,6 +257,12 @@ class SnapshotFetcher:
             if receiver is not None and snapshot_files.index_of(receiver.name) <= core.guard.commit_index:
                 receiver.abandon()
                 self._receiver = self.ready = None
+
+    def drop_older_than(self, index: int) -> None:
+        """Abandon a fetched snapshot that cannot be installed, in favour of a later one."""
+        if self.ready is not None and snapshot_files.index_of(self.ready.name) < index:
+            self.ready.abandon()
+            self.ready = None
 
     def installed(self) -> None:
         """The fetched snapshot, or an equal log, is in force: let the sender know."""

@@ -12,6 +12,7 @@ from deskraft.statemachine import commands as c
 from deskraft.statemachine.commands import accounts as p
 from deskraft.statemachine.commands import delivery as o
 from deskraft.statemachine.records.access_tokens import NoteTokenUse, RemoveServiceAccount, RevokeToken
+from deskraft.statemachine.records.archive import GiveUpSegment
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
@@ -76,6 +77,7 @@ WITHOUT_GROWTH: frozenset[type] = frozenset(
         DeleteAccount,
         RaiseVersion,
         HoldUpgrades,
+        GiveUpSegment,  # lets snapshots trim the journal again
         ScheduleBackups,
         SeedBackups,
         RequirePeerTls,

@@ -44,7 +44,7 @@ from deskraft.statemachine.accounts import (
     sso_settings,
     users,
 )
-from deskraft.statemachine.archive import settling
+from deskraft.statemachine.archive import giving_up, settling
 from deskraft.statemachine.booking import (
     approval,
     baskets,
@@ -148,6 +148,7 @@ from deskraft.statemachine.records.access_tokens import (
     RemoveServiceAccount,
     RevokeToken,
 )
+from deskraft.statemachine.records.archive import GiveUpSegment
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
@@ -374,6 +375,7 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     ConfirmAddress: (notifications.confirm_address, True),
     DeclineAddress: (address_consent.decline_address, False),
     RaiseVersion: (upgrades.raise_version, False),
+    GiveUpSegment: (giving_up.give_up_segment, True),
     HoldUpgrades: (upgrades.hold_upgrades, True),
     RequirePeerTls: (peer_tls.require_peer_tls, False),
     SeedBackups: (backups.seed_backups, False),

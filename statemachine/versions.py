@@ -215,6 +215,8 @@ SINCE: dict[str, int] = {
     "Device": 2,
     "OwnChoices.devices": 2,
     "push": 2,
+    "GiveUpSegment": 3,
+    "archive_lost": 3,
 }
 
 _encoder = msgpack.Encoder()

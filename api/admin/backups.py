@@ -45,6 +45,8 @@ async def backup(context: RequestContext, _: None) -> web.Response:
             "overloaded",
             "Another backup is being fetched from this node. Ask another node, or try again later.",
         )
+    for segment in services.replica.statistics().archive_damaged:  # a stream that is cut cannot say why
+        await services.replica.archive.segment(services.replica.state.archive.view(), segment)
     if context.request.method == "GET":
         # On all members, and in the file itself. What cannot be recorded is not done, so a cluster without a leader gives none.
         await noted(context, "backup-taken", services.node_id, "")

@@ -140,6 +140,7 @@ BODIES: dict[str, dict[str, Any]] = {
     },
     "VisibilityBody": {"shown_to": "groups"},
     "TransferBody": {"to": "n2"},
+    "GiveUpSegmentBody": {"segment": 7},
     "UpgradeBody": {"held": True},
     "NewWebhookBody": {
         "url": "https://hooks.example.org/deskraft",

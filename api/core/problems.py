@@ -108,6 +108,7 @@ KINDS: dict[str, Kind] = {
         "This node has no backup key",
         "Run deskraft init beside cluster.yml, copy the secret file to every member, and run deskraft cluster reload.",
     ),
+    "segment-not-lost": Kind(409, "A member has, or may have, a sound copy of this segment"),
     # Decided by the leader when members are to be changed (node.membership, node.changes).
     "unknown-member": Kind(404, "The cluster has no such member"),
     "change-pending": Kind(

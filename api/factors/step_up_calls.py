@@ -31,6 +31,7 @@ JUDGED_BY_LOG = frozenset({
     "POST /api/v1/admin/service-accounts/{user_id}/tokens",
     "PUT /api/v1/admin/factor-policy",
     "POST /api/v1/admin/end-sessions",
+    "POST /api/v1/cluster/archive/give-up",
     "PATCH /api/v1/admin/settings",
     "POST /api/v1/admin/invitations",
     "DELETE /api/v1/admin/users/{user_id}",

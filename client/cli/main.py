@@ -31,6 +31,7 @@ from deskraft.client.cli.commands import (
     waitlist,
 )
 from deskraft.client.cli.commands.admin import (
+    archive,
     backup,
     doctor,
     groups,
@@ -312,7 +313,7 @@ def history(when: str | None, status: str | None, limit: int, everything: bool, 
     context.show({"items": items, "next": cursor}, table if items else nothing, hint=more)
 
 
-for _command in (*backup.CLUSTER_COMMANDS, *doctor.CLUSTER_COMMANDS):
+for _command in (*backup.CLUSTER_COMMANDS, *doctor.CLUSTER_COMMANDS, archive.give_up_segment):
     cluster.add_command(_command)
 
 COMMANDS: dict[str, click.Command] = {

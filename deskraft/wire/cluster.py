@@ -129,6 +129,14 @@ class UpgradeView(Struct, frozen=True):
     held: bool
 
 
+class GivenUpSegmentView(Struct, frozen=True):
+    """A segment of the archive that was given up. `lost_rows` counts its bookings and series."""
+
+    segment: int
+    file: str
+    lost_rows: int
+
+
 class SnapshotView(Struct, frozen=True):
     """The newest snapshot of a node."""
 
@@ -184,6 +192,7 @@ class DiagnosisView(Struct, frozen=True):
     backups. Backups are made every `backup_every_minutes`; 0: no schedule. `last_backup_at` is when the newest was made that this node
     sees, `backup_trouble` why its own last attempt failed. `stalls`: how often the process stalled for more than 0.2 s in the last five
     minutes. `bookings`: how many it holds in memory. The fields `archive_…` are the metrics of the same names.
+    `damaged_segments`: the numbers of the archive's files that it has to repair.
     """
 
     node_id: str
@@ -210,6 +219,7 @@ class DiagnosisView(Struct, frozen=True):
     archive_indexed_rows: int = 0
     archive_damaged_segments: int = 0
     archive_blocks_snapshots: bool = False
+    damaged_segments: list[int] = []
 
 
 class SightingView(Struct, frozen=True):

@@ -43,7 +43,7 @@ PRAGMA cache_size = -{CACHE_KIB};
 CREATE TABLE IF NOT EXISTS batches (id INTEGER PRIMARY KEY, data);
 """
 _MIRRORED = """
-CREATE TABLE IF NOT EXISTS mark{copy} (format, origin, count, hash, redactions);
+CREATE TABLE IF NOT EXISTS mark{copy} (format, origin, count, hash, redactions, lost);
 CREATE TABLE IF NOT EXISTS by_id{copy} (key, number, PRIMARY KEY (key, number)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS by_owner{copy} (key, position, number, space, status, start, cells, PRIMARY KEY (key, position)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS by_day{copy} (space, day, more_days, block, PRIMARY KEY (space, day, more_days, block)) WITHOUT ROWID;
@@ -73,7 +73,7 @@ def remove(path: Path) -> None:
 
 
 class Index:
-    """Covers `rows` rows, whose rolling hash is `hash`, without what `redactions` took. Damage may raise any exception."""
+    """Covers `rows` rows, whose rolling hash is `hash`, without `lost_rows` and what `redactions` took. Damage may raise any exception."""
 
     def __init__(self, path: Path, view: ArchiveView) -> None:
         if not path.exists():
@@ -92,6 +92,7 @@ class Index:
         if mark is not None and mark[:2] != (FORMAT, self._origin):
             self.close()
             raise sqlite3.DatabaseError("it is of another cluster or format")
+        self.lost_rows: int = mark[5] if mark else view.lost_rows
         self.rows: int = mark[2] if mark else 0
         self.hash: bytes = mark[3] if mark else self._origin
         self.redactions: int = mark[4] if mark else view.redaction.serial
@@ -114,6 +115,8 @@ class Index:
         taken: dict[tuple[str, int], dict[str, int]] = defaultdict(lambda: defaultdict(int))
         base = segments.block_start(first)
         for number, row in enumerate(paced(rows), first):
+            if not row.facts:
+                continue  # given up
             facts = decode_facts(row.facts)
             space_id, start, cells = facts.space_id, facts.start_cell, facts.end_cell - facts.start_cell
             ids.append((id_key(facts.id), number))
@@ -147,7 +150,9 @@ class Index:
     def add_batches(self, segment: int, rows: list[Row]) -> None:
         """Enter all redacted rows of a full segment for reports."""
         starts = []
-        for batch in columns.batches_of((decode_facts(row.facts), row.owner) for row in paced(rows)):
+        for batch in columns.batches_of(
+            (decode_facts(row.facts), row.owner) for row in paced(rows) if row.facts
+        ):
             added = self._writing.execute("INSERT INTO batches VALUES (NULL, ?)", (columns.pack(batch),))
             starts.append((batch.space_id, batch.starts[-1], added.lastrowid, batch.starts[0], segment))
         self._insert("by_start", starts)
@@ -188,9 +193,9 @@ class Index:
 
     def commit(self, rows: int, rolling_hash: bytes, redactions: int) -> None:
         """Say what the index covers now."""
-        mark = (FORMAT, self._origin, rows, rolling_hash, redactions)
+        mark = (FORMAT, self._origin, rows, rolling_hash, redactions, self.lost_rows)
         mirrored.change(self._writing, "DELETE FROM mark{copy}")
-        mirrored.change(self._writing, "INSERT INTO mark{copy} VALUES (?, ?, ?, ?, ?)", *mark)
+        mirrored.change(self._writing, "INSERT INTO mark{copy} VALUES (?, ?, ?, ?, ?, ?)", *mark)
         self._writing.commit()
         self._writing.execute("PRAGMA shrink_memory")
         self.rows, self.hash, self.redactions = rows, rolling_hash, redactions

@@ -39,7 +39,11 @@ class Indexer:
 
     def covers(self, view: ArchiveView) -> bool:
         """Whether the view can be searched now."""
-        return self.rows >= view.rows and self._index is not self._doubted
+        return self.rows >= view.rows and self._usable(view) is not None
+
+    def _usable(self, view: ArchiveView) -> Index | None:
+        index = self._index
+        return None if index is None or index is self._doubted or index.lost_rows != view.lost_rows else index
 
     def step(self, view: ArchiveView, redact: bool) -> None:
         """Index some more of the view, and apply its redaction if asked to. Blocks. Raises StorageError or OSError."""
@@ -66,6 +70,8 @@ class Indexer:
         index = self._index
         if index is self._doubted:
             raise sqlite3.DatabaseError("a search or a check has failed")
+        if index.lost_rows != view.lost_rows:
+            raise sqlite3.DatabaseError("a segment was given up")
         if redact and index.redactions < view.redaction.serial:
             if self._disk.free_bytes() < 2 * self._path.stat().st_size + MIN_FREE_BYTES:
                 raise sqlite3.OperationalError("there is no room to redact it")
@@ -84,9 +90,9 @@ class Indexer:
         segment = segment_of(index.rows)
         expected = view.hashes[-1 if index.rows == view.rows else segment]
         if view.span(segment).start < index.rows < view.rows:
-            expected = chained(
-                expected, segments.load(self._disk, view, segment)[: index.rows - view.span(segment).start]
-            )
+            lost, indexed = view.lost_in(segment), index.rows - view.span(segment).start
+            rows = segments.load(self._disk, view, segment)[lost:indexed]
+            expected = chained(view.lost[segment].hash if lost else expected, rows)
         if index.hash != expected:
             raise sqlite3.DatabaseError("it is of other rows")
         self._proved = True
@@ -113,14 +119,15 @@ class Indexer:
         """To the end of their segment."""
         span = view.span(segment_of(first))
         if first >= view.stored:
-            return view.redaction.applied(list(view.pending_in(range(first, span.stop))))
+            pending = list(view.pending_in(range(first, span.stop)))
+            return view.without_lost(first, view.redaction.applied(pending))
         if self._disk.free_bytes() < MIN_FREE_BYTES:
             raise StorageError(f"the disk has no room for {INDEX_NAME}: make room")
         return segments.load(self._disk, view, segment_of(first))[first - span.start :]
 
     def check(self, view: ArchiveView, segment: int) -> None:
         """Compare the index with a segment, to find damage before a reader does; if they differ, the next step rebuilds it. Raises as `step`."""
-        index = self._index
+        index = self._usable(view)
         if index is None or index.rows < view.rows or index.redactions > view.redaction.serial:
             return
         try:
@@ -134,8 +141,8 @@ class Indexer:
 
     def search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
         """On any thread. Raises StorageError."""
-        index = self._index
-        if index is None or index is self._doubted or index.rows < view.rows:
+        index = self._usable(view)
+        if index is None or index.rows < view.rows:
             raise StorageError(f"{INDEX_NAME} is being built anew")
         try:
             return query(index)

@@ -5,7 +5,7 @@ Invariants.
 - `stored` rows are durable, and it never falls while the process lives. A snapshot is published only when its mark is at most `stored`.
 - A start sets `stored` to the snapshot's mark. What the files hold beyond is ignored, and overwritten when the replay has made it again.
 - Only rows of committed entries are written, so writing them before a snapshot needs them is harmless.
-- One file is written at a time, checked by the hash, with the newest redaction that this member knows.
+- One file is written at a time, checked by the hash, with the newest redaction and losses that this member knows.
 """
 
 from __future__ import annotations
@@ -69,6 +69,10 @@ class ArchiveKeeper:
         # The current and the target contents of the files.
         self._files = self._goal = core().state.archive.view()._replace(pending=())
         self.damaged: dict[int, str] = {}  # by segment: why
+        self._without_copy: dict[
+            int, set[str]
+        ] = {}  # by wanted segment: peers that answered with no sound copy
+        self._given_up_at = self._core().state.archive.given_up_at  # as far as the files reflect it
         self.fetched = 0  # segments
         self._busy = False  # a file is being written
         self._running: set[str] = set()
@@ -92,12 +96,27 @@ class ArchiveKeeper:
         """Whether rows wait that belong in a damaged file."""
         return self._core().state.archive.mark.rows > self.stored and segment_of(self.stored) in self.damaged
 
+    @property
+    def is_stalled(self) -> bool:
+        """Whether a leader's snapshot waits for a segment of which no linked member has a sound copy."""
+        without = self._without_copy.get(segment_of(self.stored))
+        return bool(self.missing_rows and without and without.issuperset(self._core().linked))
+
+    def peers_without(self, segment: int) -> set[str]:
+        """Those that are known to have no sound copy of a damaged segment. The other linked ones are asked without delay."""
+        without = self._without_copy.get(segment, set())
+        if not without.issuperset(self._core().linked):
+            self._retry_at = 0.0
+        return set(without)
+
     def tick(self, forgotten_ms: int) -> None:
         """Start what is due. Called in each turn, with the time through which the disk has forgotten."""
         archive = self._core().state.archive
         if not (archive.mark.rows or self._goal.rows):
             return
         now = self._monotonic()
+        if archive.given_up_at > self._given_up_at:
+            self._start(self._drop_given_up)
         if archive.pending_rows:
             archive.release(self.stored)
             if segment_of(archive.mark.rows) > segment_of(self.stored) and not self.obstacle():
@@ -122,8 +141,9 @@ class ArchiveKeeper:
         """Somebody has found damage."""
         if error.segment not in self.damaged and error.segment in self._files.segments:
             self.damaged[error.segment] = str(error)
+            self._without_copy.pop(error.segment, None)
             self._host.alarm(
-                f"{error}: it is fetched from another member. If none has it, restore it from a backup"
+                f"{error}: it is fetched from another member. {segments.last_resort(error.segment)}"
             )
 
     def obstacle(self) -> str:
@@ -151,8 +171,11 @@ class ArchiveKeeper:
             self._busy = False
 
     def _redacting(self, view: ArchiveView) -> ArchiveView:
-        known = (self._core().state.archive.view().redaction, self._goal.redaction)
-        return view._replace(redaction=max(known, key=lambda each: each.serial))
+        known = (self._core().state.archive.view(), self._goal)
+        return view._replace(
+            redaction=max((each.redaction for each in known), key=lambda each: each.serial),
+            lost=max(known, key=lambda each: each.lost_rows).lost,
+        )
 
     def _write(self, view: ArchiveView, segment: int, fetched: bytes = b"") -> Sequence:
         """Write a segment from a fetched file, or from our own and the pending rows. Raises DamagedSegmentError."""
@@ -173,8 +196,26 @@ class ArchiveKeeper:
         yield from self._alone(partial(run_paced, task, lambda: is_paced))
         if view.span(segment).stop > self.stored:
             self._files = view.stored_through(segment)
+        self._without_copy.pop(segment, None)
         if self.damaged.pop(segment, None):
-            self._host.note(f"{segments.name_of(segment)} is sound again")
+            lost = (
+                f", without the {view.lost_in(segment)} rows that were given up"
+                if segment in view.lost
+                else ""
+            )
+            self._host.note(f"{segments.name_of(segment)} is sound again{lost}")
+
+    def _drop_given_up(self) -> Sequence:
+        """Rewrite the files of segments that were given up. Without room for that, the background check does it later."""
+        archive, done_at = self._core().state.archive, self._given_up_at
+        self._given_up_at = archive.given_up_at
+        for lost in archive.lost.values():
+            if (
+                lost.index > done_at
+                and lost.segment in self._files.segments
+                and not self._room.shortage("the archive", lost.count * ROW_BYTES)
+            ):
+                yield from self._take(self._files, lost.segment, b"")
 
     def store(self, view: ArchiveView, rows: int) -> Outcome:
         """Make at least that many of the view's rows durable. False when the last file has to be repaired first."""
@@ -214,7 +255,7 @@ class ArchiveKeeper:
     def _patrol(self) -> Sequence:
         """See that all files are there, and check one by its hash: the newest first. Redact it if an old copy was put in its place."""
         archive = self._core().state.archive
-        view = self._files._replace(redaction=archive.view().redaction)
+        view = self._redacting(self._files)._replace(redaction=archive.view().redaction)
         is_forgotten = archive.mark.redacted_at_ms <= self._forgotten_ms
         names = set((yield OnThread(self._disk.names)))
         for segment in view.segments:
@@ -235,7 +276,7 @@ class ArchiveKeeper:
     def want(self, view: ArchiveView, peer_id: str) -> None:
         """Fetch what is missing of the archive of a snapshot that came from that peer."""
         self._source, self._retry_at = peer_id, 0.0
-        if view.rows > self._goal.rows:
+        if (view.rows, view.lost_rows) > (self._goal.rows, self._goal.lost_rows):
             self._goal = view._replace(pending=())
 
     def _fetch_missing(self) -> Sequence:
@@ -243,14 +284,15 @@ class ArchiveKeeper:
             yield from self._fetch(self._files, segment)
         if self.blocks_snapshots and self._retry_seconds >= ALARM_RETRY_SECONDS:
             self._host.alarm(
-                f"{self.obstacle()}, and no member gives a sound copy. No snapshot is written, so the journal grows: "
-                "see docs/operating/operations.md#no-member-has-a-sound-segment"
+                f"{self.obstacle()}, and no member gives a sound copy. No snapshot is written, so the journal grows. "
+                + segments.last_resort(segment_of(self.stored))
             )
         while self.stored < self._goal.rows:
             segment = segment_of(self.stored)
             if not (yield from self._fetch(self._goal, segment)):
                 self._host.note(
-                    f"{segments.name_of(segment)} could not be fetched; the leader's snapshot waits for it"
+                    f"{segments.name_of(segment)} could not be fetched; the leader's snapshot waits for it. "
+                    + segments.last_resort(segment)
                 )
                 break
         if self.damaged or self.stored < self._goal.rows:
@@ -273,6 +315,8 @@ class ArchiveKeeper:
                 self._source = peer_id
                 self.fetched += 1
                 return True
+            if self.fetcher.was_answered:
+                self._without_copy.setdefault(segment, set()).add(peer_id)
         return False
 
     def _take(self, view: ArchiveView, segment: int, fetched: bytes) -> Outcome:

@@ -1,6 +1,6 @@
 """The newest archived bookings of the users who are logged in, read ahead so that their first page of history needs no thread and no disk.
 
-The row at a position of a user's list never changes but by redaction. So what is kept may be incomplete, but never wrong.
+The row at a position of a user's list changes only by redaction or loss. So what is kept may be incomplete, but never wrong.
 """
 
 from __future__ import annotations
@@ -32,9 +32,13 @@ class NewestRows:
         self._kept: dict[str, tuple[int, bytes]] = {}  # by user: how many were archived, and rows by position
         self._due: list[str] = []
         self._planned_for: object = None
+        self._given_up_at = 0  # of the state that the rows were read from
 
     def next_user(self, state: State) -> str | None:
         """Whose rows to read next; the latest login comes first. Drops the rows of those who have left."""
+        if self._given_up_at != state.archive.given_up_at:
+            self._kept, self._due, self._planned_for = {}, [], None
+            self._given_up_at = state.archive.given_up_at
         sessions, archived = state.accounts.sessions, state.booking_positions.archived
         now = (next(reversed(sessions), None), len(sessions), state.archive.mark.rows)
         if not self._due and now != self._planned_for:
@@ -54,7 +58,7 @@ class NewestRows:
     def of(self, state: State, user_id: str) -> dict[int, Row]:
         """By position, without those that are redacted."""
         _, data = self._kept.get(user_id, (0, b""))
-        rows = _decode(data) if data else {}
+        rows = _decode(data) if data and self._given_up_at == state.archive.given_up_at else {}
         if not state.archive.mark.redactions:
             return rows
         shown = state.archive.view().redaction.applied(list(rows.values()))

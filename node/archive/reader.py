@@ -162,9 +162,10 @@ class ArchiveReader:
         try:
             return await asyncio.get_running_loop().run_in_executor(threads, task)
         except (StorageError, OSError) as error:
+            why = error.strerror if isinstance(error, OSError) else error
             if isinstance(error, DamagedSegmentError):
                 self._report(error)
-            why = error.strerror if isinstance(error, OSError) else error
+                why = f"{error}. {segments.last_resort(error.segment)}"
             raise ArchiveUnavailableError(f"this node cannot read its archive now: {why}") from None
 
     async def _read(self, task: Callable[[], T]) -> T:

@@ -5,6 +5,7 @@
 
 The CRC is seeded with the rolling hash before the segment and the block's number, so a block that is read by itself is known to belong there.
 A file is never changed in place: it is written under another name, synced and renamed. Rows beyond those that the reader expects are ignored.
+Rows that were given up are `LOST_ROW`; a segment that has no others is made without reading a file.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from msgspec import msgpack
 from deskraft.node.archive.pacing import paced
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import Disk
-from deskraft.statemachine.archive.rows import ArchiveView, Row, chained, segment_of
+from deskraft.statemachine.archive.rows import LOST_ROW, ArchiveView, Row, chained, segment_of
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 
 MAGIC = b"DKRARCH2"
@@ -47,6 +48,14 @@ class DamagedSegmentError(StorageError):
 def name_of(segment: int) -> str:
     """The name of its file."""
     return f"{_PREFIX}{segment:08d}{_SUFFIX}"
+
+
+def last_resort(segment: int) -> str:
+    """What an operator does about damage that no member can repair."""
+    return (
+        "If no member has a sound copy, take the file from a backup, or give its bookings up: "
+        f"deskraft cluster give-up-segment {segment}"
+    )
 
 
 def _crc(view: ArchiveView, segment: int, block: int, body: bytes) -> bytes:
@@ -95,12 +104,14 @@ def proved(view: ArchiveView, segment: int, found: list[Row]) -> list[Row]:
     span = view.span(segment)
     pending = view.pending_in(span)
     stored = len(span) - len(pending)
-    if len(found) < stored:
+    if view.needs_file(segment) and len(found) < stored:
         raise DamagedSegmentError(segment, f"is an older copy: it has {len(found)} of {stored} rows")
-    rows = [*found[:stored], *pending]
-    if chained(view.hashes[segment], paced(rows)) != view.hashes[segment + 1]:
+    lost = view.lost_in(segment)
+    kept = [*found[lost:stored], *pending[max(0, lost - stored) :]]
+    before = view.lost[segment].hash if lost else view.hashes[segment]
+    if lost < len(span) and chained(before, paced(kept)) != view.hashes[segment + 1]:
         raise DamagedSegmentError(segment, "has other rows than the cluster has archived")
-    return view.redaction.applied(rows)
+    return [LOST_ROW] * lost + view.redaction.applied(kept)
 
 
 def checked(view: ArchiveView, segment: int, data: bytes) -> bytes:
@@ -124,13 +135,13 @@ def read(disk: Disk, segment: int, offset_bytes: int = 0, size_bytes: int = -1) 
 
 def load(disk: Disk, view: ArchiveView, segment: int) -> list[Row]:
     """The `proved` rows of a segment."""
-    has_file = view.stored > view.span(segment).start
-    return proved(view, segment, unpack(view, segment, read(disk, segment)) if has_file else [])
+    found = unpack(view, segment, read(disk, segment)) if view.needs_file(segment) else []
+    return proved(view, segment, found)
 
 
 def content(disk: Disk, view: ArchiveView, segment: int) -> bytes:
     """The `checked` file of a segment."""
-    return checked(view, segment, read(disk, segment) if view.stored > view.span(segment).start else b"")
+    return checked(view, segment, read(disk, segment) if view.needs_file(segment) else b"")
 
 
 def contents(disk: Disk, view: ArchiveView) -> Iterator[bytes]:
@@ -154,7 +165,7 @@ def load_block(disk: Disk, view: ArchiveView, first: int, count: int = 1) -> lis
     # damage, or the file was replaced between two reads: one read of all of it shows which
     if len(rows) < stored:
         return load(disk, view, segment)[at : at + len(span)]
-    return [*rows[:stored], *pending]
+    return view.without_lost(first, [*rows[:stored], *pending])
 
 
 def load_blocks(disk: Disk, view: ArchiveView, firsts: list[int]) -> Iterator[Row]:
@@ -224,9 +235,10 @@ def write(disk: Disk, segment: int, data: bytes) -> None:
 
 
 def redact(disk: Disk, view: ArchiveView, segment: int) -> None:
-    """Rewrite a file if it holds what the view redacts, or rows beyond the view. Raises DamagedSegmentError."""
+    """Rewrite a file if it holds what the view redacts or has given up, or rows beyond the view. Raises DamagedSegmentError."""
     found = unpack(view, segment, read(disk, segment))
-    if view.redaction.applied(found[: len(view.span(segment))]) != found:
+    span = view.span(segment)
+    if view.without_lost(span.start, view.redaction.applied(found[: len(span)])) != found:
         write(disk, segment, pack(view, segment, proved(view, segment, found)))
 
 

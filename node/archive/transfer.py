@@ -108,6 +108,7 @@ class SegmentFetcher:
         self._chunk_bytes = MIN_ARCHIVE_CHUNK_BYTES
         self._asked_at = 0.0
         self._unanswered = 0
+        self.was_answered = False  # the last `fetch`
         self.sender_is_busy = False  # it sends less than it is asked for
 
     def fetch(self, peer_id: str, segment: int) -> Generator[Work, Any, bytes]:
@@ -115,6 +116,7 @@ class SegmentFetcher:
         if segment != self._segment:
             self._data.clear()
         self._peer_id, self._segment, self._unanswered = peer_id, segment, 0
+        self.was_answered = False
         self._ask()
         while self._peer_id:
             if self._monotonic() > self._asked_at + ASK_AGAIN_SECONDS:
@@ -124,6 +126,7 @@ class SegmentFetcher:
                 self._chunk_bytes = MIN_ARCHIVE_CHUNK_BYTES
                 self._ask()
             yield Pause(POLL_SECONDS)
+        self.was_answered = True
         data, self._data = self._data, bytearray()
         return bytes(data)
 

@@ -64,7 +64,7 @@ def make_members(
     config: Config, folders: Mapping[str, Path], state: State, origin: Origin, archive: Iterable[bytes]
 ) -> Made:
     """Make the directory of each node of `config`, in `folders` by id, which are new or empty. `state` is changed and used up.
-    `archive` has the content of each segment.
+    `archive` has the content of each segment; nothing for one that is missing.
 
     Raises StorageError or OSError; then some of the folders may have been made.
     """
@@ -89,7 +89,7 @@ def make_members(
     with ExitStack() as stack:
         disks = [stack.enter_context(closing(RealDisk(folder))) for folder in folders.values()]
         for number, data in enumerate(archive):
-            for disk in disks:
+            for disk in disks if data else ():
                 segments.write(disk, number, data)
     for entry in entries:
         _make_member(folders[entry.id], config.cluster, entry, begin, state)

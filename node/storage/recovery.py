@@ -3,6 +3,7 @@
 **Which survivor.** The one whose log ends with the highest term, and of these the longest: the order by which Raft's voters judge candidates
 (Ongaro & Ousterhout 2014, 5.4.1). It has everything that any survivor knows to be confirmed. Its files are replayed and proved first
 (`node.storage.verify`); those with a fault are left out. A damaged segment of the archive is taken from another survivor.
+If none has it, the new cluster starts without that file, until an operator brings a copy or gives the segment up.
 
 **What is lost.** Entries that only lost disks had, all of them later than the last one here. It is unknown how many there were, or whether
 there were any. None were when fewer voters than a majority are lost: then there is nothing to recover, and the members are to be started.
@@ -49,7 +50,12 @@ class Survivor:
     members: Configuration
     lost: list[str]  # voters whose disks are not among the survivors
     state: State
-    archive: list[Path]  # the folder that has each segment
+    archive: list[Path | None]  # the folder that has each segment
+
+    @property
+    def missing_segments(self) -> list[int]:
+        """Those of the archive of which no survivor has a sound copy."""
+        return [number for number, folder in enumerate(self.archive) if folder is None]
 
 
 class Recovered(NamedTuple):
@@ -166,6 +172,9 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
 def _segments(survivor: Survivor) -> Iterator[bytes]:
     view = survivor.state.archive.view()
     for number, folder in zip(view.segments, survivor.archive, strict=True):
+        if folder is None:
+            yield b""
+            continue
         with ReadOnlyDisk(folder) as disk:
             data = segments.content(disk, view, number)
         yield data

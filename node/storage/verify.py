@@ -89,13 +89,13 @@ class Examined(Struct):
 
 class Replayed(NamedTuple):
     """Where a member's files lead: whose they are, the log as its next start would have it, the state at the log's end, and
-    the folder that has each segment of its archive.
+    the folder that has each segment of its archive, if any does.
     """
 
     identity: DiskIdentity
     journal: RaftLog
     state: State
-    archive: list[Path]
+    archive: list[Path | None]
 
 
 def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
@@ -134,7 +134,7 @@ def replay_directory(
 ) -> tuple[Examined, Replayed | None]:
     """The same, and where they lead; None when they cannot be read to the end. Callers must check the faults first.
 
-    A damaged segment of the archive is no fault when one of the `others` has a sound copy.
+    A damaged segment of the archive is no fault in a recovery, which names all survivors as `others`.
     """
     examined = Examined(str(path))
     try:
@@ -216,24 +216,31 @@ def _examine(
 
 def _examine_archive(
     disk: ReadOnlyDisk, examined: Examined, state: State, gone: set[str], others: Sequence[Path]
-) -> list[Path]:
+) -> list[Path | None]:
     """The folder of each segment. `gone`: the bookings that have left the state during the replay."""
-    view, damage, folders = state.archive.view(), [], []
+    view, folders = state.archive.view(), list[Path | None]()
+    damage, unreadable = [], view.lost_rows
     for number in view.segments:
         try:
             folder, rows = Path(examined.subject), segments.load(disk, view, number)
         except segments.DamagedSegmentError as error:
             if (copy := _sound_copy(others, view, number)) is None:
                 damage.append(
-                    f"{error}: a running member fetches it from the others; or copy the file from one of them"
+                    f"{error}: a running member fetches it from the others. {segments.last_resort(number)}"
                 )
+                unreadable += len(view.span(number))
+                folders.append(None)
                 continue
             folder, rows = copy
             examined.notes.append(f"{error}: the copy in {folder} is sound")
         folders.append(folder)
         if gone:
-            gone = gone.difference(decode_facts(row.facts).id for row in rows)
-    examined.faults += _shortened(damage or [f"booking {each} is lost" for each in sorted(gone)])
+            gone = gone.difference(decode_facts(row.facts).id for row in rows if row.facts)
+    (examined.notes if others else examined.faults).extend(_shortened(damage))
+    if view.lost_rows:
+        examined.notes.append(f"{view.lost_rows} archived rows were given up")
+    if len(gone) > unreadable:
+        examined.faults += _shortened([f"booking {each} is lost" for each in sorted(gone)])
     return folders
 
 

@@ -27,6 +27,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.records import NO_PASSWORD
 from deskraft.statemachine.records.access_tokens import AddServiceAccount, MakeToken, RemoveServiceAccount
+from deskraft.statemachine.records.archive import GiveUpSegment
 from deskraft.statemachine.records.backups import ScheduleBackups
 from deskraft.statemachine.records.factors import (
     AddFactor,
@@ -58,6 +59,7 @@ NEED_STEP_UP = frozenset({
     DeleteAccount, SetRole, SetStaff, ResetPassword, RotateSigningKey, RotateWebhook, ScheduleBackups,
     PutProvider, SetBreakGlass, AnswerApplicant,  # these make administrators, or give accounts away
     RemoveProvider, UnlinkIdentity, RemoveServiceAccount, EndAllSessions,  # these lock out for good
+    GiveUpSegment,  # deletes history
 })  # fmt: skip
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from hashlib import blake2s
+from types import MappingProxyType
 from typing import Literal, NamedTuple
 
 from msgspec import msgpack
@@ -24,6 +25,7 @@ from deskraft.statemachine.records import (
     Record,
     Series,
 )
+from deskraft.statemachine.records.archive import LostRows
 
 REDACTED_REVISION = "0.0"  # the real one would lead to the event that names the person
 
@@ -60,6 +62,8 @@ class Row(Record, frozen=True):
     personal: bytes
 
 
+LOST_ROW = Row(b"", "", b"")  # takes the place of each row that was given up
+
 decode_facts = msgpack.Decoder(Facts).decode
 decode_personal = msgpack.Decoder(Personal).decode
 
@@ -76,7 +80,9 @@ def chained(before: bytes, rows: Iterable[Row]) -> bytes:
 
 
 def booking_of(row: Row) -> FullBooking | None:
-    """None for the row of a series."""
+    """None for the row of a series, and for a lost one."""
+    if not row.facts:
+        return None
     facts = decode_facts(row.facts)
     if facts.status == "series":
         return None
@@ -138,7 +144,7 @@ class ArchiveView(NamedTuple):
     """The archive as of one log index; safe to use on any thread.
 
     `hashes` has the rolling hash before each segment and after the last row. The first `stored` rows are in files. The others are in `pending`,
-    which may grow beyond `rows`.
+    which may grow beyond `rows`. `lost` has, by segment, the rows that were given up; it only grows.
     """
 
     rows: int
@@ -146,6 +152,27 @@ class ArchiveView(NamedTuple):
     stored: int
     pending: Sequence[Row]
     redaction: Redaction
+    lost: Mapping[int, LostRows] = MappingProxyType({})
+
+    @property
+    def lost_rows(self) -> int:
+        """How many were given up."""
+        return sum(each.count for each in self.lost.values())
+
+    def lost_in(self, segment: int) -> int:
+        """How many rows at the beginning of a segment were given up."""
+        return min(self.lost[segment].count, len(self.span(segment))) if segment in self.lost else 0
+
+    def needs_file(self, segment: int) -> bool:
+        """Whether a segment has rows that are neither pending nor given up."""
+        span = self.span(segment)
+        return min(self.stored, span.stop) > span.start + self.lost_in(segment)
+
+    def without_lost(self, first: int, rows: list[Row]) -> list[Row]:
+        """Rows of one segment, from number `first` on, with `LOST_ROW` for those that were given up."""
+        segment, within = divmod(first, ARCHIVE_SEGMENT_ROWS)
+        lost = min(self.lost_in(segment) - within, len(rows))
+        return [LOST_ROW] * lost + rows[lost:] if lost > 0 else rows
 
     @property
     def segments(self) -> range:
@@ -163,7 +190,7 @@ class ArchiveView(NamedTuple):
     def stored_through(self, segment: int) -> ArchiveView:
         """The contents of the files once that segment is written."""
         rows = self.span(segment).stop
-        return ArchiveView(rows, self.hashes[: segment + 2], rows, (), self.redaction)
+        return ArchiveView(rows, self.hashes[: segment + 2], rows, (), self.redaction, self.lost)
 
 
 def segment_of(row_number: int) -> int:

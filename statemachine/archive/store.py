@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Redaction, Row, chained, was_used
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Record
+from deskraft.statemachine.records.archive import LostRows
 from deskraft.statemachine.records.spaces import seat_name
 
 USAGE_PERIOD_CELLS = 8 * CELLS_PER_DAY  # usage is dropped a period at a time
@@ -90,6 +91,7 @@ class ArchiveStore:
         self.starts: tuple[bytes, ...] = ()
         self.erased: list[str] = []  # users who had rows
         self.cutoffs: dict[str, int] = {}  # by space
+        self.lost: dict[int, LostRows] = {}  # by segment; replaced on a change, because views keep it
         self.usage: dict[int, dict[str, ArchivedUsage]] = {}  # by period, then space and user
         self._shared_periods: set[int] = set()  # of `usage`, with a frozen view: copied before a change
         self._pending: list[Row] = []
@@ -128,7 +130,17 @@ class ArchiveStore:
             mark.rows - len(self._pending),
             self._pending,
             self._redaction,
+            self.lost,
         )
+
+    @property
+    def given_up_at(self) -> int:
+        """The index of the last entry that gave up a segment; 0 if none did."""
+        return max(each.index for each in self.lost.values()) if self.lost else 0
+
+    def put_lost(self, lost: LostRows) -> None:
+        """Add or replace the record of a segment."""
+        self.lost = {**self.lost, lost.segment: lost}
 
     def note_redaction(self, now_ms: int) -> None:
         """`erased` or `cutoffs` have grown."""

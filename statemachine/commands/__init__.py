@@ -27,6 +27,7 @@ from deskraft.statemachine.records.access_tokens import (
     RemoveServiceAccount,
     RevokeToken,
 )
+from deskraft.statemachine.records.archive import GiveUpSegment
 from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
 from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
@@ -379,6 +380,7 @@ Command = (
     | OutboxCommand
     | RaiseVersion
     | HoldUpgrades
+    | GiveUpSegment
     | RequirePeerTls
     | SeedBackups
     | ScheduleBackups

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from deskraft.statemachine.archive.store import ArchivedCount, ArchivedUsage, Positions
+from deskraft.statemachine.records.archive import LostRows
 from deskraft.statemachine.snapshot.frames import require
 from deskraft.statemachine.store.frozen_view import FrozenTable, joined, listed, pairs
 from deskraft.statemachine.store.pre_images import PreImages
@@ -26,6 +27,11 @@ def _load_erased(tables: Tables, user_id: str) -> None:
 def _load_usage(tables: Tables, usage: ArchivedUsage) -> None:
     require(0 < len(usage.starts) == len(usage.cells), "usage of no time")
     tables.archive.put_usage(usage)
+
+
+def _load_lost(tables: Tables, lost: LostRows) -> None:
+    require(0 <= lost.segment < len(tables.archive.starts), "lost rows of no segment")
+    tables.archive.put_lost(lost)
 
 
 def _counts(of: Callable[[Tables], Positions]) -> Entry:
@@ -49,4 +55,5 @@ AFTER_SERIES: dict[str, Entry] = {
     "archived_series": _counts(lambda tables: tables.series_positions),
     "booking_positions": _numbers(lambda tables: tables.booking_positions.pinned),
     "series_positions": _numbers(lambda tables: tables.series_positions.pinned),
+    "archive_lost": (LostRows, lambda tables, _: listed(tables.archive.lost.values()), _load_lost),
 }

@@ -66,6 +66,7 @@ class FakeReplica:
         self.commands: list[Command] = []
         self.reads = 0
         self.damage: list[segments.DamagedSegmentError] = []
+        self.without_segment = {"n1", "n2", "n3"}
         self.not_ready: str | None = None
         self.configuration = Configuration(
             "f0",
@@ -101,6 +102,9 @@ class FakeReplica:
     @cached_property
     def archive(self) -> ArchiveReader:
         return ArchiveReader(self.disk, self.disk.path, self.damage.append)
+
+    def members_without_segment(self, segment: int) -> set[str]:
+        return self.without_segment if any(each.segment == segment for each in self.damage) else set()
 
     def store_archive(self) -> None:
         """Write the pending rows, as a member does before a snapshot."""

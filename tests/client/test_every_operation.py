@@ -216,6 +216,7 @@ METHODS = {
     "DELETE /api/v1/cluster/members/{id}": how("remove_member", "n4", command="cluster remove"),
     "POST /api/v1/cluster/members/{id}/replace": how("replace_member", "n4", command="cluster replace"),
     "POST /api/v1/cluster/transfer": how("transfer_leadership", command="cluster transfer"),
+    "POST /api/v1/cluster/archive/give-up": how("give_up_segment", 7, command="cluster give-up-segment"),
     "POST /api/v1/cluster/upgrade": how("hold_upgrades", command="cluster upgrade"),
     "POST /api/v1/cluster/reload": how("reload", "{server}", command="cluster reload"),
     "POST /api/v1/cluster/snapshot": how("write_snapshot", "{server}", command="cluster snapshot"),

@@ -22,6 +22,7 @@ from deskraft.node.storage.backup import restore_cluster
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.recovery import best_survivor, recover
 from deskraft.node.storage.verify import examine_directories, examine_directory
+from scripts.tools.chaos.faults.archive import archive_metrics
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
@@ -49,8 +50,7 @@ def all_bytes(node: NodeProcess) -> bytes:
 
 async def metric_reaches(cluster: ProcessCluster, node: NodeProcess, name: str, value: int) -> None:
     async def reached() -> bool:
-        async with cluster.session.get(f"{node.url}/metrics") as answer:
-            return f"\ndeskraft_archive_{name} {value}\n" in await answer.text()
+        return (await archive_metrics(cluster, node)).get(name) == value
 
     await cluster.wait_until(reached, WAIT_SECONDS, f"{name} of {node.id} is not {value}")
 

@@ -16,12 +16,14 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.messages import ArchiveChunk, ArchiveWant, Message
 from deskraft.node.sequences import OnThread, Sequence
 from deskraft.node.storage.disk_space import Room
-from deskraft.statemachine.archive.rows import decode_facts
+from deskraft.statemachine.archive.rows import LOST_ROW, decode_facts
 from deskraft.statemachine.archive.settling import erase_archived
+from deskraft.statemachine.records.archive import GiveUpSegment
 from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, SEATS, World
 from scripts.tools.simulator.disk import ROOMY_BYTES, SimDisk
 from scripts.tools.small_limits import limited
+from tests.statemachine.test_giving_up import log_in_again
 
 FIRST, LAST = segments.name_of(0), segments.name_of(1)
 CHUNK_BYTES = 50
@@ -228,3 +230,72 @@ def test_a_copy_from_before_an_erasure_is_redacted_again() -> None:
     assert member.disk.image() != redacted
     member.wait()
     assert member.disk.image() == redacted
+
+
+def give_up(member: Member, segment: int) -> None:
+    member.world.do(RaiseVersion(3))
+    log_in_again(member.world)
+    assert member.world.do(GiveUpSegment(segment), session="s-root").ok
+
+
+def archive_one_more(member: Member) -> None:
+    row = segments.load(member.disk, member.archive.view(), 0)[0]
+    member.archive.append(row, decode_facts(row.facts))
+
+
+def lost_rows(member: Member) -> list[bool]:
+    view = member.archive.view()
+    return [row == LOST_ROW for each in view.segments for row in segments.load(member.disk, view, each)]
+
+
+def test_after_the_last_segment_is_given_up_it_takes_new_rows_and_reaches_new_members() -> None:
+    member = Member(peer=Member("")).store()
+    archive_one_more(member)
+    member.disk.remove(LAST)
+    member.store().wait()
+    assert member.keeper.peers_without(1) == {"peer"}
+    assert member.lines[-1].endswith("deskraft cluster give-up-segment 1")
+    give_up(member, 1)
+    archive_one_more(member)
+    member.wait(1)
+    assert (member.keeper.obstacle(), member.store().keeper.stored, member.keeper.damaged) == ("", 8, {})
+    assert lost_rows(member) == [False] * 4 + [True] * 3 + [False]
+    new = Member("", peer=member)
+    new.keeper.want(member.archive.view(), "peer")
+    new.wait(1)
+    assert new.disk.image() == member.disk.image()
+
+
+def test_rows_after_the_lost_ones_are_still_checked_by_the_hash() -> None:
+    member = Member().store()
+    give_up(member, 1)
+    archive_one_more(member)
+    view = member.store().archive.view()
+    other = segments.load(member.disk, view, 0)[1]
+    with pytest.raises(segments.DamagedSegmentError, match="other rows"):
+        segments.proved(view, 1, [LOST_ROW, LOST_ROW, other])
+
+
+def test_a_sound_copy_of_a_segment_that_was_given_up_is_overwritten_also_when_it_comes_back() -> None:
+    member = Member().store()
+    sound = member.disk.peek(FIRST)
+    give_up(member, 0)
+    member.wait(1)
+    emptied = member.disk.peek(FIRST)
+    assert segments.unpack(member.archive.view(), 0, emptied) == [LOST_ROW] * 4
+    member.put(FIRST, sound)
+    member.wait()
+    assert member.disk.peek(FIRST) == emptied
+
+
+def test_a_member_that_waits_for_a_lost_segment_goes_on_with_a_later_snapshot() -> None:
+    peer = Member().store()
+    peer.disk.remove(FIRST)
+    member = Member("", peer=peer)
+    member.keeper.want(peer.archive.view(), "peer")
+    member.wait()
+    assert member.keeper.is_stalled
+    give_up(peer, 0)
+    member.keeper.want(peer.archive.view(), "peer")
+    member.wait(1)
+    assert (member.keeper.is_stalled, member.keeper.stored) == (False, 6)

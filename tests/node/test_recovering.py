@@ -80,8 +80,11 @@ def test_a_damaged_archive_does_not_cost_the_newest_entries(tmp_path: Path) -> N
         member.snapshot()
         member.close()
     (folders[1] / segments.name_of(0)).write_bytes(b"bit rot")
-    with pytest.raises(UnfitError, match="none of these"):
-        best_survivor(folders[1:], SEGMENT_BYTES)
+    _, alone = best_survivor(folders[1:], SEGMENT_BYTES)
+    assert alone.missing_segments == [0]
+    for each in examine_directories(recovery.recover(alone, config(tmp_path / "alone")).directories):
+        (fault,) = each.faults
+        assert "is missing" in fault and fault.endswith("deskraft cluster give-up-segment 0")
     _, survivor = best_survivor(folders, SEGMENT_BYTES)
     assert survivor.node_id == "n2"
     made = recovery.recover(survivor, config(tmp_path / "data")).directories

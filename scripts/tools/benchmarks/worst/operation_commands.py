@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.address_consent import mailbox_of
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands import delivery as d
 from deskraft.statemachine.records import backups, key_ring
+from deskraft.statemachine.records.archive import GiveUpSegment, LostRows
 from deskraft.statemachine.records.cluster_flags import RequirePeerTls
 from deskraft.statemachine.records.mail_texts import MailText, PutMailText
 from deskraft.statemachine.records.sso import Sealed
@@ -41,6 +44,18 @@ fixed(backups.ScheduleBackups(60, limits.MAX_BACKUPS_KEPT, "/backups"))
 fixed(backups.SeedBackups(backups.BackupSchedule(60, limits.MAX_BACKUPS_KEPT, "/backups")))
 fixed(RequirePeerTls(required=True))
 fixed(HoldUpgrades(held=True))
+
+
+@command(GiveUpSegment)
+def _give_up_segment(office: Office) -> GiveUpSegment:
+    """Of an archive of ten million rows whose other segments are given up."""
+    archive, segments = office.state.archive, 610
+    archive.starts = (bytes(32),) * segments
+    archive.mark = replace(archive.mark, rows=segments * limits.ARCHIVE_SEGMENT_ROWS, hash=bytes(32))
+    archive.lost = {
+        each: LostRows(each, limits.ARCHIVE_SEGMENT_ROWS, bytes(32), 1) for each in range(1, segments)
+    }
+    return GiveUpSegment(0)
 
 
 @command(d.Settle)

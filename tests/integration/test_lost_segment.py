@@ -1,0 +1,79 @@
+"""On real processes: the sole survivor has a damaged segment of the archive, and the cluster gets back to full health."""
+
+import asyncio
+import shutil
+from datetime import timedelta
+
+import pytest
+
+from deskraft.client._async_client import Client
+from deskraft.client.backups import fetch
+from deskraft.client.errors import DeskraftError, Refused
+from deskraft.node.archive.segments import name_of
+from deskraft.node.config.cluster_file import load_config
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.restore_drill import drill
+from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.node.storage.recovery import best_survivor, recover
+from deskraft.node.storage.verify import examine_directories
+from scripts.tools.cluster.clocks import Clock
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
+from tests.integration.test_archive import WAIT_SECONDS, metric_reaches
+
+
+@pytest.mark.timeout(300)
+async def test_recovery_giving_up_a_new_member_and_a_backup(tmp_path):
+    clock, key, backup = Clock(tmp_path), RecoveryKey.generate(), tmp_path / "after.backup"
+    async with running_cluster(tmp_path, environment_of=lambda _: clock.environment) as cluster:
+        n1, n2, n3 = cluster
+        noon = clock.now().replace(hour=12, minute=0, second=0, microsecond=0)
+
+        async def start_all():
+            for node in cluster:
+                node.start()
+            await cluster.wait_until_ready()
+
+        async with Client(cluster.urls) as admin:
+            await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            await admin.book("hq", "A1", noon + timedelta(days=1))
+            live = await admin.book("hq", "A1", noon + timedelta(days=20))
+        Keyring.add_backup_key(tmp_path / "secret", key.backup_key)
+        cluster.kill_all()
+        clock.jump(timedelta(days=10))
+        await start_all()
+        async with Client(cluster.urls) as admin:
+            await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            await metric_reaches(cluster, n1, "rows", 1)
+            await admin.write_snapshot(n1.url)
+            with pytest.raises(Refused, match="is sound"):
+                await admin.give_up_segment(0)
+        cluster.kill_all()
+
+        (n1.data_dir / name_of(0)).write_bytes(b"bit rot")
+        recover(best_survivor([n1.data_dir])[1], load_config(tmp_path / "cluster.yml"))
+        await start_all()
+        async with Client([n1.url, n2.url]) as admin:
+            await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            assert [each.id async for each in admin.bookings(when="upcoming")] == [live.id]
+            with pytest.raises(DeskraftError, match="deskraft cluster give-up-segment 0"):
+                await fetch(admin, backup)
+
+            # The new disk of n3 waits for the segment, with a snapshot from before it is given up.
+            n3.kill()
+            shutil.rmtree(n3.data_dir)
+            await cluster.wait_for_leader()
+            await admin.replace_member("n3")
+            n3.start()
+            await metric_reaches(cluster, n3, "missing_rows", 1)
+            assert (await admin.give_up_segment(0)).lost_rows == 1
+            await cluster.wait_until_ready(timeout_seconds=WAIT_SECONDS)
+            for node in cluster:
+                await metric_reaches(cluster, node, "damaged_segments", 0)
+                async with Client([node.url], session=admin.session) as client:
+                    assert [each.id async for each in client.history()] == [live.id]
+            await fetch(admin, backup)
+        cluster.kill_all()
+        cluster.assert_no_traceback()
+        examined = examine_directories([node.data_dir for node in cluster])
+        examined.append(await asyncio.to_thread(drill, backup, key))
+        assert [each.faults for each in examined] == [[]] * 4

@@ -1,0 +1,46 @@
+"""The rule for giving up a segment of the archive."""
+
+from deskraft.statemachine.commands import OpenSession
+from deskraft.statemachine.records.archive import GiveUpSegment
+from deskraft.statemachine.state import restore
+from deskraft.statemachine.versions import RaiseVersion
+from scripts.tools.model.builders import DAY_MS, World
+
+
+def log_in_again(world):
+    """An administrator's session does not last until bookings are archived."""
+    world.do(OpenSession("s-root", "root", "hash-root", "", DAY_MS), scope="login:root")
+
+
+def archived(version=3):
+    world = World()
+    for each in range(2, version + 1):
+        assert world.do(RaiseVersion(each)).ok
+    world.booked("a", "A1")
+    world.booked("b", "A2")
+    world.now_ms += 9 * DAY_MS
+    log_in_again(world)
+    return world
+
+
+def test_it_is_audited_once_and_survives_a_snapshot():
+    world = archived()
+    for _ in range(2):
+        assert world.do(GiveUpSegment(0), session="s-root").ok
+    records = [
+        (each.actor, each.subject, each.detail)
+        for each in world.state.audit
+        if each.what == "segment-given-up"
+    ]
+    assert records == [("root", "0", "2 rows")]
+    assert restore(world.state.freeze().chunks()).archive.view().lost_in(0) == 2
+
+
+def test_it_needs_an_administrator_a_segment_and_version_3():
+    world = archived()
+    assert world.do(GiveUpSegment(0), session="s-ann").code == "forbidden"
+    assert [world.do(GiveUpSegment(each), session="s-root").code for each in (-1, 1)] == ["malformed"] * 2
+    assert not world.state.archive.lost
+    older = archived(2)
+    older.batch(older.envelope(GiveUpSegment(0), session="s-root"))
+    assert not older.state.archive.lost
