@@ -22,7 +22,7 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.commands.accounts import EraseAccount
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import RaiseVersion
-from scripts.tools.model.builders import DAY_MS, World
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, World
 
 
 @pytest.fixture
@@ -126,6 +126,27 @@ async def test_the_background_check_finds_rows_missing_in_both_copies(
                 with suppress(UnavailableError):
                     found = await archive.with_ids(view, ["b"])
         upkeep.cancel()
+
+
+def test_a_snapshot_that_waited_for_its_turn_does_not_shorten_the_segment(disk: RealDisk) -> None:
+    world = World()
+    world.do(RaiseVersion(2))
+    world.booked("a")
+    world.booked("b", start=FREE_CELL + 5 * 288, grid=world.grid((FREE_CELL + 5 * 288, 1)))
+    keeper = ArchiveKeeper(Mock(), disk, Mock(), lambda: Mock(state=world.state), Mock(), lambda: 0.0)
+    views = []
+    for _ in range(2):
+        world.now_ms += 8 * DAY_MS
+        world.batch()
+        views.append(world.state.archive.view())
+    newer, older = keeper.store(views[1], 2), keeper.store(views[0], 1)
+    writing = next(newer)
+    next(older)  # waits
+    writing.task()
+    assert next(newer, None) is None
+    for work in older:
+        work.task()
+    assert len(segments.unpack(views[1], 0, segments.read(disk, 0))) == keeper.stored == 2
 
 
 async def test_a_flood_of_one_caller_keeps_nobody_out(

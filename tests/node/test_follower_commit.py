@@ -133,3 +133,35 @@ def test_a_follower_takes_one_turn_for_an_entry() -> None:
     assert (len(node.unsynced), node.turn_due) == (1, False)
     node.sync()
     assert node.turn_due
+
+
+def test_a_read_during_the_promotion_of_a_fourth_voter_sees_what_a_follower_committed():
+    table = Table()
+    table.maintains_links = True
+    leader = table.born("n1")
+    assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
+    table.join("n4", "n1", wants_vote=False)
+    table.run(1.0)
+    table.hold = lambda _a, _b, message: isinstance(message, m.AppendAnswer)
+    assert table.execute("n2", 50, register("ann")).ok
+    leader.change(1, Change("promote", "n4"))
+    assert leader.journal.membership.configuration.majority == 3
+    leader.read(1)
+    table.run(0.1)
+    assert 1 not in table.nodes["n1"].reads or "ann" in leader.state.accounts.users, "a stale read"
+
+
+def test_sending_old_entries_to_a_follower_that_lags_does_not_lower_the_read_index():
+    table = Table()
+    leader = table.born("n1")
+    table.crash("n3")
+    for number in range(3):
+        assert table.execute("n1", 10 + number, register(f"user{number}")).ok
+    leader.journal.message_bytes = leader.guard.window_bytes = 1  # a backlog of several messages
+    table.hold = lambda a, _b, message: isinstance(message, m.AppendAnswer) and (a == "n2" or message.success)
+    assert table.execute("n2", 50, register("ann")).ok
+    table.restart("n3")
+    table.run(0.3)
+    leader.read(1)
+    table.run(0.1)
+    assert 1 not in table.nodes["n1"].reads or "ann" in leader.state.accounts.users, "a stale read"

@@ -200,3 +200,16 @@ def test_spliced_pages_are_a_list() -> None:
                 model[first : first + len(some)] = some[1::2]
             assert list(pages) == model and len(pages) == len(model)
             assert [each for run in view.runs() for each in run] == before
+
+
+def test_a_sweep_that_is_due_during_an_erasure_waits_for_it(world: World) -> None:
+    for seat in ("A1", "A2", "A3"):
+        world.booked(seat, seat)
+    with limited({"deskraft.statemachine.accounts.administration.ERASE_STEP": 1}):
+        world.now_ms += 6 * DAY_MS
+        assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
+        world.now_ms += 2 * DAY_MS
+        for _ in range(3):
+            world.batch()
+    assert world.state.archive.mark.rows == 3
+    assert "ann" not in {row.owner for row in world.state.archive.view().pending}
