@@ -55,6 +55,7 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         archive_indexed_rows=statistics.archive_indexed_rows,
         archive_damaged_segments=statistics.archive_damaged_segments,
         archive_blocks_snapshots=statistics.archive_blocks_snapshots,
+        is_indexing=replica.archive.is_indexing(replica.state),
         damaged_segments=list(statistics.archive_damaged),
     )
     return json_answer(view, replica.applied_index)

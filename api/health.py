@@ -13,7 +13,7 @@ from deskraft.api import metrics
 from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.core.client_address import is_from_this_machine
 from deskraft.api.core.endpoint import Endpoint
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, json_answer
 from deskraft.api.services import Services
@@ -31,6 +31,7 @@ from deskraft.wire.cluster import (
     SightingView,
 )
 
+REQUIRE_HEADER = "Deskraft-Require"
 SETUP_MS = 3_000  # after the birth
 
 
@@ -106,14 +107,27 @@ async def livez(context: RequestContext, _: None) -> web.Response:
 
 
 async def readyz(context: RequestContext, _: None) -> web.Response:
-    """The node can serve."""
+    """The node can serve.
+
+    With the header `Deskraft-Require: archive` it must also have built the index of its archive: ask that before you stop the next member.
+    """
     replica = context.services.replica
     reason = "The node is stopping." if replica.stopping else replica.not_ready_because()
     if reason is None and _is_setting_up(context.services):
         reason = "the new cluster is being set up"
+    if reason is None and _requires_archive(context) and replica.archive.is_indexing(replica.state):
+        reason = f"this node has indexed {replica.archive.indexed_rows} of the {replica.state.archive.mark.rows} rows of its archive"
     if reason is not None:
         raise Refusal("unavailable", reason)
     return json_answer(ReadyView("ready"), replica.applied_index)
+
+
+def _requires_archive(context: RequestContext) -> bool:
+    """A header, because a rolling upgrade also asks earlier releases, which refuse unknown parameters. Raises `Refusal`."""
+    required = context.request.headers.get(REQUIRE_HEADER)
+    if required not in (None, "archive"):
+        raise parameter_refusal(REQUIRE_HEADER, "must be archive")
+    return required is not None
 
 
 def _is_setting_up(services: Services) -> bool:
@@ -187,7 +201,7 @@ CALLS = (
         readyz,
         {200: ReadyView},
         access="node",
-        problems=("unavailable",),
+        problems=("unavailable", "invalid-parameter"),
     ),
     Endpoint(
         "GET",

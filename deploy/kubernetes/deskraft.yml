@@ -80,7 +80,11 @@ spec:
           # Restart on /livez only: a restart does not bring back a quorum.
           startupProbe: {httpGet: {path: /livez, port: api}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 60}
           livenessProbe: {httpGet: {path: /livez, port: api}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 12}
-          readinessProbe: {httpGet: {path: /readyz, port: api}, periodSeconds: 3, timeoutSeconds: 3, failureThreshold: 2}
+          readinessProbe:  # the header holds a rollout until the pod has indexed its archive
+            httpGet: {path: /readyz, port: api, httpHeaders: [{name: Deskraft-Require, value: archive}]}
+            periodSeconds: 3
+            timeoutSeconds: 3
+            failureThreshold: 2
           lifecycle:
             preStop:  # the Service drops the pod first; on SIGTERM the node then hands over leadership
               exec: {command: [sleep, "5"]}

@@ -192,7 +192,7 @@ class DiagnosisView(Struct, frozen=True):
     backups. Backups are made every `backup_every_minutes`; 0: no schedule. `last_backup_at` is when the newest was made that this node
     sees, `backup_trouble` why its own last attempt failed. `stalls`: how often the process stalled for more than 0.2 s in the last five
     minutes. `bookings`: how many it holds in memory. The fields `archive_…` are the metrics of the same names.
-    `damaged_segments`: the numbers of the archive's files that it has to repair.
+    `damaged_segments`: the numbers of the archive's files that it has to repair. `is_indexing`: it is building the archive's index.
     """
 
     node_id: str
@@ -220,6 +220,7 @@ class DiagnosisView(Struct, frozen=True):
     archive_damaged_segments: int = 0
     archive_blocks_snapshots: bool = False
     damaged_segments: list[int] = []
+    is_indexing: bool = False
 
 
 class SightingView(Struct, frozen=True):

@@ -34,12 +34,17 @@ class Indexer:
         self._proved = False  # its hash has been compared since it was opened
         self._stopping = False
         self._doubted: Index | None = None
+        self.is_built = False  # it has covered a whole view since it was opened
         self.rows = 0
         self.redactions = 0
 
     def covers(self, view: ArchiveView) -> bool:
         """Whether the view can be searched now."""
         return self.rows >= view.rows and self._usable(view) is not None
+
+    def is_building(self, view: ArchiveView) -> bool:
+        """Whether the index is being opened or built, as opposed to following new rows."""
+        return not self.is_built or self._usable(view) is None
 
     def _usable(self, view: ArchiveView) -> Index | None:
         index = self._index
@@ -84,6 +89,7 @@ class Indexer:
             if index.rows < view.rows:
                 log.info("%s has %d of %d rows", INDEX_NAME, index.rows, view.rows)
         self.rows = index.rows if self._proved else view.rows
+        self.is_built = self.is_built or self.rows >= view.rows
         self.redactions = index.redactions
 
     def _prove(self, index: Index, view: ArchiveView) -> None:
@@ -161,6 +167,6 @@ class Indexer:
 
     def close(self) -> None:
         """Blocks."""
-        index, self._index, self.rows = self._index, None, 0
+        index, self._index, self.rows, self.is_built = self._index, None, 0, False
         if index is not None:
             index.close()

@@ -40,6 +40,7 @@ BATCHES_A_TURN = 32
 SCANNED_A_TURN = 256
 WAIT_SECONDS = 2.0  # for the index to catch up
 WAIT_ROWS = 100_000  # further behind, waiting is of no use
+STUCK_SECONDS = 15.0  # of failing steps: then rolling procedures no longer wait for the index
 POLL_SECONDS = 1.0
 READ_AHEAD_PAUSE_SECONDS = 0.02  # between two users
 BUSY_ENTRIES_PER_SECOND = 10  # from then on indexing is paced
@@ -68,6 +69,7 @@ class ArchiveReader:
         self._is_busy = False  # the log
         self._closed = False
         self.trouble = ""  # why the last step of indexing failed
+        self._advanced_at = time.monotonic()  # when the last step began that did not follow a failure
 
     @cached_property
     def _indexer(self) -> Indexer:
@@ -79,6 +81,15 @@ class ArchiveReader:
     def indexed_rows(self) -> int:
         """How many rows can be searched."""
         return 0 if self._step is None else self._indexer.rows
+
+    def is_indexing(self, state: State) -> bool:
+        """Whether reads of the archive fail now, and waiting will change that."""
+        if not state.archive.mark.rows or (
+            self.trouble and time.monotonic() > self._advanced_at + STUCK_SECONDS
+        ):
+            return False
+        view = state.archive.view()
+        return self._indexer.is_building(view) or view.rows - self._indexer.rows > WAIT_ROWS
 
     def has_redacted(self, state: State) -> bool:
         """Whether the index holds nothing that the state has made anonymous."""
@@ -141,6 +152,8 @@ class ArchiveReader:
         """The step of indexing that is under way, or a new one."""
 
         async def step(indexer: Indexer) -> None:
+            if not self.trouble:
+                self._advanced_at = time.monotonic()
             try:
                 await self._on(
                     self._writer,

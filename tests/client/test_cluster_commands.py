@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
 
+from deskraft.client._async_client import Client
+from deskraft.client.cli.commands.admin import archive
 from deskraft.client.cli.commands.admin import cluster as operating
 from deskraft.console import main
 from tests.client.fake import FakeNode, cluster, free_url, ok, problem
@@ -107,6 +110,36 @@ def test_replacing_names_the_disk_that_is_given_up(deskraft: Shell, node: FakeNo
     assert node.asked(f"POST {MEMBERS}/n1/replace")[0].body == {"incarnation": "d1"}
     node.on(f"POST {MEMBERS}/n1/replace", SO_ALREADY)
     assert deskraft("cluster", "replace", "n1").stdout.startswith("Nothing to do")
+
+
+@pytest.mark.parametrize("command", ["remove", "replace"])
+def test_a_member_is_taken_away_only_when_the_others_have_indexed(deskraft, node, monkeypatch, command):
+    states = [True, True, False]
+
+    async def diagnosis(_client, url):
+        assert url == node.url and not node.asked(call)
+        return SimpleNamespace(is_indexing=states.pop(0), archive_indexed_rows=5, archive_rows=9)
+
+    monkeypatch.setattr(Client, "diagnosis", diagnosis)
+    monkeypatch.setattr(archive, "ASK_AGAIN_SECONDS", 0.0)
+    call = f"DELETE {MEMBERS}/n2" if command == "remove" else f"POST {MEMBERS}/n2/replace"
+    node.on(
+        "GET /api/v1/cluster",
+        ok(cluster("n1", [url.removeprefix("http://") for url in (node.url, free_url())])),
+    )
+    node.on(call, DONE)
+    result = deskraft("cluster", command, "n2")
+    assert (result.exit_code, result.stderr.count("Waiting: n1 has indexed 5 of 9")) == (0, 2)
+    assert deskraft("cluster", command, "n2", "--no-wait").exit_code == 0
+
+
+def test_giving_a_segment_up_needs_consent(deskraft, node):
+    call = "POST /api/v1/cluster/archive/give-up"
+    node.on(call, ok({"segment": 7, "file": "archive-00000007.arc", "lost_rows": 12}))
+    assert (deskraft("cluster", "give-up-segment", "7").exit_code, node.asked(call)) == (2, [])
+    result = deskraft("cluster", "give-up-segment", "7", "--yes")
+    assert result.stdout.startswith("archive-00000007.arc is given up: 12 past bookings")
+    assert node.asked(call)[0].body == {"segment": 7, "force": False}
 
 
 def test_moving(deskraft: Shell, node: FakeNode) -> None:

@@ -344,9 +344,13 @@ class ProcessCluster:
         return {node.id: seen for node, seen in zip(asked, answers, strict=True) if seen is not None}
 
     async def wait_until_ready(
-        self, nodes: Iterable[NodeProcess] | None = None, timeout_seconds: float = READY_SECONDS
+        self,
+        nodes: Iterable[NodeProcess] | None = None,
+        timeout_seconds: float = READY_SECONDS,
+        *,
+        indexed: bool = False,
     ) -> None:
-        """Wait until /readyz of each of these nodes (all that run) is 200.
+        """Wait until /readyz of each of these nodes (all that run) is 200. `indexed`: and their archives can be read.
 
         A node that ends meanwhile is an error.
         """
@@ -357,7 +361,9 @@ class ProcessCluster:
                 raise RuntimeError(f"{node.id} ended with status {node.exit_status}\n{node.tail()}")
             try:
                 async with self.session.get(
-                    f"{node.url}/readyz", timeout=aiohttp.ClientTimeout(total=3)
+                    f"{node.url}/readyz",
+                    headers={"Deskraft-Require": "archive"} if indexed else {},
+                    timeout=aiohttp.ClientTimeout(total=3),
                 ) as answer:
                     return answer.status == 200
             except (aiohttp.ClientError, TimeoutError, OSError):

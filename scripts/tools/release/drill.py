@@ -76,7 +76,7 @@ class Drill:
 
     async def _until_ready(self, title: str, began: float, node: NodeProcess) -> None:
         node.start()
-        await self.cluster.wait_until_ready([node])
+        await self.cluster.wait_until_ready([node], indexed=True)
         await asyncio.sleep(AFTER_SECONDS)
         self.steps.append(Step(title, began, time.monotonic()))
         print(f"  {title}", flush=True)
@@ -131,7 +131,7 @@ class Drill:
         assert status == 1 and REFUSED in node.tail(), f"the old program goes on\n{node.tail()}"
         node.program = NODE_COMMAND
         node.start()
-        await self.cluster.wait_until_ready([node])
+        await self.cluster.wait_until_ready([node], indexed=True)
         return (
             f"the version rose from {seen.version} to {newest}, and the old program is refused from then on"
         )

@@ -18,6 +18,7 @@ from rich.live import Live
 from rich.text import Text
 
 from deskraft.client.cli import completion, context, render, terminal
+from deskraft.client.cli.commands.admin import archive
 from deskraft.client.cli.commands.admin.backup import NO_RECOVERY_KEY, lacks_recovery_key
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import Changed, Cluster, Leader, Member, Reloaded, Snapshot
@@ -274,8 +275,9 @@ def promote(member_id: str, wait_seconds: float) -> None:
 @cluster.command()
 @click.argument("member_id", metavar="ID", type=completion.MEMBER)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@archive.no_wait_option
 @context.writing
-def remove(member_id: str, yes: bool) -> None:
+def remove(member_id: str, yes: bool, no_wait: bool) -> None:
     """Remove member ID. Its node stops by itself.
 
     A leader hands over first. To give a node other addresses: deskraft cluster move.
@@ -289,6 +291,8 @@ def remove(member_id: str, yes: bool) -> None:
         _confirm(f"Remove {member_id}? It stops. Its data directory stays until you delete it.")
 
     async def work(client: Client) -> Changed:
+        if not no_wait:
+            await archive.until_indexed(client, except_id=member_id)
         there = await _member(client, member_id) is not None
         try:
             return await _patiently(
@@ -305,8 +309,9 @@ def remove(member_id: str, yes: bool) -> None:
 @cluster.command()
 @click.argument("member_id", metavar="ID", type=completion.MEMBER)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@archive.no_wait_option
 @context.writing
-def replace(member_id: str, yes: bool) -> None:
+def replace(member_id: str, yes: bool, no_wait: bool) -> None:
     """Replace the disk of member ID, which is lost.
 
     The node may start again over an empty folder. Only for a disk that will not come back: it never counts
@@ -320,6 +325,8 @@ def replace(member_id: str, yes: bool) -> None:
         _confirm(f"Give up the disk of {member_id} for good?")
 
     async def work(client: Client) -> Changed:
+        if not no_wait:
+            await archive.until_indexed(client, except_id=member_id)
         member = await _member(client, member_id)
         disk = (member.incarnation or "") if member is not None else ""
         return await _patiently(
@@ -340,8 +347,9 @@ def replace(member_id: str, yes: bool) -> None:
 @click.option("--raft", required=True, metavar="HOST:PORT", help="Where the other members will reach it.")
 @click.option("--api", required=True, metavar="HOST:PORT", help="Where clients will reach it.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@archive.no_wait_option
 @context.writing
-def move(member_id: str, raft: str, api: str, yes: bool) -> None:
+def move(member_id: str, raft: str, api: str, yes: bool, no_wait: bool) -> None:
     """Give member ID other addresses.
 
     It stops, and starts again at the new place over an empty folder: it fetches the state and votes again when it
@@ -371,6 +379,8 @@ def move(member_id: str, raft: str, api: str, yes: bool) -> None:
             if address in taken:
                 raise click.UsageError(f"{address} belongs to {taken[address]}")
         if before is not None:
+            if not no_wait:
+                await archive.until_indexed(client, except_id=member_id)
             await _patiently(client, lambda key: client.remove_member(member_id, key=key), PENDING_SECONDS)
             await _until_stopped(client, client.member_urls(seen)[member_id], member_id)
         return await _patiently(

@@ -116,4 +116,4 @@ async def again(at: Field, nodes: list[NodeProcess]) -> None:
     for node in nodes:
         if not node.alive:
             node.start()
-    await at.cluster.wait_until_ready(nodes, READY_SECONDS)
+    await at.cluster.wait_until_ready(nodes, READY_SECONDS, indexed=True)

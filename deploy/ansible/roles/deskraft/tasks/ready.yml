@@ -1,6 +1,7 @@
-- name: Wait for /readyz
+- name: Wait for /readyz, and for the index of the archive
   ansible.builtin.uri:
     url: "http://{{ deskraft_config.nodes[item].api }}/readyz"
+    headers: {Deskraft-Require: archive}
     use_proxy: false
   loop: "{{ deskraft_wait_for | default([deskraft_id]) }}"
   register: deskraft_ready
