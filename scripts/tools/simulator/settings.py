@@ -42,6 +42,8 @@ FACTORS_SHARE = 0.4  # of those with the whole product among them
 FIRST_VISITORS_SEED = 6_000_000  # lower seeds are in the corpus, and keep their worlds
 READS_AFTER_ANSWERS_SHARE = 0.3  # of the worlds from the next seed on; lower ones are recorded without
 FIRST_READS_AFTER_ANSWERS_SEED = 8_000_000
+DRIVEN_SHARE = 0.5  # of the worlds from the next seed on; lower ones are recorded without
+FIRST_DRIVEN_SEED = 9_000_000
 ARCHIVES_SHARE = 0.4  # of the worlds; the others stay as they were
 PRODUCT_SHARE = 0.5  # of the seeds, those in whose worlds the whole product is used
 
@@ -78,6 +80,8 @@ class Settings:
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
     reads_after_answers: bool = False  # every member is read the moment that any has answered a write
+    driven: bool = False  # members are scheduled as real ones are: see `driven_member`
+    seconds_per_work: float = 1e-6  # there, for each unit of `Applied.work`
     few_voters: bool = False  # operators go below three voters; then one wrong clock may be a majority
     sinks: bool = False  # events are delivered to sinks that fail, hang and recover: see `outbox`
     limits: Limits = PATIENCE  # of what may wait for a disk
@@ -138,6 +142,8 @@ class Settings:
             and stream(seed, "factors drawn").random() < FACTORS_SHARE,
             reads_after_answers=seed >= FIRST_READS_AFTER_ANSWERS_SEED
             and stream(seed, "reads after answers drawn").random() < READS_AFTER_ANSWERS_SHARE,
+            driven=seed >= FIRST_DRIVEN_SEED and stream(seed, "driven drawn").random() < DRIVEN_SHARE,
+            seconds_per_work=10 ** stream(seed, "speed drawn").uniform(-6, -4),
             programs=stream(seed, "programs drawn").random() < PROGRAMS_SHARE,
             quotas=stream(seed, "quotas drawn").random() < QUOTAS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,

@@ -9,6 +9,7 @@ Where what is:
 - `events`: virtual time, the streams of chance, the trace and its hash;
 - `plan` and `faults` (with `faults_network`, `faults_disk`): the faults of a run as a list made up before it begins, and what each kind does;
 - `network`: connections between members; `disk` and `failpoints`: disks; `member`: one member, the driver around the shipped core;
+- `driven_member`: a member with idle ticks, keepalives, the batching delay, and an `apply` that takes time;
 - `archive`: bookings that settle within seconds, and reads across the seam;
 - `scarcity`: disks that are all nearly full for a while;
 - `life`: operators who change the membership;
@@ -33,6 +34,7 @@ from typing import Protocol
 from deskraft.node.raft import engine
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.archive import ARCHIVES_SOON, Archives
+from scripts.tools.simulator.driven_member import RESTS_SOON, DrivenNode
 from scripts.tools.simulator.events import Timeline, Trace, stream
 from scripts.tools.simulator.judge import Judge
 from scripts.tools.simulator.member import SimNode
@@ -104,6 +106,7 @@ class World:
         self.timeline = Timeline()
         self.at = self.timeline.at
         self._lag = self._lag_most = 0.0  # of the clock of the member whose turn takes long, while it does
+        self.spent_seconds = 0.0  # in `apply`, by the member that is running
         engine.set_clock(self.clock)
         self.trace = Trace(self.timeline)
         self.note = self.trace.note
@@ -156,7 +159,7 @@ class World:
         """What a member sees when it looks: usually `now`, because a turn takes no time."""
         if self._lag_most:
             self._lag = min(self._lag_most, self._lag + self._lag_most / CLOCK_READS_PER_LONG_TURN)
-        return self.timeline.now + self._lag
+        return self.timeline.now + self._lag + self.spent_seconds
 
     @contextmanager
     def time_passes(self, seconds: float) -> Iterator[None]:
@@ -179,7 +182,7 @@ class World:
 
     def add_member(self, node_id: str) -> SimNode:
         """A machine with an empty disk, not started yet."""
-        node = self.nodes[node_id] = SimNode(self, node_id)
+        node = self.nodes[node_id] = (DrivenNode if self.settings.driven else SimNode)(self, node_id)
         node.disk.free_for_now_bytes = self.scarcity.free_bytes
         self.network.add_member(node_id)
         return node
@@ -204,7 +207,8 @@ class World:
         """Both phases. Raises ViolationError."""
         forgets = FORGETS_SOON if self.settings.forgets_soon else {}
         archives = ARCHIVES_SOON if self.settings.archives else {}
-        limits = {**COMPARED_OFTEN, **SPEAKS_SELDOM, **forgets, **archives, **self.settings.small_limits}
+        pace = RESTS_SOON if self.settings.driven else SPEAKS_SELDOM
+        limits = {**COMPARED_OFTEN, **pace, **forgets, **archives, **self.settings.small_limits}
         with limited(limits), self.upgrades.news():
             self._run()
 

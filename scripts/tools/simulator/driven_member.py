@@ -1,0 +1,149 @@
+"""A simulated member that is scheduled as `node.asyncio_driver` schedules a real one, and whose `apply` takes time.
+
+It ticks less often when idle, sends and takes the shipped keepalives, and lets small entries wait while its loop is saturated.
+Each entry holds the loop for as long as its `Applied.work` says: the member's clock goes on, and what it sends afterwards leaves late.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING
+
+from deskraft.node.asyncio_driver import FOLLOWER_TICK_SECONDS, IDLE_TICK_SECONDS, TICK_SECONDS
+from deskraft.node.raft.core import Core
+from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
+from deskraft.node.raft.log import RaftLog
+from deskraft.node.runtime.keepalive import Keepalive
+from deskraft.node.runtime.linger import Linger
+from deskraft.node.storage.snapshot_files import SnapshotHead
+from deskraft.statemachine.state import Applied, State
+from scripts.tools.simulator.member import SimNode
+
+if TYPE_CHECKING:
+    from scripts.tools.simulator.world import World
+
+RESTS_SOON = {
+    "deskraft.node.runtime.keepalive.REST_AFTER_SECONDS": 0.15
+}  # so that faults also meet a cluster at rest
+SATURATED_SECONDS = (
+    2.0  # requests that are not simulated saturate the loop for so long, then leave it alone for as long
+)
+
+
+class DrivenNode(SimNode):
+    """See the module."""
+
+    def __init__(self, world: World, node_id: str) -> None:
+        super().__init__(world, node_id)
+        self.keepalives_heard = 0
+        self.longest_linger_seconds = 0.0
+        self.applying_seconds = 0.0
+        self._timer = 0  # the number of the only tick that is not cancelled
+
+    def _start(self) -> None:
+        self._is_idle = self._turn_waits = self._charges = False
+        self._postponed_at = 0.0
+        self._linger = Linger(self._runnable_seconds)
+        super()._start()
+        assert self.pipeline is not None
+        self._keepalive = Keepalive(self.pipeline)
+
+    def _runnable_seconds(self) -> float:
+        periods, rest = divmod(self.world.now, 2 * SATURATED_SECONDS)
+        return self.applying_seconds + periods * SATURATED_SECONDS + min(rest, SATURATED_SECONDS)
+
+    # Ticks.
+
+    def _tick_in(self, seconds: float, *, idle: bool) -> None:
+        self._timer += 1
+        self._is_idle, timer = idle, self._timer
+        self._later(seconds, lambda: self._tick() if timer == self._timer else None)
+
+    def _tick(self) -> None:
+        self._is_idle = False
+        if self._keepalive.is_due(self.world.now):
+            assert self.core is not None
+            for peer_id in self.core.guard.engine.shown():
+                self.send(peer_id, self._keepalive.payload)
+        else:
+            self.turn()
+            if self.core is None:
+                return
+            if not self.core.is_idle():
+                self._tick_soon(self.core)
+                return
+            self._keepalive.turned_idle(self.world.now)
+        self._tick_in(IDLE_TICK_SECONDS, idle=True)
+
+    def _tick_soon(self, core: Core) -> None:
+        self._keepalive.turned_busy()
+        core.linger_seconds = self._linger.seconds(self.world.now) if core.guard.leading else 0.0
+        self.longest_linger_seconds = max(self.longest_linger_seconds, core.linger_seconds)
+        self._tick_in(min(TICK_SECONDS, core.linger_seconds or TICK_SECONDS), idle=False)
+
+    def _postpone_tick(self) -> None:
+        if self._is_idle and self.world.now > self._postponed_at + IDLE_TICK_SECONDS / 2:
+            self._postponed_at = self.world.now
+            self._tick_in(FOLLOWER_TICK_SECONDS, idle=True)
+
+    def turned(self, applied: bool) -> None:
+        super().turned(applied)
+        if self.core is None or not self._is_idle:
+            return
+        if not self.core.is_idle():
+            self._tick_soon(self.core)
+            return
+        self._keepalive.turned_idle(self.world.now)
+        if not self.core.guard.leading:
+            self._postpone_tick()
+
+    def receive(self, peer_id: str, payload: bytes) -> None:
+        if self.pipeline is None:
+            return
+        if payload == self._keepalive.payload and self._keepalive.heard(peer_id, self.world.now):
+            self.keepalives_heard += 1
+            self._postpone_tick()
+        else:
+            self._charged(partial(super().receive, peer_id, payload))
+
+    def turn(self) -> None:
+        """One that is asked for while the loop is held is taken afterwards: no frequent tick would make up for it."""
+        if self.pipeline is None:
+            return
+        if not self.paused:
+            self._turn_waits = False
+            self._charged(super().turn)
+        elif not self._turn_waits:
+            self._turn_waits = True
+            self._later(0.0, self.turn)
+
+    # The time that `apply` takes.
+
+    def _charged(self, step: Callable[[], None]) -> None:
+        self._charges = not self.next_turn_takes  # such a turn has its length already
+        try:
+            step()
+        finally:
+            self._charges, self.world.spent_seconds = False, 0.0
+
+    def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
+        core = super().make_core(journal, state, head)
+        apply, world = core._apply, self.world
+
+        def timed(index: int, payload: bytes) -> Applied:
+            applied = apply(index, payload)
+            if self._charges and (seconds := applied.work * world.settings.seconds_per_work):
+                self.applying_seconds += seconds
+                world.spent_seconds += seconds
+                self.held_until = self.paused_until = max(self.paused_until, world.now) + seconds
+            return applied
+
+        core._apply = timed  # type: ignore[method-assign]
+        return core
+
+    def send(self, peer_id: str, payload: bytes) -> None:
+        self._on_loop(partial(super().send, peer_id, payload))
+
+    def perform(self, effect: CommandResult | Fail | ReadReady | Changed) -> None:
+        self._on_loop(partial(super().perform, effect))

@@ -1,0 +1,18 @@
+"""Worlds whose members tick, rest, batch and apply as real ones do."""
+
+import pytest
+
+from scripts.tools.simulator.settings import Settings
+from scripts.tools.simulator.world import World
+
+
+@pytest.mark.parametrize("seed", [1, 2])
+def test_keepalives_the_batching_delay_and_slow_entries_break_no_promise(seed):
+    world = World(
+        seed, Settings(driven=True, seconds_per_work=1e-4, operation_every_seconds=0.2, fault_seconds=15.0)
+    )
+    world.run()
+    nodes = world.nodes.values()
+    assert any(node.keepalives_heard for node in nodes)
+    assert any(node.longest_linger_seconds for node in nodes)
+    assert any(node.applying_seconds for node in nodes)
