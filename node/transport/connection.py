@@ -84,6 +84,8 @@ class DialledLink(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         assert self.transport is not None
+        if self.transport.is_closing():
+            return
         try:
             reply = self._end.received(data)
         except LinkError as error:
@@ -108,6 +110,8 @@ class DialledLink(asyncio.Protocol):
         """Write the frames at once; an overflowing link is broken instead of holding ever more."""
         assert self.transport is not None
         unsent, self._unsent = self._unsent, []
+        if self.transport.is_closing():
+            return  # `connection_lost` follows; uvloop raises at a write to a closed transport
         self.transport.write(b"".join(unsent))
         if self.transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
             self._abort("it does not take what is sent")
@@ -120,6 +124,14 @@ class DialledLink(asyncio.Protocol):
         """Close at once."""
         if self.transport is not None:
             self.transport.abort()
+
+    def abandon(self) -> None:
+        """Close a link whose `create_connection` failed or was cancelled.
+
+        It may be up already. uvloop then closes the transport without calling `connection_lost`.
+        """
+        self.abort()
+        self.connection_lost(None)
 
     def connection_lost(self, exc: Exception | None) -> None:
         if not self.closed.done():

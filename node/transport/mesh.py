@@ -406,12 +406,15 @@ class _Dialling:
         loop = asyncio.get_running_loop()
         address = self._next_address(loop.time())
         options = self._tls_for(address[0])
+        link = DialledLink(self._mesh, self._peer_id)
         try:
             async with asyncio.timeout(HANDSHAKE_SECONDS):
-                _, link = await loop.create_connection(
-                    lambda: DialledLink(self._mesh, self._peer_id), *address, **options
-                )
+                await loop.create_connection(lambda: link, *address, **options)
+        except asyncio.CancelledError:
+            link.abandon()
+            raise
         except (OSError, TimeoutError, UnicodeError) as error:  # the last: a name that no resolver takes
+            link.abandon()
             self._failing_since = self._failing_since or loop.time()
             if options and isinstance(error, _NO_TLS):
                 self._note_tls_failure(error)
