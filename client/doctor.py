@@ -89,7 +89,14 @@ def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
     """The findings, faults first."""
     now = now or datetime.now(UTC)
     nodes = examined.nodes
-    found = [*_silent(nodes), *_unheard(nodes), *_differences(nodes), *_upgrade(nodes), *_backups(nodes, now)]
+    found = [
+        *_no_majority(nodes),
+        *_silent(nodes),
+        *_unheard(nodes),
+        *_differences(nodes),
+        *_upgrade(nodes),
+        *_backups(nodes, now),
+    ]
     found += _lagging(nodes)
     for member_id, node in nodes.items():
         if node.diagnosis is not None:
@@ -106,6 +113,29 @@ def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
             )
         )
     return sorted(found, key=lambda each: each.level)
+
+
+def _no_majority(nodes: Mapping[str, Node]) -> Iterator[Finding]:
+    """Too few voters are up. A voter that only this client cannot reach counts as up."""
+    answers = [node.cluster for node in nodes.values() if node.cluster is not None]
+    if not answers:
+        return
+    newest = max(answers, key=lambda each: each.applied_index)
+    voters = [
+        each.id for each in newest.members if each.voter or (each.voter is None and each.role != "learner")
+    ]
+    up = {member_id for member_id, node in nodes.items() if node.cluster is not None}
+    up.update(member.id for each in answers for member in each.members if member.reachable)
+    down = [member_id for member_id in voters if member_id not in up]
+    if 2 * len(down) >= len(voters) > 0:
+        yield Finding(
+            "fault",
+            "",
+            "majority",
+            f"there is no majority: of {len(voters)} voters, {' and '.join(down)} are down. Nobody can book or log in",
+            "Start them over their own data, and nothing is lost. Only if their disks are gone for good: deskraft cluster recover "
+            "(docs/operating/runbook/lost-majority.md)",
+        )
 
 
 def _silent(nodes: Mapping[str, Node]) -> Iterator[Finding]:

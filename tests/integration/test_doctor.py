@@ -45,3 +45,9 @@ async def test_a_dead_node_is_found_and_no_secret_is_packed(tmp_path: Path) -> N
             "argon2",
         ]
         assert not [secret for secret in secrets if secret in whole]
+
+        assert "no majority" not in texts["findings.txt"]
+        cluster["n2"].kill()
+        code, said = await deskraft(cluster, "cluster", "doctor", home=home)
+        assert code == 1 and said.startswith("FAULT  there is no majority: of 3 voters, n2 and n3"), said
+        assert "deskraft cluster recover" in said
