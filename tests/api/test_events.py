@@ -232,6 +232,18 @@ async def test_filters(node: Node) -> None:
         await expect_problem(await node.get(f"{STREAM}?{query}"), 422, "invalid-parameter")
 
 
+async def test_a_filtered_stream_gets_what_follows_batches_with_nothing_for_it(node, monkeypatch):
+    monkeypatch.setattr(streams_module, "BATCH_EVENTS", 2)
+    monkeypatch.setattr(streams_module, "TICK_SECONDS", 60.0)  # it must not need a tick to go on
+    ann = await node.user("ann")
+    first = await listen(node, ann)
+    first.answer.close()
+    bookings = [await book(node, ann, hours=hours) for hours in range(6)]
+    await cancel(node, ann, bookings[0])
+    reader = await listen(node, ann, "?type=deskraft.booking.cancelled", Last_Event_ID=first.last_id)
+    assert (await reader.event())["data"]["booking_id"] == bookings[0]["id"]
+
+
 async def test_pages_and_streams_tell_the_same(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     ann, root = await node.user("ann"), await node.admin()
     streamed = []

@@ -67,3 +67,24 @@ async def test_streams_of_one_user(node: Node) -> None:
         await expect_problem(
             await node.get("/api/v1/events", user, Accept="text/event-stream"), 429, "overloaded"
         )
+
+
+async def test_each_request_renews_the_keep_alive_deadline(replica, monkeypatch):
+    loop, skipped = asyncio.get_running_loop(), [0.0]
+    time = loop.time
+    monkeypatch.setattr(loop, "time", lambda: time() + skipped[0])
+    runner = ApiRunner(build_app(replica, SECRET, CONFIG, "n1"), replica, keepalive_timeout=600)
+    await runner.setup()
+    await web.TCPSite(runner, "127.0.0.1", 0).start()
+    reader, writer = await asyncio.open_connection(*runner.addresses[0])
+    try:
+        for _ in range(4):
+            writer.write(b"HEAD /livez HTTP/1.1\r\nHost: n\r\n\r\n")
+            assert (await reader.readuntil(b"\r\n\r\n")).startswith(b"HTTP/1.1 200")
+            skipped[0] += 400
+            await asyncio.sleep(0.01)  # timers that are due fire first
+        skipped[0] += 400
+        assert await asyncio.wait_for(reader.read(), 10) == b"", "an idle connection is closed"
+    finally:
+        writer.close()
+        await runner.cleanup()

@@ -212,6 +212,16 @@ async def test_a_recorded_conversation_is_of_no_use(net: Net) -> None:
     assert one.silent == ["n2"], "it never counted as that member"
 
 
+async def test_a_frame_repeated_on_its_own_link_is_refused(net):
+    one, two = await net.end("n1"), await net.end("n2")
+    await until(lambda: "n1" in two.up)
+    link = two.mesh._dialled["n1"]
+    frame = b"".join(link._end.frame(b"once"))
+    link.transport.write(frame + frame)
+    await until(lambda: two.downs == 1 or len(one.payloads("n2")) == 2)
+    assert one.payloads("n2") == [b"once"]
+
+
 async def test_a_recorded_hello_costs_no_memory(net: Net) -> None:
     """Until its first frame is authentic the other side may be anybody: it cannot make the member collect megabytes."""
     one = await net.end("n1")
