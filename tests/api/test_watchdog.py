@@ -3,15 +3,22 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import subprocess
 import sys
 import threading
 import time
+from contextlib import closing
 
 import pytest
 
 from deskraft.api.server import watchdog
 from deskraft.api.server.watchdog import Watchdog
+from deskraft.node.storage.disk import RealDisk
+from deskraft.statemachine.commands import BookSeat
+from deskraft.statemachine.events.accounts import ActNoted
+from deskraft.statemachine.state import _RULES
+from scripts.tools.model.builders import World
 
 
 @pytest.fixture
@@ -35,6 +42,42 @@ async def test_a_loop_that_stands_still_ends_the_process(ends: list[str]) -> Non
     assert not ends
     assert bitten.wait(10.0)  # on the loop, which is the point
     assert "event loop has been standing still" in ends[0]
+    assert "threading." in ends[0] and "disk" not in ends[0]
+
+
+async def test_a_call_to_the_disk_is_named(ends, tmp_path, monkeypatch):
+    bitten = threading.Event()
+    Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
+    with closing(RealDisk(tmp_path / "data")) as disk, monkeypatch.context() as hung:
+        hung.setattr(os, "fsync", lambda _: bitten.wait(10.0))
+        disk.sync_directory()
+    assert "in a call to its disk (deskraft.node.storage.disk." in ends[0]
+
+
+@pytest.mark.parametrize("progresses", [True, False])
+async def test_apply_is_spared_while_it_makes_progress(ends, monkeypatch, progresses):
+    """Up to a limit: an endless loop may record events, too."""
+    monkeypatch.setattr(watchdog, "APPLY_SECONDS", 0.6)
+    world, polls = World(), []
+    progress = watchdog.progress
+
+    def progress_at_each_poll(state):
+        polls.append(None)
+        if progresses:
+            state.steps.context.record(ActNoted("progress", 0))
+        return progress(state)
+
+    bitten = threading.Event()
+    monkeypatch.setattr(watchdog, "progress", progress_at_each_poll)
+    monkeypatch.setitem(
+        _RULES, BookSeat, (lambda _, context, *__: bitten.wait(10.0) and context.refuse("past"), True)
+    )
+    Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
+    world.book()
+    position = f"{world.state.index}.0"
+    assert f"while it applies entry {position} (the command BookSeat of user ann)" in ends[0]
+    assert f"--skip {position}" in ends[0] and "disk" not in ends[0]
+    assert (len(polls) * watchdog.POLL_SECONDS > 2 * watchdog.LOOP_SECONDS) == progresses
 
 
 async def test_who_is_told_to_end_has_so_much_time(ends: list[str]) -> None:
