@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -24,6 +25,7 @@ from deskraft.client.cli.context import AnyCommand
 
 if TYPE_CHECKING:
     from deskraft.node.config.cluster_file import Config
+    from deskraft.node.failed_steps import Position
     from deskraft.node.storage.backup_key import RecoveryKey
     from deskraft.node.storage.recovery import Survivor
     from deskraft.node.storage.verify import Examined
@@ -350,6 +352,15 @@ def restore(
     context.show(answer, *lines)
 
 
+def _positions(_context: click.Context, _option: click.Parameter, names: tuple[str, ...]) -> set[Position]:
+    for name in names:
+        if not re.fullmatch(r"[0-9]{1,19}\.[0-9]{1,9}", name):
+            raise click.BadParameter(
+                f"{name!r} is not INDEX.POSITION, such as 4711.0: copy it from a node's last message"
+            )
+    return {(int(index), int(position)) for index, _, position in (name.partition(".") for name in names)}
+
+
 @click.command()
 @click.option(
     "--from",
@@ -361,31 +372,54 @@ def restore(
     help="The folder of a member that is left, or of several. Repeat it for each.",
 )
 @_with_config
+@click.option(
+    "--skip",
+    metavar="INDEX.POSITION",
+    multiple=True,
+    callback=_positions,
+    help="Leave out the command or timer at which the nodes stop. Repeat it for each.",
+)
+@click.option("--resume", is_flag=True, help="Run the timers and upkeep again that --skip has suspended.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @context.everywhere
-def recover(data_dirs: tuple[Path, ...], config_path: Path, yes: bool) -> None:
-    """Make a new cluster from what is left of a lost majority.
+def recover(
+    data_dirs: tuple[Path, ...], config_path: Path, skip: set[Position], resume: bool, yes: bool
+) -> None:
+    """Make a new cluster after a lost majority or a failing entry.
 
-    Only when most voters are lost for good, with their disks: what they alone had confirmed is gone. The files of
+    Without --skip or --resume, only when most voters are lost for good, with their disks: what they alone had confirmed is gone. The files of
     the members that are left are replayed and proved; the best of them begins the new cluster, with the nodes of
     cluster.yml. Before that it says how far they reach, and asks. Without a terminal and without --yes that is all.
 
     Folders that are in the way are renamed and kept. Copy each new folder to its machine and start the nodes as
     always. Everybody has to log in again; members of the old cluster are refused.
 
+    With --skip, when every node stops at the same command or timer: everything else is replayed, the audit log
+    records the skip, and sessions and tokens stay valid. Only a step that really fails is skipped. A skipped timer
+    stays suspended until --resume, which is for after the program has been corrected.
+
     \b
     Examples:
       deskraft cluster recover --from data/n1
+      deskraft cluster recover --from data --skip 4711.0
       deskraft cluster recover --from data/n1 --from /media/saved/n4 --yes
     """
     from deskraft.node.errors import StorageError
-    from deskraft.node.storage.recovery import UnfitError, best_survivor
+    from deskraft.node.storage.recovery import UnfitError, best_survivor, refuse_running
     from deskraft.node.storage.recovery import recover as make_cluster
+    from deskraft.node.storage.skipping import interrupting_hangs
 
+    if skip and resume:
+        raise click.UsageError("--skip and --resume exclude each other")
     config = _config(config_path)
+    sources = [folder for each in data_dirs for folder in _folders(each)]
     try:
-        examined, survivor = best_survivor([folder for each in data_dirs for folder in _folders(each)])
-        _refuse_running(config, survivor)
+        # First: the files of a running member cannot be read, and every other finding would be misleading.
+        refuse_running(sources)
+        _refuse_running(config, ())
+        with interrupting_hangs(skip) if skip else nullcontext():
+            examined, survivor = best_survivor(sources, skip=skip, resume=resume)
+        _refuse_running(config, [member.api for member in survivor.members.members])
         if not context.wants_json():
             _print_examined(examined)
             terminal.echo(_prospect(survivor))
@@ -415,13 +449,11 @@ def recover(data_dirs: tuple[Path, ...], config_path: Path, yes: bool) -> None:
     )
 
 
-def _refuse_running(config: Config, survivor: Survivor) -> None:
+def _refuse_running(config: Config, recorded: Iterable[str]) -> None:
     """A member that runs may know more than these files, and two clusters must not serve the same people."""
     from deskraft.api.server.join import JoinError, running
 
-    addresses = {node.api for node in config.nodes.values()} | {
-        member.api for member in survivor.members.members
-    }
+    addresses = {node.api for node in config.nodes.values()}.union(recorded)
     try:
         found = asyncio.run(running(config, sorted(addresses)))
     except JoinError as error:
@@ -429,7 +461,7 @@ def _refuse_running(config: Config, survivor: Survivor) -> None:
     if found:
         who = ", ".join(sorted(f"{said.node_id} at {api}" for api, said in found.items()))
         terminal.echo(
-            f"Refused: a cluster {config.cluster} runs: {who}. If a majority of its voters can come back, nothing is lost. "
+            f"Refused: a cluster {config.cluster} runs: {who}. If a majority of its voters can come back and work, nothing is lost. "
             "If not, stop every node, and keep its supervisor from starting it again",
             err=True,
         )
@@ -437,6 +469,8 @@ def _refuse_running(config: Config, survivor: Survivor) -> None:
 
 
 def _outlook(survivor: Survivor) -> dict[str, object]:
+    from deskraft.node.storage.skipping import suspended, version_needed
+
     return {
         "survivor": survivor.node_id,
         "index": survivor.index,
@@ -444,6 +478,13 @@ def _outlook(survivor: Survivor) -> dict[str, object]:
         "confirmed_index": survivor.confirmed,
         "changed_at": survivor.at,
         "lost_members": survivor.lost,
+        "skipped": [
+            {"position": each.step.name, "what": each.step.what, "error": each.kind}
+            for each in survivor.skipped
+        ],
+        "suspended": suspended(survivor.state),
+        "resumed": list(survivor.resumed),
+        "version": version_needed(survivor.state),
         "missing_segments": survivor.missing_segments,
     }
 
@@ -454,8 +495,13 @@ def _prospect(survivor: Survivor) -> str:
     lines = [
         f"{survivor.node_id} has most: its log ends with entry {survivor.index} of term {survivor.term}, "
         f"the last change in it is of {survivor.at:%Y-%m-%d %H:%M:%S} UTC.",
-        f"LOST: what {lost} confirmed after that without {survivor.node_id}. Nobody can say how much it was, or whether there was any.",
     ]
+    if survivor.skipped or survivor.resumed:
+        lines += _prospect_of_steps(survivor)
+    else:
+        lines.append(
+            f"LOST: what {lost} confirmed after that without {survivor.node_id}. Nobody can say how much it was, or whether there was any."
+        )
     lines += [
         f"MISSING: segment {number} of the archive. Booking will work; history, backups and new members will not, until you "
         f"bring a sound copy of the file or run: deskraft cluster give-up-segment {number}"
@@ -468,11 +514,31 @@ def _prospect(survivor: Survivor) -> str:
     return "\n".join(lines)
 
 
+def _prospect_of_steps(survivor: Survivor) -> Iterator[str]:
+    from deskraft.node.storage.skipping import suspended, version_needed
+
+    yield from (f"SKIPPED: {each}" for each in survivor.skipped)
+    yield from (f"RESUMED: {what}" for what in survivor.resumed)
+    for what in suspended(survivor.state):
+        yield f"SUSPENDED: {what} does not run until: deskraft cluster recover --resume"
+    if (version := version_needed(survivor.state)) > survivor.state.version:
+        yield f"UPGRADED: that needs version {version} of the rules. Every node needs this program; older ones cannot return."
+    if survivor.has_majority:
+        yield "KEPT: every acknowledged write, and all sessions and tokens."
+    else:
+        yield (
+            f"KEPT: every acknowledged write, and all sessions and tokens, if {' and '.join(survivor.lost)} stopped there too. "
+            "If they went on, what they confirmed is LOST, log-outs included: add their folders with --from."
+        )
+
+
 def _agreed(config: Config, survivor: Survivor) -> bool:
     if context.wants_json() or not sys.stdin.isatty():
         return False
     nodes = ", ".join(config.nodes)
     question = f"Give up {' and '.join(survivor.lost)} for good, and make a new cluster of {nodes}?"
+    if survivor.skipped or survivor.resumed:
+        question = f"Make a new cluster of {nodes} in this way?"
     return click.confirm(question, err=True)
 
 

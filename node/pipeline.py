@@ -37,6 +37,7 @@ from typing import Any, ParamSpec, Protocol
 from deskraft.node.archive.keeper import ArchiveKeeper
 from deskraft.node.archive.transfer import POLL_SECONDS
 from deskraft.node.errors import FailStopError
+from deskraft.node.failed_steps import advice, current_step, describe_subject
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Changed, CommandResult, Effect, Fail, ReadReady, Send
@@ -173,6 +174,8 @@ class Pipeline:
         self._journal_bytes_at_snapshot = opened.log.size_bytes
         self._grows = True  # as a leader has last said
         self.snapshots_written = self.snapshots_installed = 0
+        for subject in opened.state.timers.suspended:
+            port.alarm(f"{describe_subject(subject)} is suspended until: deskraft cluster recover --resume")
 
     # Turns and the gate.
 
@@ -350,6 +353,8 @@ class Pipeline:
         match error:
             case FailStopError():
                 message = str(error)
+            case _ if (step := current_step(self.core.state)) is not None:
+                message = f"unexpected {type(error).__name__} in {step}: {error}. {advice(step)}"
             case OSError():
                 what = f"{error.strerror or error} ({error.filename or 'journal'})"
                 message = f"the disk failed: {what}; nothing was confirmed after that"

@@ -21,8 +21,13 @@ def raise_version(tables: Tables, context: ApplyContext, _: Envelope, command: R
         return context.refuse("forbidden")
     if command.version not in tables.versions:
         raise UnknownVersionError(command.version, tables.versions)
-    tables.version = command.version
-    return Outcome("ok", context.index, context.record(ActNoted("version-raised", context.now_ms)))
+    return Outcome("ok", context.index, enter_next_version(tables, context))
+
+
+def enter_next_version(tables: Tables, context: ApplyContext) -> int:
+    """Move the state to the next version; the position of the change. An offline recovery may call it too."""
+    tables.version += 1
+    return context.record(ActNoted("version-raised", context.now_ms))
 
 
 def hold_upgrades(

@@ -217,6 +217,7 @@ SINCE: dict[str, int] = {
     "push": 2,
     "GiveUpSegment": 3,
     "archive_lost": 3,
+    "suspended_steps": 3,
 }
 
 _encoder = msgpack.Encoder()

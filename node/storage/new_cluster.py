@@ -9,6 +9,7 @@ at the next multiple of INDEX_STRIDE, so that no revision, event id or receipt e
 gets a link that names the new cluster.
 
 **Sessions end.** Log-outs and changes of refresh tokens may be among what was lost; a session that was ended must not live again.
+They stay when nothing is lost (`Origin.keeps_sessions`).
 
 **The audit says so**, in the name of nobody: whoever has the files and the secret needs no account.
 """
@@ -51,6 +52,8 @@ class Origin(Struct, frozen=True):
     term: int
     act: str
     detail: str
+    keeps_sessions: bool = False
+    notes: tuple[tuple[str, str, str], ...] = ()  # further audit records: act, subject, detail
 
 
 class Made(Struct, frozen=True):
@@ -83,9 +86,13 @@ def make_members(
     configuration = Configuration(founding, entries)
     last: Entry = (ENTRY_PREFIX[:1] + encode_entry(configuration), index, origin.term + 1)
     begin = SnapshotHead((NO_OP, index - 1, origin.term), last, ConfigurationAt(index, configuration))
-    _renew(state, founding)
+    if not origin.keeps_sessions:
+        _end_sessions(state)
+    _link_digest(state, founding)
     now_ms = time.time_ns() // 1_000_000  # the time of the log stands still since its last entry
     audit.record(state, index, 0, "", origin.act, config.cluster, origin.detail, now_ms)
+    for position, (act, subject, detail) in enumerate(origin.notes, start=1):
+        audit.record(state, index, position, "", act, subject, detail, now_ms)
     with ExitStack() as stack:
         disks = [stack.enter_context(closing(RealDisk(folder))) for folder in folders.values()]
         for number, data in enumerate(archive):
@@ -96,10 +103,8 @@ def make_members(
     return Made(founding, index)
 
 
-def _renew(state: State, founding: str) -> None:
-    """End the sessions and all else that opens a door and may have been taken back since. Give the digest's chain the link that names the new
-    cluster.
-    """
+def _end_sessions(state: State) -> None:
+    """End the sessions and all other credentials that may have been revoked since."""
     for session in list(state.accounts.sessions.values()):
         state.accounts.drop_session(session)
     for token_id in tuple(state.accounts.tokens):
@@ -111,6 +116,10 @@ def _renew(state: State, founding: str) -> None:
     state.registration.unused.clear()  # warned users may have logged in since
     # Only the settings of the signing key stay: the first leader finds it lost, and makes another.
     state.signing_keys = [structs.replace(key, secret=b"") for key in state.signing_keys[-1:]]
+
+
+def _link_digest(state: State, founding: str) -> None:
+    """Give the digest's chain the link that names the new cluster."""
     link = blake2b(state.digest, digest_size=len(state.digest), person=_PERSON)
     link.update(founding.encode())
     state.digest = link.digest()

@@ -18,7 +18,7 @@ such. Damage that a member would take for an unfinished write is only noted (`no
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
@@ -28,6 +28,7 @@ from msgspec import Struct
 
 from deskraft.node.archive import segments
 from deskraft.node.errors import StorageError
+from deskraft.node.failed_steps import Position, Step, advice, current_step, describe_subject
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import ENTRY_PREFIX
 from deskraft.node.storage import backup, data_directory
@@ -42,7 +43,7 @@ from deskraft.statemachine.events.accounts import AccountErased, UserBlocked
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import LIVE, Booking
 from deskraft.statemachine.snapshot.codec import SnapshotError, table_checksums
-from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.state import Applied, State, restore
 from deskraft.statemachine.store.occupancy import day_masks
 from deskraft.statemachine.versions import UnknownVersionError
 
@@ -98,6 +99,25 @@ class Replayed(NamedTuple):
     archive: list[Path | None]
 
 
+class Failure(NamedTuple):
+    """A step that raised during a replay: the exception's type and text."""
+
+    step: Step
+    kind: str
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.step} raises {self.kind}: {self.text}"
+
+
+class StepFailedError(Exception):
+    """A replay cannot go on, and its state is unusable."""
+
+    def __init__(self, failure: Failure) -> None:
+        super().__init__(str(failure))
+        self.failure = failure
+
+
 def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
     """Open a backup, prove who made it, and judge the state in it; without a key only whether it is undamaged."""
     examined = Examined(str(path))
@@ -126,23 +146,28 @@ def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
 
 def examine_directory(path: Path, segment_bytes: int = SEGMENT_BYTES) -> Examined:
     """Read and replay a member's files. Nothing in the directory is changed."""
-    return replay_directory(path, segment_bytes)[0]
-
-
-def replay_directory(
-    path: Path, segment_bytes: int = SEGMENT_BYTES, others: Sequence[Path] = ()
-) -> tuple[Examined, Replayed | None]:
-    """The same, and where they lead; None when they cannot be read to the end. Callers must check the faults first.
-
-    A damaged segment of the archive is no fault in a recovery, which names all survivors as `others`.
-    """
     examined = Examined(str(path))
     try:
-        with ReadOnlyDisk(path) as disk:
-            return examined, _examine(disk, examined, segment_bytes, others)
+        examine_files(examined, segment_bytes)
+    except StepFailedError as error:
+        examined.faults.append(f"{error}. {advice(error.failure.step)}")
+    return examined
+
+
+def examine_files(
+    examined: Examined, segment_bytes: int, others: Sequence[Path] = (), skip: Collection[Position] = ()
+) -> Replayed | None:
+    """Fill in the verdict on the folder `examined.subject`, replayed without the steps `skip`. Raises StepFailedError.
+
+    Returns where the files lead; None when they cannot be read to the end. Callers must check the faults first.
+    A damaged segment of the archive is no fault in a recovery, which names all survivors as `others`.
+    """
+    try:
+        with ReadOnlyDisk(Path(examined.subject)) as disk:
+            return _examine(disk, examined, segment_bytes, others, skip)
     except (StorageError, UnknownVersionError, OSError) as error:
         examined.faults.append(str(error))
-    return examined, None
+    return None
 
 
 def examine_directories(paths: list[Path], segment_bytes: int = SEGMENT_BYTES) -> list[Examined]:
@@ -181,7 +206,11 @@ def compare(examined: list[Examined]) -> None:
 
 
 def _examine(
-    disk: ReadOnlyDisk, examined: Examined, segment_bytes: int, others: Sequence[Path]
+    disk: ReadOnlyDisk,
+    examined: Examined,
+    segment_bytes: int,
+    others: Sequence[Path],
+    skip: Collection[Position],
 ) -> Replayed | None:
     identity = data_directory.owner_of(disk)
     examined.cluster, examined.node_id = identity.cluster, identity.node_id
@@ -199,7 +228,7 @@ def _examine(
     if not names and journal.first_index != 1:
         examined.faults.append(f"the journal begins at entry {journal.first_index} and there is no snapshot")
         return None
-    replay = _Replay(journal, examined)
+    replay = _Replay(journal, examined, skip)
     membership = identity.birth
     for name in names:
         head, state = snapshots.load(disk, name)
@@ -255,7 +284,8 @@ def _sound_copy(folders: Sequence[Path], view: ArchiveView, segment: int) -> tup
 class _Replay:
     """A state that is led through the journal, and compared with each snapshot on the way."""
 
-    def __init__(self, journal: RaftLog, examined: Examined) -> None:
+    def __init__(self, journal: RaftLog, examined: Examined, skip: Collection[Position]) -> None:
+        self._skip = skip
         self._journal = journal
         self._examined = examined
         self.state = State()
@@ -306,7 +336,7 @@ class _Replay:
         for at in range(self._at + 1, index + 1):
             command, _, term = self._journal.entry_at(at)
             if command[:1] == b"\x00" and command[:2] != ENTRY_PREFIX:  # others carry no commands
-                applied = self.state.apply(at, command[1:])
+                applied = self._apply(at, command[1:])
                 self._examined.entries += 1
                 for _, scope, key, outcome in applied.results:
                     self._promise(scope, key, outcome)
@@ -315,6 +345,17 @@ class _Replay:
                         self._release_promises(event.user_id, erased=isinstance(event, AccountErased))
             self._examined.trail[at] = (term, self.state.digest.hex())
         self._at = max(self._at, index)
+
+    def _apply(self, index: int, payload: bytes) -> Applied:
+        self.state.steps.skip = self._skip
+        try:
+            return self.state.apply(index, payload)
+        except UnknownVersionError:
+            raise
+        except Exception as error:
+            if (step := current_step(self.state)) is None:
+                raise
+            raise StepFailedError(Failure(step, type(error).__name__, str(error))) from error
 
     def _promise(self, scope: str, key: str, outcome: Outcome) -> None:
         known = self.state.remembered(scope, key)
@@ -384,6 +425,7 @@ def _sum_up(examined: Examined, state: State) -> None:
     examined.digest, examined.bookings = state.digest.hex(), state.booking_count
     if (mark := state.archive.mark).rows:
         examined.notes.append(f"{mark.bookings} bookings are archived, hash {mark.hash.hex()[:32]}")
+    examined.notes += [f"{describe_subject(each)} is suspended" for each in state.timers.suspended]
     state_hash = state.checksum()
     examined.state_hash = state_hash.hex()
     if not examined.index:

@@ -443,6 +443,12 @@ def _load_cluster_flag(tables: Tables, flag: str) -> None:
     tables.set_flag(flag, on=True)
 
 
+@_table("suspended_steps", str, lambda tables, _: listed(tables.timers.suspended))
+def _load_suspended(tables: Tables, subject: str) -> None:
+    require(subject not in tables.timers.suspended, "suspended twice")
+    tables.timers.suspend(subject)
+
+
 @_table("requests", OpenRequest, lambda tables, _: listed(tables.requests.open.values()))
 def _load_request(tables: Tables, request: OpenRequest) -> None:
     booking = tables.bookings.by_id.get(request.booking_id)

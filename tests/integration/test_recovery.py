@@ -31,10 +31,10 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
             "cluster", "recover", "--config", str(tmp_path / "cluster.yml"), "--from", str(survivor.data_dir),
         ]  # fmt: skip
         code, said = await deskraft(cluster, *recover, "--yes", home=home)
-        assert code == 1 and "in use by a running member" in said, said
+        assert code == 1 and "in use by a running member" in said and len(said.splitlines()) == 1, said
         survivor.kill()
         code, said = await deskraft(cluster, *recover, "--yes", home=home)
-        assert code == 1 and "a cluster test runs: n2 at" in said, said
+        assert code == 1 and "a cluster test runs: n2 at" in said and len(said.splitlines()) == 1, said
 
         for node in lost:
             node.kill()

@@ -5,10 +5,11 @@ from __future__ import annotations
 import shutil
 import socket
 from collections.abc import Callable
+from contextlib import suppress
 
-from deskraft.client.errors import Refused
+from deskraft.client.errors import DeskraftError, Refused
 from scripts.tools.operator_drill.hosts import BUILD, STRANGER, WORKSTATION, expect, wait
-from scripts.tools.operator_drill.stage import Stage, query
+from scripts.tools.operator_drill.stage import PASSWORD, Stage, query
 
 RELEASE = BUILD / "release"
 THREE = (1, 2, 3)
@@ -159,6 +160,26 @@ def _upgrade(stage: Stage) -> None:
     expect(not stage.invocations() & before, "a node has not restarted")
 
 
+def _skip_entry(stage: Stage) -> None:
+    rules = "rules=$(find /opt/deskraft -path '*/statemachine/booking/cancellation.py' -type f)"
+    defect = r"\ndef cancel_booking(*_):\n    raise KeyError(0)\n"
+    uncache = 'rm -f "${rules%/*}"/__pycache__/cancellation.*'
+    for number in THREE:
+        stage.hosts.shell(
+            number,
+            f"{rules}; cp $rules /root/rules; printf '{defect}' >> $rules; {uncache}; systemctl restart deskraft@n{number}",
+        )
+        stage.type(f"wait_ready 10.0.0.{number}")
+    with stage.client() as ada, suppress(DeskraftError):
+        ada.login("ada", PASSWORD)
+        ada.cancel(stage.booked[0], key="fails")
+    log = "journalctl --unit 'deskraft@*'"
+    wait(lambda: any("--skip" in stage.hosts.shell(i, log) for i in THREE), "no node names the entry")
+    expect("step-skipped" in stage.play(), "the audit log lacks the skip")
+    for number in THREE:
+        stage.hosts.shell(number, f"{rules}; cp /root/rules $rules; {uncache}")
+
+
 def _after_new_hosts(fresh: tuple[int, ...], voters: tuple[int, ...]) -> Callable[[Stage], None]:
     def situation(stage: Stage) -> None:
         stage.hosts.fresh(*fresh)
@@ -217,6 +238,7 @@ SITUATIONS: dict[str, Callable[[Stage], None]] = {
     "certificate": _certificate,
     "slow-member": _slow_member,
     "rolling-upgrade": _upgrade,
+    "skip-entry": _skip_entry,
     "replace": _after_new_hosts((2,), THREE),
     "lost-majority": _after_new_hosts((2, 3), THREE),
     "restore": _restore,

@@ -1,0 +1,102 @@
+"""A planted exception stops every real node; the command in their last message brings the cluster back."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+import sys
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from deskraft.client._async_client import Client
+from deskraft.client.errors import DeskraftError
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ended, running_cluster
+from scripts.tools.release import wheel
+from tests.integration.test_backup import booked
+
+PLANTED = """
+import time
+from deskraft import console
+from deskraft.statemachine import state
+from deskraft.statemachine.commands import BookSeat
+
+rule, needs_session = state._RULES[BookSeat]
+
+def book(tables, context, envelope, command):
+    outcome = rule(tables, context, envelope, command)
+    if command.seat_id == "A13":
+        {defect}
+    return outcome
+
+state._RULES[BookSeat] = book, needs_session
+console.main()
+"""
+RAISES, HANGS = "raise KeyError('planted')", "time.sleep(1000)"
+
+
+async def stopped(cluster):
+    """Wait until a majority has stopped by itself, and stop the rest; the last lines of the former."""
+
+    async def majority_stopped():
+        return sum(node.alive for node in cluster) <= 1
+
+    await cluster.wait_until(majority_stopped, 60, "the nodes go on")
+    said = "\n".join(line for node in cluster if not node.alive for line in node.last_run())
+    cluster.kill_all()
+    return said
+
+
+@pytest.mark.parametrize(
+    ("defect", "released"),
+    [
+        pytest.param(RAISES, False, id="raises"),
+        pytest.param(RAISES, True, id="raises-at-version-2", marks=pytest.mark.nightly),
+        pytest.param(HANGS, False, id="hangs", marks=[pytest.mark.nightly, pytest.mark.timeout(240)]),
+    ],
+)
+async def test_the_cluster_gets_past_a_failing_command(tmp_path, defect, released):
+    script = tmp_path / "planted.py"
+    script.write_text(PLANTED.format(defect=defect))
+    program = first = (sys.executable, str(script))
+    if released:
+        (file,) = (ROOT / "tests/fixtures/a0419170").glob("*.whl")
+        first = (wheel.install(file, tmp_path / "released")[0], "-I", str(script))
+    start = (datetime.now(UTC) + timedelta(days=4)).replace(hour=9, minute=0, second=0, microsecond=0)
+    async with running_cluster(tmp_path, program=(*first, "node")) as cluster, Client(cluster.urls) as ada:
+        before = await booked(cluster)
+        await ada.login("ada-lovelace", "a long pass phrase")
+        token = (await ada.people.make_token("script", ["bookings:read"])).token
+        poison = asyncio.create_task(ada.book("hq", "A13", start, key="poison"))
+        said = await stopped(cluster)
+        poison.cancel()
+        await asyncio.gather(poison, return_exceptions=True)
+        if released:
+            for node in cluster:
+                node.program = (*program, "node")
+                node.start()
+            said = await stopped(cluster)
+        (position,) = set(re.findall(r"deskraft cluster recover .* --skip (\d+\.\d+)", said))
+        assert f"entry {position} (the command BookSeat of user " in said
+        assert "its disk" not in said
+
+        recover = [*program, "cluster", "recover", "--config", str(tmp_path / "cluster.yml")]
+        recover += ["--from", str(tmp_path / "data"), "--skip", position, "--yes"]
+        code, said = await ended(recover, os.environ, 90)
+        assert code == 0 and f"SKIPPED: entry {position} " in said and "LOST" not in said, said
+
+        for node in cluster:
+            node.start()
+        await cluster.wait_until_ready()
+        assert {each.id: each.status async for each in ada.history()} == before, "with the old session"
+        async with Client(cluster.urls, token=token) as script_client:
+            assert len([each async for each in script_client.history()]) == len(before)
+        with pytest.raises(DeskraftError):
+            await ada.book("hq", "A13", start, key="poison")
+        await ada.book("hq", "A4", start)
+        await ada.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        records = (await ada.people.audit_page(limit=100)).items
+        assert [each.subject for each in records if each.what == "step-skipped"] == [position]
+        await cluster.wait_until_equal()
+        assert all(node.alive for node in cluster)
