@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Iterator
 from operator import attrgetter
@@ -29,11 +29,13 @@ class AuditRecord(Record, frozen=True):
 class AuditLog:
     """The records that are kept, in the order of their numbers."""
 
-    __slots__ = ("_by_actor", "_records", "count", "token")
+    __slots__ = ("_by_actor", "_oldest_by_count", "_records", "count", "token")
 
     def __init__(self) -> None:
         self._records: dict[int, AuditRecord] = {}
         self._by_actor: dict[str, deque[int]] = {}
+        # For each count of records, the oldest numbers of the actors who have that many, in order.
+        self._oldest_by_count: dict[int, list[int]] = {}
         self.count = 0  # records ever made
         self.token = ""  # by which the command that is being carried out was given
 
@@ -53,15 +55,32 @@ class AuditLog:
     def add(self, record: AuditRecord) -> None:
         """Add the next record."""
         self._records[record.number] = record
-        self._by_actor.setdefault(record.actor, deque()).append(record.number)
+        numbers = self._by_actor.setdefault(record.actor, deque())
+        if numbers:
+            self._unrank(numbers)
+        numbers.append(record.number)
+        self._rank(numbers)
         self.count = record.number
 
     def forget_one(self) -> None:
         """Evict the oldest record of the actor with the most; on a tie, the oldest among those actors' records."""
-        actor, numbers = max(self._by_actor.items(), key=lambda held: (len(held[1]), -held[1][0]))
+        actor = self._records[self._oldest_by_count[max(self._oldest_by_count)][0]].actor
+        numbers = self._by_actor[actor]
+        self._unrank(numbers)
         del self._records[numbers.popleft()]
-        if not numbers:
+        if numbers:
+            self._rank(numbers)
+        else:
             del self._by_actor[actor]
+
+    def _rank(self, numbers: deque[int]) -> None:
+        insort(self._oldest_by_count.setdefault(len(numbers), []), numbers[0])
+
+    def _unrank(self, numbers: deque[int]) -> None:
+        oldest = self._oldest_by_count[len(numbers)]
+        del oldest[bisect_left(oldest, numbers[0])]
+        if not oldest:
+            del self._oldest_by_count[len(numbers)]
 
     def before(self, number: int, limit: int) -> list[AuditRecord]:
         """Records with lower numbers, newest first."""
