@@ -10,6 +10,8 @@ from msgspec import Meta
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.booking.resolve import carried_out, refusal_of
 from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
@@ -90,7 +92,12 @@ async def get_deputies(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    represents = [_person(state, each) for each in state.accounts.represents.get(user.id, ())]
+    named_by = state.accounts.represents  # has no limit: anybody may name this user
+    represents = [
+        pre_encoded(_person(state, each))
+        async for each in paced(list(named_by.get(user.id, ())))
+        if each in named_by.get(user.id, ())
+    ]
     return json_answer(DeputiesView(deputies_of(state, user.id), represents), context.index)
 
 

@@ -15,6 +15,7 @@ import hashlib
 
 from msgspec.structs import replace
 
+from deskraft.api.core.pacing import paced
 from deskraft.api.history.pages import bookings_of_user
 from deskraft.api.serializers import seats_shown, subject_of
 from deskraft.node.archive.reader import ANY_TIME, Wanted
@@ -31,6 +32,7 @@ CANCELLED_DAYS = 30
 DAYS_AHEAD = 92
 MAX_EVENTS = 1_000
 MAX_SCANNED = 5_000
+EVENTS_A_TURN = 100
 REFRESH = "PT1H"
 _DAY_MS = 24 * 3600 * 1000
 
@@ -49,19 +51,17 @@ async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms
         f"REFRESH-INTERVAL;VALUE=DURATION:{REFRESH}",
         f"X-PUBLISHED-TTL:{REFRESH}",
     ]
-    if not feed.space_id:
-        for booking in await _shown(replica, feed.user_id, now_ms):
-            lines += _event(state, booking, cluster, subject_of(booking, state))
-    else:
-        named = feed.names and is_staff(state, feed.user_id, feed.space_id)
-        for booking in _of_place(state, feed, now_ms):
-            lines += (
-                _event(state, booking, cluster, _name_of(state, booking))
-                if named
-                else _taken(state, booking, cluster)
-            )
-    lines.append("END:VCALENDAR")
-    return content(lines)
+    parts = [content(lines)]
+    found = _of_place(state, feed, now_ms) if feed.space_id else await _shown(replica, feed.user_id, now_ms)
+    async for booking in paced(found, EVENTS_A_TURN):
+        if not feed.space_id:
+            lines = _event(state, booking, cluster, subject_of(booking, state))
+        elif feed.names and is_staff(state, feed.user_id, feed.space_id):
+            lines = _event(state, booking, cluster, _name_of(state, booking))
+        else:
+            lines = _taken(state, booking, cluster)
+        parts.append(content(lines))
+    return b"".join((*parts, content(["END:VCALENDAR"])))
 
 
 def calendar_of_booking(state: State, booking: Booking, cluster: str) -> bytes:
@@ -81,7 +81,8 @@ def _head(cluster: str) -> tuple[str, ...]:
 
 def _event(state: State, booking: Booking, cluster: str, who: str = "") -> list[str]:
     space = state.spaces.by_id.get(booking.space_id)
-    return event_lines(booking, space, cluster, _changed_ms(state, booking), who=who)
+    label = "" if space is None else state.spaces.labels_of(space).get(booking.seat_id, booking.seat_id)
+    return event_lines(booking, space, cluster, _changed_ms(state, booking), who=who, label=label)
 
 
 def _taken(state: State, booking: Booking, cluster: str) -> list[str]:

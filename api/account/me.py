@@ -24,6 +24,8 @@ from deskraft.api.booking.moves import step_view
 from deskraft.api.booking.series import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.endpoint import CURSOR, Endpoint
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
@@ -124,9 +126,13 @@ async def export(context: RequestContext, _: None) -> web.Response:
             await asyncio.sleep(0)
             state = context.services.replica.state  # an installed snapshot may have replaced it
             context.user_of(state, identity)
-        bookings.append(booking_view(booking, state, status_at(booking, now_ms), user.id))
+        bookings.append(pre_encoded(booking_view(booking, state, status_at(booking, now_ms), user.id)))
         if steps := state.bookings.steps_of(booking):
             histories[booking.id] = [step_view(step, state) for step in steps]
+    records = state.security.of(user.id)[-MAX_EXPORTED_RECORDS:]
+    security_log = [pre_encoded(security_view(each, state, user.id)) async for each in paced(records)]
+    state = context.services.replica.state
+    context.user_of(state, identity)
     waiting = [
         waiting_view(state, state.waitlist.by_id[each]) for each in state.waitlist.by_user.get(user.id, ())
     ]
@@ -150,9 +156,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         calendars=feeds_of(context, state, user.id),
         factors=factors_of(state, user.id),
         histories=histories,
-        security_log=[
-            security_view(each, state, user.id) for each in state.security.of(user.id)[-MAX_EXPORTED_RECORDS:]
-        ],
+        security_log=security_log,
         identities=identities_of(state, user.id),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]

@@ -15,11 +15,10 @@ from datetime import UTC, date, datetime, timedelta
 
 from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, local_date, open_cells, window_of, zone_of
 from deskraft.api.core.problems import Refusal
-from deskraft.statemachine.booking.waitlist_refit import line_of
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_CELL, MAX_CLOSING_RANGES, MAX_LINE_WINDOWS
 from deskraft.statemachine.records import CELL_MS, CELL_SECONDS, CELLS_PER_DAY, Space
-from deskraft.statemachine.records.spaces import Hours, SpaceRules, hours_on
-from deskraft.statemachine.spaces import live_bookings_of_seat, without
+from deskraft.statemachine.records.spaces import Hours, SpaceRules, hours_on, seat_name
+from deskraft.statemachine.spaces import without
 from deskraft.statemachine.state import State
 
 SLACK_CELLS = 14 * CELLS_PER_DAY  # beyond the last booking, so that few of those made meanwhile fall after it
@@ -66,9 +65,11 @@ def closing_of(
 def windows_of_line(state: State, space: Space, after: SpaceRules) -> tuple[tuple[int, int], ...]:
     """The new slots of the days with waitlist entries, only the earliest days if there are very many. `space` is the revised one."""
     days: set[date] = set()
-    for waiter in line_of(state, space.id):
-        day = local_date(space, waiter.want.start_cell) - timedelta(days=1)
-        last = local_date(space, waiter.end_cell) + timedelta(days=1)
+    names = (each.partition(":") for each in state.waitlist.waiting_by_day)
+    waited = sorted(int(utc_day) for utc_day, _, space_id in names if space_id == space.id)
+    for utc_day in waited[:MAX_LINE_WINDOWS]:
+        day = local_date(space, utc_day * CELLS_PER_DAY) - timedelta(days=1)
+        last = local_date(space, (utc_day + 1) * CELLS_PER_DAY) + timedelta(days=1)
         while day <= last:
             days.add(day)
             day += timedelta(days=1)
@@ -84,11 +85,12 @@ def _days_of_exceptions(before: SpaceRules, after: SpaceRules) -> Iterable[int]:
 
 def _last_booking(state: State, space: Space, now_ms: int) -> tuple[int, str]:
     """The end cell and the id of the booking that ends last."""
-    ends = [
-        (booking.end_cell, booking.id)
-        for seat_id in state.occupancy.seat_ids(space.id)
-        for booking in live_bookings_of_seat(state, space.id, seat_id, now_ms)
-    ]
+    bookings = state.bookings
+    seats = (
+        bookings.live_by_seat.get(seat_name(space.id, each)) for each in state.occupancy.seat_ids(space.id)
+    )
+    last = (bookings.by_id[days[max(days)][-1]] for days in seats if days)  # those of a seat do not overlap
+    ends = [(each.end_cell, each.id) for each in last if each.end_cell * CELL_MS > now_ms]
     return max(ends, default=(now_ms // CELL_MS, ""))
 
 

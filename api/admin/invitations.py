@@ -15,6 +15,8 @@ from deskraft.api.account.notifications import sends_mail
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
@@ -150,10 +152,12 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
 async def list_all(context: RequestContext, _: None) -> web.Response:
     """`GET /api/v1/admin/invitations`. What people have asked for themselves is theirs."""
     state, _user = await administrated(context)
-    found = [
-        each for each in state.registration.invitations.values() if each.by_user_id and is_good(state, each)
+    views = [
+        pre_encoded(_view(context, state, each))
+        async for each in paced(list(state.registration.invitations.values()))
+        if each.by_user_id and is_good(state, each)
     ]
-    return json_answer(InvitationsView([_view(context, state, each) for each in found]), context.index)
+    return json_answer(InvitationsView(views), context.index)
 
 
 async def withdraw(context: RequestContext, _: None) -> web.Response:

@@ -26,7 +26,9 @@ from deskraft.api.admin.space_patch import (
 )
 from deskraft.api.booking.day_grid import UnknownZoneError, zone_of
 from deskraft.api.booking.resolve import carried_out, refusal_of
+from deskraft.api.booking.spaces import paced_spaces
 from deskraft.api.core.endpoint import Endpoint, choice
+from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
@@ -60,7 +62,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     """All spaces with what is retired."""
     state = await _managed_state(context)
     reader_id = context.identity().user_id
-    views = [_managed_view(space, state, reader_id) for space in state.spaces.by_id.values()]
+    views = [pre_encoded(_managed_view(space, state, reader_id)) async for space in paced_spaces(state)]
     return json_answer(ManagedSpacesView(views, None), context.index)
 
 

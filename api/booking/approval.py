@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import heapq
+
 from aiohttp import web
 
 from deskraft.api.booking.bookings import booking_answer
@@ -9,6 +11,7 @@ from deskraft.api.booking.day_grid import instant_of_cell, instant_of_ms, zone_o
 from deskraft.api.booking.front_desk import staffed_space
 from deskraft.api.booking.resolve import carried_out, refusal_of
 from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
@@ -19,15 +22,24 @@ from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingView, PersonView, RequestsView, RequestView
 
 MAX_REQUESTS_SHOWN = 500  # the first ones; the others come when these are answered
+SCANNED_A_TURN = 5_000
 
 
 async def requests(context: RequestContext, _: None) -> web.Response:
     """`GET /api/v1/spaces/{space_id}/requests`."""
     state, space = await staffed_space(context)
-    bookings = state.bookings.by_id
-    here = [each for each in state.requests.open.values() if bookings[each.booking_id].space_id == space.id]
-    here.sort(key=lambda each: (bookings[each.booking_id].start_cell, each.booking_id))
-    items = [_view(state, space, each) for each in here[:MAX_REQUESTS_SHOWN]]
+    bookings, waiting = state.bookings.by_id, state.requests.open
+    here = [
+        (booking.start_cell, booking.id)
+        async for each in paced(list(waiting), SCANNED_A_TURN)
+        if (booking := bookings.get(each)) is not None and booking.space_id == space.id
+    ]
+    first = [each for _, each in heapq.nsmallest(MAX_REQUESTS_SHOWN, here)]
+    items = [
+        _view(state, space, waiting[each])
+        for each in first
+        if each in waiting and bookings[each].space_id == space.id
+    ]
     return json_answer(RequestsView(space.id, space.timezone, items), context.index)
 
 

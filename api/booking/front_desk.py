@@ -6,7 +6,6 @@ here, against the state that is read.
 
 from __future__ import annotations
 
-import asyncio
 from datetime import date, tzinfo
 
 from aiohttp import web
@@ -15,6 +14,8 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.booking.day_grid import instant_of_cell, open_cells, zone_of
 from deskraft.api.core.endpoint import DATE, Endpoint
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
@@ -30,7 +31,6 @@ from deskraft.statemachine.records.spaces import Hours, seat_name
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import DeskDayView, DeskItemView, GuestView, PersonView
 
-ITEMS_A_TURN = 500  # are written before others have their turn
 _WHOLE_DAY = Hours(0, 24 * 60)
 _COLUMNS = ("seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "id")
 
@@ -53,13 +53,11 @@ async def day(context: RequestContext, _: None) -> web.Response:
     state, space = await staffed_space(context)
     on: date = context.query["date"]
     zone, now_ms = zone_of(space.timezone), context.services.replica.now_ms()
-    items = []
-    for number, booking in enumerate(await bookings_on(context.services.replica, space, on), 1):
-        if number % ITEMS_A_TURN == 0:
-            await asyncio.sleep(0)
-        items.append(_item(state, booking, zone, now_ms))
+    bookings = await bookings_on(context.services.replica, space, on)
     if context.query.get("format") == "csv":
-        return csv_answer(csv_of(_COLUMNS, map(_row, items)), f"{space.id}-{on}", context.index)
+        rows = (_row(_item(state, each, zone, now_ms)) for each in bookings)
+        return csv_answer(await csv_of(_COLUMNS, rows), f"{space.id}-{on}", context.index)
+    items = [pre_encoded(_item(state, each, zone, now_ms)) async for each in paced(bookings)]
     return json_answer(DeskDayView(space.id, on.isoformat(), space.timezone, items), context.index)
 
 
@@ -75,13 +73,17 @@ async def bookings_on(replica: Replica, space: Space, on: date) -> list[Booking]
     for seat_id in seats:
         live = state.bookings.live_by_seat.get(seat_name(space.id, seat_id), {})
         ids += [each for one in days for each in live.get(one, ())]
-    found = (state.bookings.by_id[each] for each in ids)
+    # Both are taken before the first pause, so that a booking which is moved or archived meanwhile is found once.
+    found = [state.bookings.by_id[each] for each in ids]
+    archived = state.archive.view() if first < state.archive.mark.used_until_cell else None
     touching = [
-        state.bookings.full(each) for each in found if each.start_cell < end and first < each.end_cell
+        state.bookings.full(each)
+        async for each in paced(found)
+        if each.start_cell < end and first < each.end_cell
     ]
-    if first < state.archive.mark.used_until_cell:
+    if archived is not None:
         ranges = {space.id: (first - MAX_BOOKING_CELLS, end)}
-        async for some in replica.archive.beginning_in(state.archive.view(), ranges, ends_after=first):
+        async for some in replica.archive.beginning_in(archived, ranges, ends_after=first):
             touching += [each for each in some if was_used(each)]
     return sorted(
         touching, key=lambda each: (places[each.seat_id], each.start_cell, each.created_at_ms, each.id)

@@ -18,6 +18,7 @@ from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.booking.now import now_view
 from deskraft.api.booking.qr_codes import page_address, qr_code
 from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
@@ -55,7 +56,8 @@ async def list_kiosks(context: RequestContext, _: None) -> web.Response:
         raise Refusal("not-found")
     if not acts_as_staff(state, user, space_id):
         raise Refusal("forbidden", "Only the staff of the space may see this.")
-    items = [_view(context, each) for each in state.spaces.kiosks.get(space_id, {}).values()]
+    kiosks = list(state.spaces.kiosks.get(space_id, {}).values())
+    items = [_view(context, each) async for each in paced(kiosks, 2)]  # a QR code takes milliseconds
     return json_answer(KiosksView(items), context.index)
 
 

@@ -6,6 +6,7 @@ The day view (`availability.py`) cannot show this: there a slot that has begun i
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from datetime import datetime, timedelta, tzinfo
 from typing import Literal, NamedTuple
 
@@ -119,11 +120,14 @@ def _seat_view(now: _Now, space: Space, seat: Seat, *, initials: bool) -> SeatNo
 
 
 def _ahead(now: _Now, name: str) -> list[Booking]:
-    """The bookings of a seat that are not over, of today and tomorrow, by their starts."""
+    """The first two bookings of a seat that are not over, of today and tomorrow, by their starts."""
     days, by_id = now.state.bookings.live_by_seat.get(name, {}), now.state.bookings.by_id
-    near = range((now.cell - MAX_BOOKING_CELLS) // CELLS_PER_DAY, now.cell // CELLS_PER_DAY + 2)
-    found = (by_id[each] for day in near for each in days.get(day, ()))
-    return [each for each in found if each.end_cell > now.cell]
+    today = now.cell // CELLS_PER_DAY
+    earlier = range((now.cell - MAX_BOOKING_CELLS) // CELLS_PER_DAY, today)
+    ids = [days[day][-1] for day in earlier if day in days]  # only the last of a day can reach beyond it
+    ids += (*days.get(today, ()), *days.get(today + 1, ()))
+    first = bisect_right(ids, now.cell, key=lambda each: by_id[each].end_cell)
+    return [by_id[each] for each in ids[first : first + 2]]
 
 
 def _initials_of(state: State, booking: Booking) -> str | None:

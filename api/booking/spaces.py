@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Iterator, Mapping
 from datetime import timedelta
 from typing import Any, get_args
 
@@ -13,7 +13,8 @@ from deskraft.api.booking.day_grid import UnknownZoneError, local_date, window_o
 from deskraft.api.booking.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.api.core.content import FOR_EVER, Content
 from deskraft.api.core.endpoint import DATE, Endpoint, Parameter
-from deskraft.api.core.json_encoding import encode
+from deskraft.api.core.json_encoding import encode, pre_encoded
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer, raw_json_answer
@@ -28,6 +29,7 @@ from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.spaces import AvailabilityView, OutageView, SpacesView, SpaceView
 
 ATTRIBUTES: tuple[Attribute, ...] = get_args(Attribute)
+SEATS_A_TURN = 2_000
 FIRST_DAYS = 14  # that the page offers at first
 
 
@@ -91,29 +93,40 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
     """All spaces that can be booked, in the order of their making."""
     state, reader_id = await _read(context)
     kept = context.services.kept_answers
-    closed = tuple(
-        (space_id, *closed_zones(state, reader_id, space_id))
+    closed = {
+        space_id: tuple(closed_zones(state, reader_id, space_id))
         for space_id, rules in state.spaces.rules.items()
         if rules.zones
-    )
-    name = ("spaces", closed)  # who sees the same zones sees the same list
+    }
+    name = ("spaces", tuple(closed.items()))  # who sees the same zones sees the same list
     content = kept.get(name, state.changes.of(SPACES), state.now_ms)
     if content is None:
-        views = [space_view(space, state, reader_id) for space in listed_spaces(state)]
-        ends_ms = min((outage.ends_at.timestamp() * 1000 for outage in _outages(views)), default=FOR_EVER)
-        content = kept.keep(
-            name,
-            Content(encode(SpacesView(views, None))),
-            state.index,
-            from_ms=state.now_ms,
-            until_ms=int(ends_ms),
-        )
+        index, from_ms, until_ms = state.index, state.now_ms, FOR_EVER
+        views, fits_name = [], True
+        async for space in paced_spaces(state):
+            if is_retired(state, space.id):
+                continue
+            # The reader may have joined a group during a pause, and others must not be given what they see now.
+            fits_name &= closed.get(space.id, ()) == tuple(closed_zones(state, reader_id, space.id))
+            view = space_view(space, state, reader_id)
+            until_ms = min([until_ms, *(int(each.ends_at.timestamp() * 1000) for each in _outages(view))])
+            views.append(pre_encoded(view))
+        content = Content(encode(SpacesView(views, None)))
+        if fits_name:
+            kept.keep(name, content, index, from_ms=from_ms, until_ms=until_ms)
     return raw_json_answer(content, context.index)
 
 
-def _outages(views: Iterable[SpaceView]) -> Iterator[OutageView]:
+async def paced_spaces(state: State) -> AsyncIterator[Space]:
+    """All spaces, each as it is when its turn comes, with pauses by their numbers of seats."""
+    spaces = state.spaces.by_id
+    async for space_id in paced(list(spaces), SEATS_A_TURN, lambda each: 10 + len(spaces[each].seats)):
+        yield spaces[space_id]
+
+
+def _outages(view: SpaceView) -> Iterator[OutageView]:
     """All that are shown: the next one to end disappears at that time."""
-    return (outage for view in views for seat in view.seats for outage in seat.outages)
+    return (outage for seat in view.seats for outage in seat.outages)
 
 
 async def get_space(context: RequestContext, _: None) -> web.Response:

@@ -11,7 +11,6 @@ import asyncio
 from collections import Counter
 from collections.abc import Iterator
 from datetime import time
-from itertools import islice
 from typing import NamedTuple
 
 from aiohttp import web
@@ -167,7 +166,7 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     else:
         spaces = [each for each in state.spaces.by_id.values() if not is_retired(state, each.id)]
     now_ms = context.services.replica.now_ms()
-    found: list[tuple[Distance, tuple[int, int], int, int, SuggestionView]] = []
+    found: list[tuple[Distance, tuple[int, int], int, SuggestionView]] = []
     scanned = 0
     recent = await _recent(context.services.replica, reader_id)
     for space in spaces:
@@ -201,9 +200,10 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
             extras = 0
             if details is not None:
                 extras = len(details.attributes) + sum(each.value is True for each in details.values)
-            found.append((distance, habits.rank(space.id, seat.id), extras, len(found), view))
-    found.sort(key=lambda each: each[:4])
-    return json_answer(SuggestionsView([view for *_, view in islice(found, MAX_SUGGESTED)]), context.index)
+            found.append((distance, habits.rank(space.id, seat.id), extras, view))
+        found.sort(key=lambda each: each[:3])  # stable: among equals, the order of spaces and seats
+        del found[MAX_SUGGESTED:]
+    return json_answer(SuggestionsView([view for *_, view in found]), context.index)
 
 
 def _seat_near(

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 from datetime import date
 
 from aiohttp import web
 
 from deskraft.api.booking.day_grid import instant_of_cell, zone_of
-from deskraft.api.booking.front_desk import ITEMS_A_TURN, bookings_on
+from deskraft.api.booking.front_desk import bookings_on
 from deskraft.api.core.endpoint import DATE, Endpoint
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
@@ -33,9 +34,7 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
         [] if rules_of(state, space.id).anonymous else await bookings_on(context.services.replica, space, on)
     )
     items = []
-    for number, booking in enumerate(found, 1):
-        if number % ITEMS_A_TURN == 0:
-            await asyncio.sleep(0)
+    async for booking in paced(found):
         who = state.accounts.users.get(booking.user_id)
         if (
             who is None
@@ -45,7 +44,7 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
         ):
             continue
         times = instant_of_cell(booking.start_cell, zone), instant_of_cell(booking.end_cell, zone)
-        items.append(WhoView(who.login, booking.seat_id, *times))
+        items.append(pre_encoded(WhoView(who.login, booking.seat_id, *times)))
     return json_answer(WhoIsInView(space.id, on.isoformat(), space.timezone, items), context.index)
 
 

@@ -7,6 +7,7 @@ booking becomes `completed` when it ends). A lookup passes the index of the last
 
 from __future__ import annotations
 
+import asyncio
 import gzip
 import hashlib
 from collections import OrderedDict
@@ -15,6 +16,7 @@ from typing import NamedTuple
 
 MAX_KEPT_BYTES = 12 << 20  # of one node
 TAG_BYTES = 12
+LONG_BYTES = 512 << 10  # hashing and compressing more takes milliseconds
 GZIP_LEVEL = 1  # shrinks a day page to a twentieth; the best level gains little, for ten times the work
 
 FOR_EVER = 1 << 62  # in ms since 1970
@@ -44,6 +46,13 @@ class Content:
         if self._short is None:
             self._short = gzip.compress(self.body, GZIP_LEVEL, mtime=0)
         return self._short
+
+    async def prepare(self, *, tag: bool, short: bool) -> None:
+        """Compute these in a thread, unless they are known. Hashing and compressing release the interpreter's lock."""
+        if tag and not self._tag:
+            await asyncio.to_thread(lambda: self.tag)
+        if short and self._short is None:
+            await asyncio.to_thread(lambda: self.short)
 
 
 class _Kept(NamedTuple):

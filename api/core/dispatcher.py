@@ -23,6 +23,7 @@ from deskraft.api.auth.tokens import UnknownHere
 from deskraft.api.booking.day_grid import UnknownZoneError
 from deskraft.api.core.access_log import REQUEST_INFO, RequestInfo, id_of
 from deskraft.api.core.compression import is_shortened, shorten
+from deskraft.api.core.content import LONG_BYTES
 from deskraft.api.core.deadlines import Deadline
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
@@ -32,6 +33,7 @@ from deskraft.api.core.responses import (
     DIGEST_HEADER,
     INDEX_HEADER,
     REQUEST_HEADER,
+    ContentResponse,
     empty_answer,
     problem_answer,
 )
@@ -147,6 +149,10 @@ class Dispatcher:
                     await refuse_other_spaces(context, body)
                 answer = await call.handler(context, body)
                 shortened = call.compressed and answer.status == 200 and is_shortened(request, answer)
+                if type(answer) is ContentResponse and len(answer.content.body) > LONG_BYTES:
+                    await answer.content.prepare(
+                        tag=call.tagged and "ETag" not in answer.headers, short=shortened
+                    )
                 if call.tagged:
                     answer = tagged(request, answer, shared=call.access != "user", weak=shortened)
                 if shortened:

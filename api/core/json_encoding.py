@@ -6,9 +6,11 @@ An instant has its offset in figures, "+00:00" too, and either no fraction of a 
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Self
+from typing import Self, TypeVar, cast
 
 import msgspec
+
+View = TypeVar("View")
 
 
 class WrittenInstant(datetime):
@@ -35,3 +37,8 @@ def _text_of(value: object) -> str:
 _encoder = msgspec.json.Encoder(enc_hook=_text_of)
 encode = _encoder.encode
 encode_lines = _encoder.encode_lines  # one value a line
+
+
+def pre_encoded(view: View) -> View:
+    """A stand-in for an item of a long list, good only for `encode`, which then merely copies its bytes."""
+    return cast("View", msgspec.Raw(encode(view)))

@@ -10,6 +10,7 @@ from typing import Any
 from aiohttp import web
 
 from deskraft.api.core.endpoint import choice
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.responses import content_answer
 
 CSV_TYPE = "text/csv"
@@ -17,12 +18,13 @@ FORMAT = choice("format", ("json", "csv"), "`json` when left out.")
 DANGEROUS = ("=", "+", "-", "@", "\t", "\r")  # a spreadsheet takes a cell that begins so for a formula
 
 
-def csv_of(names: Sequence[str], rows: Iterable[Iterable[Any]]) -> bytes:
-    """The rows below a header; a text that a spreadsheet would run gets an apostrophe in front."""
+async def csv_of(names: Sequence[str], rows: Iterable[Iterable[Any]]) -> bytes:
+    """The rows below a header; a text that a spreadsheet would run gets an apostrophe in front. Pauses as `paced` does."""
     out = io.StringIO()
     writer = csv.writer(out)
     writer.writerow(names)
-    writer.writerows([_cell(value) for value in row] for row in rows)
+    async for row in paced(rows):
+        writer.writerow([_cell(value) for value in row])
     return out.getvalue().encode()
 
 

@@ -26,12 +26,13 @@ def event_lines(
     changed_ms: int,
     extra: Iterable[str] = (),
     who: str = "",
+    label: str = "",
 ) -> list[str]:
     """The `VEVENT` of a booking whose last change was at `changed_ms`, not folded; `extra` are properties besides. It is called after
-    `who` has the seat or what it is for, or after the space.
+    `who` has the seat or what it is for, or after the space. Without `label` the seat is searched for in the space.
     """
     place = text(space.name if space else booking.space_id)
-    label = text(label_of(space, booking.seat_id))
+    label = text(label or label_of(space, booking.seat_id))
     cancelled = booking.status not in LIVE  # or released because nobody came, or declined
     status = "CANCELLED" if cancelled else "TENTATIVE" if booking.status == "requested" else "CONFIRMED"
     return [
@@ -95,6 +96,8 @@ def content(lines: Iterable[str]) -> bytes:
 
 def folded(line: str) -> bytes:
     """One content line with its break; cut between characters where it is too long."""
+    if len(whole := line.encode()) <= MAX_LINE_OCTETS:
+        return whole + b"\r\n"
     pieces: list[bytes] = []
     piece = b""
     for each in line:

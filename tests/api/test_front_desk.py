@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.booking import front_desk
+from deskraft.api.core import pacing
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_events import STREAM, listen
 
@@ -75,7 +75,7 @@ async def test_a_day_is_for_staff_of_the_space(node: Node) -> None:
 
 
 async def test_the_day_shows_who_came_and_who_did_not(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(front_desk, "ITEMS_A_TURN", 1)
+    monkeypatch.setattr(pacing, "ROWS_A_TURN", 1)
     clerk, admin = await a_clerk(node), await node.admin()
     await node.post("/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 15}, admin)
     came, late, never = [

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import csv
 import io
 import random
@@ -144,7 +145,7 @@ async def test_all_spaces_and_csv(node: Node) -> None:
 
 
 def test_a_name_never_becomes_a_formula() -> None:
-    text = csv_of(["a"], [["=1+1", '@x, "y"', None, None, 1, 2, 0.5]]).decode()
+    text = asyncio.run(csv_of(["a"], [["=1+1", '@x, "y"', None, None, 1, 2, 0.5]])).decode()
     assert list(csv.reader(io.StringIO(text)))[1] == ["'=1+1", '\'@x, "y"', "", "", "1", "2", "0.5"]
 
 

@@ -46,7 +46,7 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
     view = BookingReportView(space_id, first.isoformat(), last.isoformat(), by, _row("", "", total), rows)
     if query.get("format") == "csv":
         columns = BookingFiguresView.__struct_fields__
-        table = csv_of(columns, ([getattr(row, name) for name in columns] for row in rows))
+        table = await csv_of(columns, ([getattr(row, name) for name in columns] for row in rows))
         return csv_answer(table, f"bookings-{by}-{first}-{last}", context.index)
     return json_answer(view, context.index)
 

@@ -14,6 +14,7 @@ from deskraft.api.admin.members import administrator
 from deskraft.api.admin.reports.utilisation_tally import HOURS, Count, Tally, tally_of
 from deskraft.api.booking.day_grid import first_instant, zone_of
 from deskraft.api.core.endpoint import Endpoint, Parameter, choice, day_parameter
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
@@ -49,7 +50,8 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     with context.services.concurrency.report():
         hourly = by in ("hour", "weekday-hour")
         tallies = [
-            (space, await tally_of(state, archive, space, first, days, hourly=hourly)) for space in spaces
+            (space, await tally_of(state, archive, space, first, days, hourly=hourly))
+            async for space in paced(spaces, 1)
         ]
         total = _sum([tally.all for _, tally in tallies])
         if by == "group":
@@ -69,7 +71,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     )
     if query.get("format") == "csv":
         names = OccupancyRowView.__struct_fields__
-        table = csv_of(names, ([getattr(row, name) for name in names] for row in view.rows))
+        table = await csv_of(names, ([getattr(row, name) for name in names] for row in view.rows))
         return csv_answer(table, f"occupancy-{by}-{view.first_date}-{view.last_date}", context.index)
     return json_answer(view, context.index)
 

@@ -15,6 +15,7 @@ from deskraft.api.admin.users import BLOCKED, ROLE, SEARCH, administrated, is_wa
 from deskraft.api.booking.day_grid import first_instant, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.booking.seat_fields import text_of
 from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, Endpoint, choice
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.spreadsheet import CSV_TYPE, csv_answer, csv_of
@@ -59,7 +60,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
             if len(rows) > MAX_EXPORTED:
                 detail = f"More than {MAX_EXPORTED} rows. Ask for fewer: one space, or some days."
                 raise Refusal("report-too-large", detail, members={"limit": MAX_EXPORTED})
-    return csv_answer(csv_of(COLUMNS[what], rows), what, context.index)
+    return csv_answer(await csv_of(COLUMNS[what], rows), what, context.index)
 
 
 async def _people(context: RequestContext, state: State, _: list[Space]) -> AsyncIterator[Cells]:
@@ -103,7 +104,7 @@ async def _bookings(context: RequestContext, state: State, spaces: list[Space]) 
     zones = {space.id: zone_of(space.timezone) for space in spaces}
     rows: list[tuple[int, Cells]] = []
     async for bookings in scan(state, context.services.replica.archive, ranges):
-        for booking in bookings:
+        async for booking in paced([state.bookings.full(each) for each in bookings]):
             if wanted in (None, status := status_at(booking, now_ms)):
                 rows.append((booking.created_at_ms, _booking(state, booking, status, zones)))
         if len(rows) > MAX_EXPORTED:

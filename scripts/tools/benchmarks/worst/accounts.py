@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.api.auth.feed_secrets import hash_of
+from deskraft.api.auth.feed_secrets import FeedSecrets, hash_of
+from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts import audit, security_log
 from deskraft.statemachine.commands.delivery import CreateWebhook
@@ -38,6 +39,7 @@ from scripts.tools.benchmarks.worst.office import (
 )
 from scripts.tools.model.builders import DAY_MS, HOUR_MS
 
+SECRET = Keyring(["the secret of a benchmark, which protects nothing at all"])
 OWN_FEED, SPACE_FEED, KIOSK_KEY = "o" * 43, "s" * 43, "k" * 43
 RECOVERY_HASHES = tuple(secret_hash(f"code{number}") for number in range(limits.RECOVERY_CODES))
 PROVIDER = Provider(
@@ -68,7 +70,12 @@ def _add_single_rows(office: Office) -> None:
     for number in range(office.size.request(limits.MAX_KIOSKS_PER_SPACE) - 2):
         office.prepare(
             AddKiosk(
-                f"kiosk{number}", SPACE, "", "Door", initials=False, secret_hash=hash_of(f"kiosk{number}")
+                f"kiosk{number}",
+                SPACE,
+                "",
+                "Door",
+                initials=False,
+                secret_hash=hash_of(FeedSecrets(SECRET).new(f"kiosk{number}")),
             )
         )
 

@@ -14,9 +14,9 @@ from aiohttp import web
 from deskraft.api.app import SERVICES, build_app
 from deskraft.api.core.aiohttp_server import ApiRunner
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
-from deskraft.node.config.keyring import Keyring
+from deskraft.node.raft.digest_history import DigestHistory
 from deskraft.node.replica import Replica
-from scripts.tools.benchmarks.worst.accounts import add_requests
+from scripts.tools.benchmarks.worst.accounts import SECRET, add_requests
 from scripts.tools.benchmarks.worst.meters import Meter, Work
 from scripts.tools.benchmarks.worst.office import Office
 from scripts.tools.benchmarks.worst.reads import PLACEHOLDERS
@@ -27,7 +27,6 @@ from tests.api.fake_replica import FakeReplica
 PATIENCE_SECONDS = 600.0  # instead of a request's deadline, which would cut the work short on a busy machine
 NODES = {"n1": NodeAddress("127.0.0.1", 7001, "127.0.0.1", 8001)}
 CONFIG = Config("worst", NODES, Path("data"), Path("data/secret"), 50_000, Bootstrap("root", "UNUSED", ()))
-SECRET = Keyring(["the secret of a benchmark, which protects nothing at all"])
 
 
 class _TurnSelector(selectors.DefaultSelector):
@@ -59,6 +58,7 @@ async def _send_all(
 ) -> dict[str, Work]:
     fake = FakeReplica()
     fake.state, fake.clock_ms = office.state, office.now_ms
+    fake.receipts = DigestHistory(office.state.index, office.state.digest)
     replica = cast("Replica", fake)
     app = build_app(
         replica, SECRET, CONFIG, "n1", budget_seconds=PATIENCE_SECONDS, request_seconds=PATIENCE_SECONDS
