@@ -1,7 +1,7 @@
 """Downloads a backup of the cluster atomically, into a file that only its owner can read.
 
 The file is written under another name, synced and renamed. Its last bytes are a checksum of all before; a transfer that was cut
-lacks it. What is in the file is encrypted for the recovery key (`docs/internals/data.md`); `deskraft cluster verify FILE --identity KEYFILE`
+lacks it. What is in the file is encrypted for the recovery key (`docs/internals/storage.md`); `deskraft cluster verify FILE --identity KEYFILE`
 proves it.
 """
 

@@ -109,7 +109,7 @@ def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
                 "",
                 "proxy",
                 f"events do not come live through {examined.public_url}: {examined.stream_fails_because}",
-                "Is that a proxy that keeps answers back until they are whole? docs/operating/proxy.md has tested configurations",
+                "Is that a proxy that keeps answers back until they are whole? docs/operating/install.md has tested configurations",
             )
         )
     return sorted(found, key=lambda each: each.level)

@@ -18,7 +18,7 @@ from deskraft.node.config.cluster_file import ConfigError, joined, load_config
 RAFT_PORT, API_PORT = 7001, 8001
 
 _TEMPLATE = Template("""\
-# The same file goes to every host. Relative paths count from its folder. All keys: docs/operating/operations.md.
+# The same file goes to every host. Relative paths count from its folder. All keys: docs/reference/configuration.md.
 cluster: $name  # cannot be changed later
 
 # The first members; change them later with `deskraft cluster add`, `remove` and `move`.

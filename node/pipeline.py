@@ -6,7 +6,7 @@ code that the simulator crashes. It does no I/O of its own. A `Port` does it: an
 
 A *turn* is: let the core take a step, submit its journal frames, and queue its effects behind the number of the last of them. That
 queue is the *gate*: effects leave, in order, when `synced` says that everything they rest on is durable (F7 in
-`docs/internals/engine-guards.md`; Ongaro & Ousterhout 2014, figure 2: "updated on stable storage before responding").
+`docs/internals/consensus.md`; Ongaro & Ousterhout 2014, figure 2: "updated on stable storage before responding").
 
 What takes more than a turn, writing a snapshot and installing one, is a *sequence*: a generator that yields the next piece of `Work` and
 goes on when that is done. A process may die before, inside and after any piece; so a sequence never cleans up on a disk when it is

@@ -200,7 +200,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     parser.add_argument(
         "--record",
         action="store_true",
-        help="add the figures to docs/operating/performance.md, unless something was violated",
+        help="replace the figures in docs/operating/performance.md, unless something was violated",
     )
     parser.add_argument(
         "--draw", action="store_true", help="measure nothing: draw that page from docs/results"

@@ -36,7 +36,8 @@ sys.path.insert(0, str(ROOT))  # the rooms beside this folder, whether or not th
 from deskraft.statemachine.versions import VERSION  # noqa: E402 - needs the path above
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster  # noqa: E402 - needs the path above
 
-PAGES = [ROOT / "docs" / "integrating" / name for name in ("api.md", "api-reference.md")]
+GUIDE, SAMPLES = ROOT / "docs/integrating/api.md", ROOT / "docs/reference/samples.md"
+PAGES = [GUIDE, SAMPLES]
 DATE = "2030-12-02"
 WIDTH = 118
 MAX_ATTEMPTS = 8
@@ -384,6 +385,19 @@ def steady(text: str) -> str:
     return re.sub(r"\b\d+(\.\d+)?\b(?!:)", "N", text)
 
 
+def outline() -> str:
+    """The page of samples with a heading and an empty pair of markers for each named step."""
+    parts = [
+        "# Sample requests\n\n`scripts/make_api_samples.py` recorded these from three nodes, in this order. "
+        "Tokens are cut with `…`, and routine headers are omitted. The last four follow the loss of two nodes.\n"
+    ]
+    for step in SCENARIO:
+        if step.name:
+            heading = f"{step.method} {step.path.partition('?')[0]} ({step.name})"
+            parts.append(f"## {heading}\n\n<!-- sample: {step.name} -->\n<!-- /sample -->\n")
+    return "\n".join(parts)
+
+
 def main() -> int:
     """Write the samples, or compare them."""
     parser = argparse.ArgumentParser(
@@ -394,6 +408,8 @@ def main() -> int:
     )
     chosen = parser.parse_args()
     pages = {path: path.read_text(encoding="utf-8") for path in PAGES}
+    if not chosen.check:
+        pages[SAMPLES] = outline()
     written = [(match[2], match[0]) for page in pages.values() for match in _MARKED.finditer(page)]
     samples = asyncio.run(record())
     wanted = {name for name, _ in written}

@@ -88,7 +88,7 @@ spec:
           lifecycle:
             preStop:  # the Service drops the pod first; on SIGTERM the node then hands over leadership
               exec: {command: [sleep, "5"]}
-          resources:  # see docs/operating/sizing.md; no CPU limit, since throttling causes elections
+          resources:  # see docs/operating/performance.md; no CPU limit, since throttling causes elections
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}
           securityContext:

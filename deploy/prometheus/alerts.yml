@@ -1,4 +1,4 @@
-# One group for one cluster: `job` names it. What to do about each alert stands in docs/operating/operations.md under the heading that `runbook` names.
+# One group for one cluster: `job` names it. What to do about each alert is in docs/operating/, at the page and heading that `runbook` names.
 # critical: people cannot book, or one more failure stops them. warning: look at it today.
 groups:
   - name: deskraft
@@ -9,133 +9,133 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader: nobody can book"
-          runbook: "#no-majority-is-left"
+          runbook: "runbook.md#no-majority-is-left"
       - alert: DeskraftNodeDown
         expr: up{job=~".*deskraft.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer: in a cluster of three one more failure stops everything"
-          runbook: "#a-node-died"
+          runbook: "runbook.md#a-node-died"
       - alert: DeskraftMemberUnreachable
         expr: min by (job, member) (deskraft_peer_reachable) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "A member does not hear {{ $labels.member }}"
-          runbook: "#a-node-died"
+          runbook: "runbook.md#a-node-died"
       - alert: DeskraftNoRoom
         expr: max by (job) (deskraft_no_room) == 1
         labels: {severity: critical}
         annotations:
           summary: "The disks of {{ $labels.job }} are nearly full: new bookings are refused"
-          runbook: "#the-disks-are-nearly-full"
+          runbook: "runbook.md#the-disks-are-nearly-full"
       - alert: DeskraftDiskLow
         expr: deskraft_disk_low == 1
         for: 10s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has less than its reserve of disk left"
-          runbook: "#the-disks-are-nearly-full"
+          runbook: "runbook.md#the-disks-are-nearly-full"
       - alert: DeskraftArchiveDamaged
         expr: deskraft_archive_damaged_segments > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} gets no sound copy of a file of its archive"
-          runbook: "#no-member-has-a-sound-segment"
+          runbook: "runbook.md#no-member-has-an-intact-segment"
       - alert: DeskraftSnapshotsBlocked
         expr: deskraft_archive_blocks_snapshots == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} writes no snapshots: the last file of its archive is damaged"
-          runbook: "#no-member-has-a-sound-segment"
+          runbook: "runbook.md#no-member-has-an-intact-segment"
       - alert: DeskraftDiskFullSoon
         expr: predict_linear(deskraft_disk_free_bytes[6h], 7 * 86400) < deskraft_disk_reserve_bytes
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} loses its reserve of disk within a week, as it goes now"
-          runbook: "#the-disks-are-nearly-full"
+          runbook: "runbook.md#the-disks-are-nearly-full"
       - alert: DeskraftBackupOld
         expr: time() - max by (job) (deskraft_backup_timestamp_seconds) > 2 * max by (job) (deskraft_backup_every_seconds > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "No backup of {{ $labels.job }} has been made for twice the time between two"
-          runbook: "#scheduled-backups"
+          runbook: "backup.md#scheduled-backups"
       - alert: DeskraftBackupFails
         expr: deskraft_backup_failing == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Backups fail on {{ $labels.instance }}; deskraft cluster doctor says why"
-          runbook: "#scheduled-backups"
+          runbook: "backup.md#scheduled-backups"
       - alert: DeskraftCertificateEnds
         expr: deskraft_certificate_ends_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.setting }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          runbook: "#a-certificate-ends"
+          runbook: "runbook.md#a-certificate-expires"
       - alert: DeskraftMemberSlow
         expr: max by (job, member) (deskraft_peer_lag_entries) > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member }} lacks {{ $value | humanize }} committed entries"
-          runbook: "#a-member-is-slow"
+          runbook: "runbook.md#a-member-is-slow"
       - alert: DeskraftSlowDisk
         expr: rate(deskraft_journal_sync_seconds_total[5m]) / rate(deskraft_journal_syncs_total[5m]) > 0.02
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Syncs of {{ $labels.instance }} take {{ $value | humanizeDuration }}: each booking waits for one"
-          runbook: "#a-member-is-slow"
+          runbook: "runbook.md#a-member-is-slow"
       - alert: DeskraftClockOff
         expr: abs(deskraft_clock_skew_seconds) > 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off; at 5 s it may not lead"
-          runbook: "#a-clock-is-wrong"
+          runbook: "runbook.md#a-clock-is-wrong"
       - alert: DeskraftLeaderChangesOften
         expr: max by (job) (increase(deskraft_leader_changes_total[30m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} changed its leader {{ $value | humanize }} times in half an hour"
-          runbook: "#what-to-watch"
+          runbook: "monitoring.md#alerts"
       - alert: DeskraftHeldUp
         expr: 1 - sum by (job, instance) (rate(deskraft_loop_lag_seconds_bucket{le="0.2"}[5m])) / sum by (job, instance) (rate(deskraft_loop_lag_seconds_count[5m])) > 0.001
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} stands still for more than 0.2 s again and again: the machine is overloaded"
-          runbook: "#a-member-is-slow"
+          runbook: "runbook.md#a-member-is-slow"
       - alert: DeskraftLagsBehind
         expr: deskraft_commit_index - deskraft_applied_index > 1000
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanize }} entries behind what the cluster has agreed on"
-          runbook: "#a-member-is-slow"
+          runbook: "runbook.md#a-member-is-slow"
       - alert: DeskraftRequestsFail
         expr: sum by (job) (rate(deskraft_http_requests_total{status=~"5.."}[5m])) / sum by (job) (rate(deskraft_http_requests_total[5m])) > 0.01
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail"
-          runbook: "#what-to-watch"
+          runbook: "monitoring.md#alerts"
       - alert: DeskraftSinkTroubled
         expr: max by (job, sink) (deskraft_outbox_troubled) == 1 or max by (job, sink) (deskraft_outbox_dead_letters) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.sink }} does not take its events; deskraft sink letters {{ $labels.sink }} says why"
-          runbook: "#what-to-watch"
+          runbook: "monitoring.md#alerts"
       - alert: DeskraftSinkMissedEvents
         expr: max by (job, sink) (increase(deskraft_outbox_missed_total[1h])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.sink }} was away for too long, and {{ $value | humanize }} events will never reach it"
-          runbook: "#what-to-watch"
+          runbook: "monitoring.md#alerts"

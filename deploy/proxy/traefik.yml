@@ -1,6 +1,6 @@
 # Deskraft behind Traefik 3: a dynamic configuration. Change the name, the certificates and the three addresses, and start it:
 #   traefik --entrypoints.websecure.address=:443 --providers.file.filename=/etc/traefik/deskraft.yml
-# What the nodes need: docs/operating/proxy.md. Traefik passes on Host, sets X-Forwarded-For and flushes event streams by default.
+# What the nodes need: docs/operating/install.md. Traefik passes on Host, sets X-Forwarded-For and flushes event streams by default.
 http:
   routers:
     deskraft:

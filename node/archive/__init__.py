@@ -1,1 +1,1 @@
-"""The archive on a member: its files, their upkeep and transfer, and the index. See docs/internals/archive.md."""
+"""The archive on a member: its files, their upkeep and transfer, and the index. See docs/internals/storage.md."""

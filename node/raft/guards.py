@@ -1,7 +1,7 @@
 """The guards between PySyncObj's core and the wire: every consensus message passes here, both ways.
 
 The library's rules have gaps that lose acknowledged writes. Each guard closes one from outside; the letters are those of
-`docs/internals/engine-guards.md`, where each has the scenario that goes wrong without it.
+`docs/internals/consensus.md`, where each has the scenario that goes wrong without it.
 
     F1   an acknowledgement counts only in the term it was given in, and never beyond our own log
     F2   entries that a follower has already are taken off the message, so that it never truncates what matches

@@ -20,7 +20,7 @@ MAX_GATE_TURNS = 4_096  # whose effects wait for the disk
 MAX_UNSYNCED_BYTES = 32 << 20  # of frames that wait for the disk
 SYNC_SECONDS = 10.0  # without any frame becoming durable, while some wait
 DISK_CALL_SECONDS = 600.0  # for one call beside the frames: a large snapshot on a slow disk takes minutes
-PROBE_SECONDS = 1.0  # with the next one and an election less than the 3 s of docs/operating/operations.md
+PROBE_SECONDS = 1.0  # with the next one and an election less than the 3 s of docs/operating/runbook.md
 DOUBT_SECONDS = 0.5
 HEARD_SECONDS = 0.1  # of the time between two looks as much counts
 

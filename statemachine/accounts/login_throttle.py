@@ -12,7 +12,7 @@ by the node, so that the state reveals neither logins nor addresses; whether a l
 
 **Delay.** The first failures are free; from then on each doubles the time until the next attempt, up to a cap that is short: an
 attacker can slow down a user who logs in from a new device, and not lock them out for long. The resulting guessing rates are in
-`docs/operating/operations.md`. All time is log time.
+`docs/operating/sign-in.md`. All time is log time.
 
 **Bounded.** MAX_FAILURE_ROWS keys are kept; a new one evicts the least recently used. A key expires FORGET_MS after its last failure.
 """

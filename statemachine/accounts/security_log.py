@@ -1,4 +1,4 @@
-"""The security log: who did what to which account, from where. For operators: docs/operating/security-log.md.
+"""The security log: who did what to which account, from where. For operators: docs/operating/security.md.
 
 **Rules need not know of it.** When a command has come with an origin, `observe` makes records of the audit records and the events that its rule
 has left, in the same entry. To have a new event recorded, name it in `_EVENTS`; an audit record needs nothing. What no request has caused calls

@@ -1,1 +1,1 @@
-"""Bookings that have left the state: see docs/internals/archive.md."""
+"""Bookings that have left the state: see docs/internals/storage.md."""

@@ -446,6 +446,8 @@ async def test_the_cutoff_of_cancelling(node: Node) -> None:
     await good(await node.post(path + "/cancel", None, await node.admin()))
 
 
+# Reported elsewhere: with a limit on bookings at a time, one cannot change one's only booking.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/681
 async def test_a_move_does_not_count_twice(node: Node) -> None:
     admin, alice = await node.admin(), await node.user()
     policy = {"live_bookings": 1, "daily_bookings": 1, "one_seat_at_a_time": True}

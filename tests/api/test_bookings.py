@@ -122,6 +122,7 @@ BAD_BOOKINGS: list[tuple[dict[str, Any], str, str]] = [
 ]
 
 
+# Reported elsewhere: the address of the form can be edited to any time, open or not. https://github.com/calcom/cal.diy/issues/244
 @pytest.mark.parametrize(("change", "code", "pointer"), BAD_BOOKINGS)
 async def test_bookings_that_can_never_be(
     node: Node, change: dict[str, Any], code: str, pointer: str

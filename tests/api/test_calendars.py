@@ -57,6 +57,7 @@ async def book(node: Node, token: str, seat: str = "A1", day: int = 1) -> dict[s
     return booking
 
 
+# Reported elsewhere: the calendar file calls local times UTC. https://github.com/seatsurfing/seatsurfing/issues/1289
 async def test_a_feed_shows_ones_own_bookings_to_whoever_has_the_address(node: Node) -> None:
     token, other = await node.user(), await node.user("bob")
     booking = await book(node, token)

@@ -56,6 +56,16 @@ def names(page: dict[str, Any]) -> list[str]:
     return [f"{slot['starts_at'][11:16]}{slot['starts_at'][19:]}" for slot in page["slots"]]
 
 
+# Reported elsewhere: on the day of the change the table of a day that spans it is corrupted.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/383
+# Reported elsewhere: nine is stored as eight, and nine is still offered. https://github.com/alextselegidis/easyappointments/issues/910
+# Reported elsewhere: changing the zone of the page changes the day that is booked and not the day that is shown.
+# https://github.com/alextselegidis/easyappointments/issues/961
+# Reported elsewhere: an open slot is refused when it is confirmed; and a page that was opened earlier still offers a day that is full by
+# now. https://github.com/calcom/cal.diy/issues/6622
+# Reported elsewhere: where offsets are half hours, slots begin at half past. https://github.com/calcom/cal.diy/issues/10136
+# Reported elsewhere: slots are an hour off in the month of the change and refused when chosen.
+# https://github.com/calcom/cal.diy/issues/10517
 @pytest.mark.parametrize(
     ("zone", "day", "slot", "count", "first", "around"),
     [
@@ -103,6 +113,8 @@ async def test_the_page_draws_the_day_that_it_is(
     assert [set(await states(node, each)) for each in neighbours] == [{"free"}, {"free"}]
 
 
+# Reported elsewhere: bookings lie two hours back in summer. https://github.com/seatsurfing/seatsurfing/issues/19
+# Reported elsewhere: after the change bookings are confirmed an hour earlier than chosen. https://github.com/calcom/cal.diy/issues/1092
 @pytest.mark.parametrize(
     ("zone", "day", "missing", "twice"),
     [
@@ -173,6 +185,8 @@ async def test_a_day_that_never_was(in_2011: None, node: Node) -> None:
     }  # fmt: skip
 
 
+# Reported elsewhere: the form for changing a reservation shows dates one day off. https://github.com/LibreBooking/librebooking/issues/651
+# Reported elsewhere: a booking across the change has a wrong duration. https://github.com/meeting-room-booking-system/mrbs-code/issues/3628
 @pytest.mark.parametrize(
     ("zone", "day", "ends_at", "before", "after"),
     [
@@ -237,6 +251,11 @@ async def test_the_29th_of_february(node: Node) -> None:
     assert problem["errors"][0]["pointer"] == "/rrule", "yearly is not among what is offered, and it is said"
 
 
+# Reported elsewhere: bookings made before the clocks change are not on the day's page after it.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/364
+# Reported elsewhere: offsets in the list of zones and in invitations ignore summer time.
+# https://github.com/alextselegidis/easyappointments/issues/962
+# Reported elsewhere: a schedule and a page in one zone drift apart by an hour in autumn. https://github.com/calcom/cal.diy/issues/4702
 async def test_a_series_keeps_its_local_time(node: Node) -> None:
     """At nine before and after the clocks change, an hour apart as instants; days without the time are passed over, and of two the
     first is taken.
@@ -270,6 +289,10 @@ async def test_a_series_keeps_its_local_time(node: Node) -> None:
     ]  # fmt: skip
 
 
+# Reported elsewhere: after moving data between settings of the zone all bookings are off by five hours.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/932
+# Reported elsewhere: when the provider's zone is changed, an appointment cannot be moved any more.
+# https://github.com/alextselegidis/easyappointments/issues/1789
 @pytest.mark.parametrize(
     ("before", "after"),
     [

@@ -249,6 +249,7 @@ async def test_failures_of_the_cluster_become_the_right_problems(node: Node) -> 
         assert (await node.get(path)).status == 200
 
 
+# Reported elsewhere: a series is said to have failed, and most of it is booked. https://github.com/calcom/cal.diy/issues/10673
 async def test_an_unknown_outcome_is_learnt_by_repeating_with_the_key(node: Node) -> None:
     token = await node.user()
     node.replica.failure_after = OutcomeUnknownError("the leader died")

@@ -1,5 +1,6 @@
-"""Defects that users of other booking systems reported, where no other test shows how they end here. The reports:
-docs/internals/double-bookings.md.
+"""Defects that users of other booking systems reported, where no other test shows how they end here.
+
+Each report is linked above its test.
 """
 
 from __future__ import annotations
@@ -19,6 +20,9 @@ def hq(hour: int, seat: str = "A1", offset: str = "+03:00") -> dict[str, str]:
     return {"space_id": "hq", "seat_id": seat, "starts_at": f"{DAY}T{hour:02}:00:00{offset}"}
 
 
+# Reported elsewhere: the same provider and time is accepted twice. https://github.com/alextselegidis/easyappointments/issues/1783
+# Reported elsewhere: the administrators' calendar lets them book over others, by design.
+# https://github.com/alextselegidis/easyappointments/issues/1431
 async def test_administrators_do_not_overlap_either(node: Node) -> None:
     """They are above every policy, and nobody is above the one rule: neither by booking nor by moving, basket, series or line."""
     admin, alice = await node.admin(), await node.user()
@@ -40,6 +44,8 @@ async def test_administrators_do_not_overlap_either(node: Node) -> None:
     assert (await states(node, DAY, space="hq")).count("taken") == 2
 
 
+# Reported elsewhere: a booking that ends when the next begins is a conflict in one place of the code and none in another.
+# https://github.com/seatsurfing/seatsurfing/issues/2552
 async def test_neighbours_may_touch(node: Node) -> None:
     """A booking ends when the next begins: ranges are half-open, for booking, moving and the page alike."""
     alice, bob = await node.user(), await node.user("bob")
@@ -52,6 +58,11 @@ async def test_neighbours_may_touch(node: Node) -> None:
     await good(await node.post(BOOKINGS, hq(9), alice), 201)
 
 
+# Reported elsewhere: an offset in a query's date-time is misread, and the answer has the year 0500.
+# https://github.com/LibreBooking/librebooking/issues/62
+# Reported elsewhere: bookings of today and of tomorrow are both called today's. https://github.com/seatsurfing/seatsurfing/issues/196
+# Reported elsewhere: when the customer's zone is another one than the provider's, wrong slots disappear.
+# https://github.com/alextselegidis/easyappointments/issues/826
 @pytest.mark.parametrize("offset", ["+00:00", "-06:00", "+05:45", "+14:00"])
 async def test_an_instant_is_an_instant_whatever_offset_it_is_written_with(node: Node, offset: str) -> None:
     """The client's zone plays no part: the same instant is the same slot, and is told by the clocks of the space."""
@@ -71,6 +82,13 @@ async def test_an_instant_is_an_instant_whatever_offset_it_is_written_with(node:
     assert moved["starts_at"] == hq(10)["starts_at"]
 
 
+# Reported elsewhere: a slot that has passed can be booked. https://github.com/LibreBooking/librebooking/issues/1225
+# Reported elsewhere: one's list of bookings leaves out what ends within the next hours, by UTC.
+# https://github.com/seatsurfing/seatsurfing/issues/607
+# Reported elsewhere: the last moment for cancelling is reckoned in UTC and lets people cancel too late.
+# https://github.com/seatsurfing/seatsurfing/issues/1288
+# Reported elsewhere: whether a booking lies in the past is judged in UTC. https://github.com/seatsurfing/seatsurfing/issues/2557
+# Reported elsewhere: the view of what is going on now is two hours late. https://github.com/seatsurfing/seatsurfing/issues/2204
 @pytest.mark.parametrize("zone", ["America/Chicago", "Europe/Berlin", "Asia/Kathmandu", "Pacific/Kiritimati"])
 async def test_past_cutoffs_and_lists_go_by_instants(node: Node, zone: str) -> None:
     """At a booking's start, its end and two hours before it, and not at those of UTC, whichever side of it the space is on."""

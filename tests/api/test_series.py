@@ -120,6 +120,8 @@ async def test_a_series_is_made_seen_and_given_up(node: Node) -> None:
     await expect_problem(await node.post(f"{SERIES}/{made['id']}/cancel", {}, bob), 404, "series-not-found")
 
 
+# Reported elsewhere: the API refuses a whole series for one blocked day, the page can skip it.
+# https://github.com/LibreBooking/librebooking/issues/1220
 async def test_all_or_what_is_free(node: Node) -> None:
     alice, bob = await node.user(), await node.user("bob")
     taken = FIRST | {"starts_at": "2026-12-08T10:00:00+03:00"}

@@ -165,6 +165,7 @@ def test_the_seat_map(shell: Shell) -> None:
     assert day["seats"][0]["slots"] == ["past", "mine", "taken"]
 
 
+# Reported elsewhere: two views show different times for one booking. https://github.com/seatsurfing/seatsurfing/issues/1691
 def test_the_seat_map_of_a_day_when_an_hour_comes_twice(shell: Shell, node: FakeNode) -> None:
     """Instants are drawn as the server wrote them, whatever the database of time zones here says; and it is told that the clocks change."""
     times = ["01:00:00+02:00", "02:00:00+02:00", "02:00:00+01:00", "03:00:00+01:00", "04:00:00+01:00"]

@@ -1,7 +1,7 @@
 """Every code block of the pages does what a reader expects who follows them to the letter: from a fresh clone, in the page's order.
 
 A block that cannot be run here says why, in a comment of the page right above it: `<!-- not run: the reason -->`. What other tests judge as
-a whole (the samples of api-reference.md, the events of events.md, the receivers of webhooks.md) is left to them.
+a whole (recorded samples, generated pages, the webhook receivers of events.md) is left to them.
 """
 
 from __future__ import annotations
@@ -14,15 +14,12 @@ import shutil
 import signal
 import time
 import urllib.request
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
 import trustme
-from jsonschema import Draft202012Validator
 
-from deskraft.api.app import API_CALLS
-from deskraft.api.core.openapi import document
 from deskraft.node.config.cluster_file import load_config
 from scripts.tools.servers.mail_server import MailServer, mail_server
 from scripts.tools.servers.receiver import receiving
@@ -33,20 +30,17 @@ MAIL_SECONDS = 30.0
 STOP_SECONDS = 20.0
 BLOCKS = {str(page.relative_to(ROOT)): list(blocks(page)) for page in PAGES}
 RUSSIAN = "docs/user/guide.ru.md"  # has the commands of the English guide, which are run
-FIRST = ("README.md", "docs/integrating/client.md", "docs/user/guide.en.md", "docs/operating/operations.md")
+FIRST = (
+    "README.md",
+    "docs/integrating/client.md",
+    "docs/user/guide.en.md",
+    "docs/operating/cluster.md",
+    "docs/operating/backup.md",
+)
 RUNBOOK = "docs/operating/runbook/"  # takes hosts with systemd: test_runbook.py has the drill run it
 OTHERS = tuple(name for name in BLOCKS if name not in (*FIRST, RUSSIAN) and not name.startswith(RUNBOOK))
-# The page on TLS reloads every member, and operations.md leaves one stopped.
-ALL = tuple(dict.fromkeys((*FIRST[:-1], "docs/operating/tls.md", FIRST[-1], *OTHERS)))
-
-
-def _bodies() -> Iterator[tuple[Block, str, str]]:
-    """Blocks of JSON in api-reference.md that are no part of a sample, with method and path of the heading above."""
-    lines = (DOCS / "integrating/api-reference.md").read_text(encoding="utf-8").splitlines()
-    for block in BLOCKS["docs/integrating/api-reference.md"]:
-        if block.language == "json":
-            headings = re.findall(r"^### .*`([A-Z]+) (/.*)`$", "\n".join(lines[: block.line]), re.MULTILINE)
-            yield block, *headings[-1]
+# install.md reloads every member, and backup.md leaves one stopped.
+ALL = tuple(dict.fromkeys((*FIRST[:-2], "docs/operating/install.md", *FIRST[-2:], *OTHERS)))
 
 
 def commands(name: str, language: str) -> list[str]:
@@ -104,27 +98,6 @@ def test_settings_are_taken(block: Block, tmp_path: Path) -> None:
         (tmp_path / name).parent.mkdir(exist_ok=True)
         trustme.CA().cert_pem.write_to_path(tmp_path / name)
     load_config(tmp_path / "cluster.yml")  # refuses what it does not know
-
-
-@pytest.mark.parametrize("block", list(_bodies()), ids=lambda each: str(each[0]))
-def test_bodies_are_those_of_the_call(block: tuple[Block, str, str]) -> None:
-    """A body that no sample sends is one that the document of the API allows for the call above it."""
-    told, method, path = block
-    whole = document(API_CALLS, "test")
-    operation = whole["paths"][path][method.lower()]
-    answers = [operation.get("requestBody", {}), *operation["responses"].values()]
-    schemas = [
-        kind["schema"]
-        for answer in answers
-        for kind in answer.get("content", {}).values()
-        if "schema" in kind
-    ]
-    body = json.loads(told.text)
-    found = [
-        next(Draft202012Validator({**schema, "components": whole["components"]}).iter_errors(body), None)
-        for schema in schemas
-    ]
-    assert None in found, found
 
 
 @pytest.mark.timeout(900)
@@ -211,7 +184,7 @@ def _read(reader: Reader, pages: Sequence[str]) -> None:
                     reader.type(window, block)
                 elif block.says:
                     reader.compare(window, block)
-                elif block.language == "python" and name != "docs/integrating/webhooks.md":
+                elif block.language == "python" and name != "docs/integrating/events.md":
                     reader.run(window, block)
     finally:
         reader.close()

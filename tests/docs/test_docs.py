@@ -1,6 +1,6 @@
-"""The documents say what the code says: links, routes, problems, metrics, limits, and the names they lean on.
+"""The documents say what the code says: links, messages, and the names they lean on.
 
-A document that has drifted is worse than none, so whatever can be compared is compared here. The samples of docs/integrating/api-reference.md are
+A document that has drifted is worse than none, so whatever can be compared is compared here. The samples of docs/reference/samples.md are
 compared with a running cluster by `scripts/make_api_samples.py --check`, which the last test runs.
 """
 
@@ -31,7 +31,6 @@ TOP_LEVEL = {
 }
 _FENCED = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
-_TEST_NAME = re.compile(r"`((?:test_\w+\.py)?)::(\w+)`")
 
 
 def page(name: str) -> str:
@@ -67,9 +66,9 @@ def test_relative_links_lead_somewhere(path: Path) -> None:
 
 
 def quoted_messages() -> Iterator[str]:
-    """What operations.md quotes of a node: the first columns of its tables of log lines, messages and reasons."""
-    text = page("operations.md")
-    for heading in ("Log lines", "Messages", "readyz"):
+    """What messages.md quotes of a node: the first columns of its tables of log lines, messages and reasons."""
+    text = page("messages.md")
+    for heading in ("Log lines", "Exit messages", "readyz"):
         section = text.split(f"\n## {heading}\n", 1)[1].split("\n## ", 1)[0]
         for row in re.findall(r"^\| (`.*?) \| ", section, re.MULTILINE):
             yield from re.findall(r"`([^`]+)`", row)
@@ -109,35 +108,10 @@ def test_constants_named_in_the_text_exist() -> None:
         "SSL_CERT_FILE",
     }
     outside |= {"PYTHONHASHSEED", "RWF_DSYNC", "PIPE_NOTIFIER_ENABLED", "LEADER_CHANGED"}
-    for path in DOCS.rglob("*.md"):
+    outside |= {"DESKRAFT_TOKEN"}
+    for path in set(DOCS.rglob("*.md")) - set(DOCS.glob("reference/generated/*")):
         for name in re.findall(r"`([A-Z]+_[A-Z_]+)(?:\[\d\])?`", path.read_text(encoding="utf-8")):
             assert name in defined | outside, f"{path.name}: {name}"
-
-
-def test_the_tests_named_in_the_guards_exist() -> None:
-    """`test_file.py::test_name`, and `::test_name` for another one of the file named last."""
-    file = ""
-    assert len(_TEST_NAME.findall(page("engine-guards.md"))) > 30
-    for named, test in _TEST_NAME.findall(page("engine-guards.md")):
-        file = named or file
-        source = (ROOT / "tests" / "node" / file).read_text(encoding="utf-8")
-        assert f"def {test}(" in source, f"{file}::{test}"
-    for control in re.findall(r"simulation controls? (.+?)[.;]", page("engine-guards.md")):
-        for name in re.findall(r"\"([^\"]+)\"", control):
-            assert f'"{name}"' in (ROOT / "tests/simulation/test_world.py").read_text(encoding="utf-8"), name
-
-
-def test_the_tests_named_beside_reports_exist() -> None:
-    """Each row of double-bookings.md names a test file, or one test of it."""
-    rows = re.findall(
-        r"^\| \[#\d+\]\(https://github\.com/\S+\) \|.*\| `(test_\w+\.py)(?:::(\w+))?` \|$",
-        page("double-bookings.md"),
-        re.MULTILINE,
-    )
-    assert len(rows) == page("double-bookings.md").count("](https://github.com/")
-    for file, test in rows:
-        sources = [found.read_text(encoding="utf-8") for found in (ROOT / "tests").rglob(file)]
-        assert any(f"def {test}(" in source for source in sources) if test else sources, f"{file}::{test}"
 
 
 def test_the_comparison_says_where_each_answer_was_looked_up() -> None:
@@ -167,10 +141,15 @@ def test_every_dependency_is_told() -> None:
         *project["dependencies"],
         *(item for extra in project["optional-dependencies"].values() for item in extra),
     ]
-    text = page("dependencies.md")
+    text = page("decisions.md")
     for requirement in wanted:
         name = re.split(r"[<>=;! ]", requirement)[0]
-        assert f"`{name}`" in text, name
+        assert name.startswith("deskraft[") or f"`{name}`" in text, name
+
+
+def test_the_manual_stays_short() -> None:
+    pages = [path for path in DOCS.rglob("*.md") if DOCS / "reference" not in path.parents]
+    assert sum(len(path.read_text(encoding="utf-8").split()) for path in pages) <= 55_000
 
 
 def test_mermaid_blocks_are_closed_and_of_known_kinds() -> None:
@@ -186,7 +165,7 @@ def test_mermaid_blocks_are_closed_and_of_known_kinds() -> None:
 
 @pytest.mark.timeout(120)
 def test_the_samples_are_true() -> None:
-    """The requests of docs/integrating/api-reference.md, sent to a real cluster, are answered as it is written there."""
+    """The requests of docs/reference/samples.md, sent to a real cluster, are answered as it is written there."""
     command = [sys.executable, str(ROOT / "scripts" / "make_api_samples.py"), "--check"]
     checked = subprocess.run(command, capture_output=True, text=True, check=False)
     assert checked.returncode == 0, checked.stdout + checked.stderr

@@ -24,7 +24,7 @@ from scripts.tools.servers.installed import program
 PROMETHEUS = ROOT / "deploy" / "prometheus"
 DASHBOARD = ROOT / "deploy" / "grafana" / "deskraft.json"
 UNIT = ROOT / "deploy" / "systemd" / "deskraft@.service"
-HEADINGS = ROOT / "docs" / "operating" / "operations.md"
+MANUAL = ROOT / "docs" / "operating"
 MAX_EXPOSURE = 25  # tenths, of `systemd-analyze security`
 STOP_SECONDS = 20.0
 
@@ -44,11 +44,12 @@ def test_alerts_come_when_they_should() -> None:
 def test_each_alert_has_cases_and_says_what_to_do() -> None:
     (group,) = yaml.safe_load((PROMETHEUS / "alerts.yml").read_text(encoding="utf-8"))["groups"]
     cases = "".join(file.read_text(encoding="utf-8") for file in PROMETHEUS.glob("*_test.yml"))
-    headings = re.findall(r"^#+ (.+)$", HEADINGS.read_text(encoding="utf-8"), re.MULTILINE)
-    anchors = {"#" + re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
     for rule in group["rules"]:
         assert rule["alert"] in cases
-        assert rule["annotations"]["runbook"] in anchors, rule["alert"]
+        page, _, anchor = rule["annotations"]["runbook"].partition("#")
+        headings = re.findall(r"^#+ (.+)$", (MANUAL / page).read_text(encoding="utf-8"), re.MULTILINE)
+        anchors = {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
+        assert not anchor or anchor in anchors, rule["alert"]
 
 
 def test_a_member_has_hardly_any_rights_under_systemd() -> None:

@@ -21,7 +21,7 @@ from tests.integration.test_archive import metric_reaches
 
 CALLS = "pwritev2,fdatasync,fsync"
 REPLACED_SECONDS = 3.0
-STOP_SECONDS = 10.0  # what docs/operating/operations.md promises
+STOP_SECONDS = 10.0  # what docs/operating/runbook.md promises
 NOTICED_SECONDS = 3.0  # beyond the limit itself: requests in flight are finished first
 
 pytestmark = [pytest.mark.alone, pytest.mark.skipif(bool(missing_tracing()), reason=missing_tracing())]

@@ -328,7 +328,7 @@ async def _speaks(cluster: ProcessCluster, node: NodeProcess) -> bool:
 
 
 async def test_mistakes_of_operators_are_refused(tmp_path: Path) -> None:
-    """Each with the code that docs/integrating/api-reference.md promises, and nothing changed."""
+    """Each with the code that docs/reference/generated/api.md promises, and nothing changed."""
     async with running_cluster(tmp_path) as cluster:
         operator = await Operator(cluster).log_in()
         n1 = cluster["n1"]

@@ -3,7 +3,7 @@
 One cluster serves all of them, so they stand in one module. The winner is read from the answers and then from the state, as every
 node tells it (`arena.py`); at the end all that anybody was ever told is compared with what all nodes hold. DESKRAFT_TEST_SEED
 repeats the order in which requests are sent, as far as processes can repeat anything. Reports of such races from other systems are
-in docs/internals/double-bookings.md.
+linked above their tests.
 """
 
 from __future__ import annotations
@@ -65,6 +65,12 @@ async def arena(tmp_path_factory: pytest.TempPathFactory, clock: Clock) -> Async
 # --- one place, several who want it -------------------------------------------------------------------------
 
 
+# Reported elsewhere: two users reserve one resource at the same instant; both see a confirmation, one of them has nothing.
+# https://github.com/LibreBooking/librebooking/issues/147
+# Reported elsewhere: two windows confirm the same hour one after the other: both are booked.
+# https://github.com/alextselegidis/easyappointments/issues/31
+# Reported elsewhere: a popular event: one slot is confirmed two or three times when people book at the same moment.
+# https://github.com/calcom/cal.diy/issues/5820
 async def test_two_confirm_at_once(arena: Arena) -> None:
     """Everybody confirms the same seat at the same time, two through each node: one booking, and no offer of the taken place."""
     for _ in range(ROUNDS):
@@ -84,6 +90,7 @@ async def test_two_confirm_at_once(arena: Arena) -> None:
         assert await arena.row(day, "A1") == ["free"] * 2 + ["taken"] + ["free"] * 11
 
 
+# Reported elsewhere: reloading the last page books a second time. https://github.com/alextselegidis/easyappointments/issues/56
 async def test_a_double_click(arena: Arena) -> None:
     """One click that arrives twice on each node: one booking, one answer for all of them."""
     for _ in range(ROUNDS):
@@ -176,6 +183,7 @@ async def test_a_cancellation_against_bookings(arena: Arena) -> None:
 # --- moves, baskets, series ---------------------------------------------------------------------------------
 
 
+# Reported elsewhere: moving one date of a series adds bookings. https://github.com/calcom/cal.diy/issues/12461
 async def test_moves_to_one_free_seat(arena: Arena) -> None:
     """Three people move to the same free seat: one arrives, the others never left."""
     movers = arena.people[:3]
@@ -222,6 +230,8 @@ async def test_moves_that_would_swap(arena: Arena) -> None:
         assert (await arena.booking(ids[2]))["seat_id"] == ("A1" if followed.status == 200 else "A3")
 
 
+# Reported elsewhere: booking takes long and fails to get the exclusive lock of the database.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/449
 async def test_baskets_in_crossing_orders(arena: Arena) -> None:
     """Three baskets, each of which shares a seat with both others, in orders that would deadlock locks: one is whole, two are empty."""
     seats = [("A1", "A2"), ("A2", "A3"), ("A3", "A1")]
@@ -242,6 +252,9 @@ async def test_baskets_in_crossing_orders(arena: Arena) -> None:
             assert (await arena.row(day, seat)).count("taken") == (seat in pair)
 
 
+# Reported elsewhere: a series is accepted over a single booking. https://github.com/meeting-room-booking-system/mrbs-code/issues/544
+# Reported elsewhere: a weekly series is checked for its first dates only, and lands on others' bookings.
+# https://github.com/calcom/cal.diy/issues/15997
 @pytest.mark.parametrize("mode", ["all", "free"])
 async def test_a_series_against_a_single_booking(arena: Arena, mode: str) -> None:
     """Four weeks against the third of them. All or nothing: one of the two. What is free: that day has one of the two."""
@@ -273,6 +286,8 @@ async def test_a_series_against_a_single_booking(arena: Arena, mode: str) -> Non
 # --- the line ---------------------------------------------------------------------------------------------
 
 
+# Reported elsewhere: two confirmations at once both pass the check, and both accept. https://github.com/calcom/cal.diy/issues/29958
+# Reported elsewhere: of two requests that wait for confirmation both can be confirmed. https://github.com/calcom/cal.diy/issues/10789
 async def test_a_promotion_against_snipers(arena: Arena) -> None:
     """A seat that two wait for is given back while two others shoot at it: it goes to the first in the line, every time."""
     owner, first, second, *snipers = arena.people
@@ -438,6 +453,8 @@ async def test_a_block_against_the_bookings_of_the_blocked(arena: Arena) -> None
 # --- the clock; the last test, because it sets the clocks of all members forward ------------------------------
 
 
+# Reported elsewhere: nobody checks in, the grace passes, and the seat stays blocked for others.
+# https://github.com/LibreBooking/librebooking/issues/65
 async def test_check_in_against_release(arena: Arena, clock: Clock) -> None:
     """Eight people check in around the moment at which their grace ends: each is in, or released with the rest of the time given to
     the one who waits for it; never both, never neither, and the same on every node.

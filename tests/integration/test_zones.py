@@ -75,6 +75,8 @@ def by_name(page: dict[str, Any]) -> dict[str, str]:
     }
 
 
+# Reported elsewhere: all bookings are shown an hour late from one week to the next, with the settings unchanged.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/2888
 async def test_each_node_says_by_which_clocks(arena: Arena) -> None:
     """One booking, three pages: it is drawn where each node's clocks put it, over two slots where they are half an hour apart; what is
     no slot here says so; and it cannot be booked over.
@@ -119,6 +121,7 @@ async def test_a_retry_through_a_node_with_other_clocks(arena: Arena) -> None:
             assert (again.status, again.body["id"], again.index) == (201, first.body["id"], first.index)
 
 
+# Reported elsewhere: of two bookings of one slot the day's page draws one. https://github.com/LibreBooking/librebooking/issues/919
 async def test_nothing_is_booked_over_anything(arena: Arena) -> None:
     """Everybody books a few seats through every node, slots as that node draws them: no two overlap, on any node, and the members agree."""
     day = arena.fresh_day()

@@ -83,6 +83,6 @@ def test_certificates_are_taken_up_where_tls_is_spoken_already(tmp_path: Path) -
 
 def test_operators_are_told_which() -> None:
     """By the same names."""
-    text = (ROOT / "docs/operating/operations.md").read_text(encoding="utf-8")
-    (told,) = re.findall(r"\*\*Taken up at once\*\*: (.*?), the `url` of each node", text)
+    text = (ROOT / "docs/operating/cluster.md").read_text(encoding="utf-8")
+    (told,) = re.findall(r"\*\*Applied at once\*\*: (.*?), the `url` of each node", text)
     assert sorted(re.findall(r"`([^`]+)`", told)) == sorted(TAKEN_UP)

@@ -1,6 +1,6 @@
 """Replication: what was acknowledged stays, whatever order, repetition or age of messages.
 
-The library's own rules lose acknowledged writes (`docs/internals/engine-guards.md`); here each guard meets the scenario that needs it, and
+The library's own rules lose acknowledged writes (`docs/internals/consensus.md`); here each guard meets the scenario that needs it, and
 is taken away once to see the damage.
 """
 

@@ -158,7 +158,7 @@ def test_no_sentence_reads_like_another() -> None:
 
 
 def test_the_index_names_every_scenario() -> None:
-    """docs/internals/scenarios.md: each file once, and none that does not exist."""
-    index = (ROOT / "docs" / "internals" / "scenarios.md").read_text(encoding="utf-8")
+    """docs/reference/scenarios.md: each file once, and none that does not exist."""
+    index = (ROOT / "docs" / "reference" / "scenarios.md").read_text(encoding="utf-8")
     named = re.findall(r"\(\.\./\.\./scripts/tools/scenarios/(\w+)\.txt\)", index)
     assert sorted(named) == [path.stem for path in all_scenarios()]

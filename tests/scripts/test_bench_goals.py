@@ -27,7 +27,7 @@ def test_every_goal_has_a_case() -> None:
     assert set(benchmark.GOAL_CASES) <= set(map(table.case_of, table.GOALS)) <= set(benchmark.CASES)
 
 
-def test_the_newest_run_is_judged_and_older_ones_are_kept(tmp_path: Path) -> None:
+def test_a_run_replaces_the_one_that_it_supersedes(tmp_path: Path) -> None:
     for name in (recorded.PAGE, recorded.RESULTS):
         (tmp_path / name).parent.mkdir()
     shutil.copy(recorded.DOCS / recorded.PAGE, tmp_path / recorded.PAGE)
@@ -46,14 +46,13 @@ def test_the_newest_run_is_judged_and_older_ones_are_kept(tmp_path: Path) -> Non
         recorded.record(report, commit, "--case book", tmp_path)
     page = (tmp_path / recorded.PAGE).read_text(encoding="utf-8")
     for row in (
-        "| ≥ 6,800 | 6,000 | **missed** | newer | 7,000 (older) |",
-        "the constant's | ≤ 4.5 | 4 | met |",
-        "the best peer's | ≥ 4 | 3 | **missed** |",
-        "| ≥ 20,000 | not measured |",
-        "| 1 | Deskraft older | **7,000** / 20 / 4.0 |",
-        "| v1 / newer | 0.50 (0.50 to 0.50) | 2.00 (2.00 to 2.00) |",
+        "| 6,000 | ≥ 6,800 |",
+        "the baseline's | 4 | ≤ 4.5 |",
+        "the best peer's | 3 | ≥ 4 |",
+        "| Deskraft newer | **6,000** / 20 / 4.0 |",
     ):
         assert row in page
+    assert "older" not in (tmp_path / recorded.RESULTS).read_text(encoding="utf-8")
     assert {"Deskraft newer", "6,000"} <= set(
         ElementTree.parse(tmp_path / recorded.CHART).getroot().itertext()
     )

@@ -12,7 +12,7 @@ from scripts.tools.simulator.network import HALF_OPEN_SECONDS
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import World
 
-REPLACED_SECONDS = 3.0  # promised in docs/operating/operations.md
+REPLACED_SECONDS = 3.0  # promised in docs/operating/runbook.md
 
 
 def _world() -> World:

@@ -62,6 +62,7 @@ GRIDS = (
 )
 
 
+# Reported elsewhere: the search for a free time offers times that are booked. https://github.com/LibreBooking/librebooking/issues/75
 @settings(max_examples=120, deadline=None)
 @given(st.data())
 def test_alternatives_are_those_that_trying_everything_finds(data: st.DataObject) -> None:

@@ -31,6 +31,8 @@ def test_a_seat_is_booked() -> None:
     assert not world.state.user_bookings_on_day("ann", TODAY + 1)
 
 
+# Reported elsewhere: a start moved into another booking, with an end inside it, passes the test for overlap.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/214
 @pytest.mark.parametrize(
     ("start", "slots", "taken"),
     [
@@ -49,6 +51,8 @@ def test_overlap(start: int, slots: int, *, taken: bool) -> None:
     assert world.book("b3", "A2", start, slots, user="bob").ok
 
 
+# Reported elsewhere: one user now and then gets a booking inside another one of the same room.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/2533
 def test_overlap_is_judged_by_cells_whatever_the_grid() -> None:
     world = World()
     world.booked("b1", "A1", FREE_CELL, 1)

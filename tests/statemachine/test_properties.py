@@ -27,6 +27,8 @@ JUDGES = [
 ]
 
 
+# Reported elsewhere: users find duplicate bookings of one room and time.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/522
 @QUICK
 @given(logs())
 def test_every_log_passes_every_judge(batches: list[Batch]) -> None:

@@ -58,6 +58,8 @@ def test_a_whole_series() -> None:
     assert not complaints(restored)
 
 
+# Reported elsewhere: later dates of a recurring event conflict, and it can be booked all the same.
+# https://github.com/calcom/cal.diy/issues/25287
 def test_a_whole_series_with_one_day_taken_is_nothing() -> None:
     world = World()
     take_week(world, 2)

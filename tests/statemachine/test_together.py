@@ -120,6 +120,8 @@ def test_a_move_keeps_the_booking_and_its_past() -> None:
     assert not complaints(restore(world.state.freeze().chunks()))
 
 
+# Reported elsewhere: changing a booking conflicts with the booking itself.
+# https://github.com/meeting-room-booking-system/mrbs-code/issues/326
 def test_a_move_may_overlap_the_old_place() -> None:
     world = World()
     world.booked("b1", "A1", FREE_CELL, 2)

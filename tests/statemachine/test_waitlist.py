@@ -279,6 +279,7 @@ def test_the_line_is_served_in_its_order() -> None:
     rested(world)
 
 
+# Reported elsewhere: with any provider, dozens of double bookings a week. https://github.com/alextselegidis/easyappointments/issues/845
 def test_any_seat_waits_for_the_first_that_is_given_back() -> None:
     world = World()
     for number in range(1, 7):
@@ -427,6 +428,8 @@ _act = st.tuples(
 )
 
 
+# Reported elsewhere: the choice among equal providers takes one that is not free.
+# https://github.com/alextselegidis/easyappointments/issues/982
 @settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(st.tuples(_act, st.booleans()), max_size=30))
 def test_whatever_is_combined(acts: list[tuple[tuple[str, str, str, int, int, int], bool]]) -> None:

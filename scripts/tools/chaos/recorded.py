@@ -1,6 +1,6 @@
 """Stores measurements and test counts, and renders them into docs/operating/reliability.md.
 
-`docs/results/storms.jsonl` has one line for each storm that was recorded (`./scripts/chaos --record`), `docs/results/targets-3.json` and
+`docs/results/storms.jsonl` has the newest recorded storm of each kind (`./scripts/chaos --record`), `docs/results/targets-3.json` and
 `docs/results/targets-5.json` what `./scripts/chaos --targets --record` measured, `docs/results/simulation-campaign.json` the simulated seeds.
 `./scripts/chaos --draw` replaces the marked blocks of the document; `tests/docs` fails when it would change them.
 """
@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import re
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
@@ -30,7 +29,7 @@ KEPT = (
 
 
 def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
-    """Add a storm to the record, be it good or not."""
+    """Store a storm, whatever its verdict, in place of the last one of its kind."""
     plan = result["plan"]
     row = {
         "date": datetime.now(UTC).date().isoformat(),
@@ -47,8 +46,13 @@ def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
         "archived": result["checked"].get("archived", 0),
         **{name: result[name] for name in KEPT},
     }
-    with path.open("a", encoding="utf-8") as out:
-        out.write(json.dumps(row) + "\n")
+    rows = [*(other for other in storms(path) if _is_hour(other) != _is_hour(row)), row]
+    path.write_text("".join(json.dumps(each) + "\n" for each in rows), encoding="utf-8")
+
+
+def _is_hour(row: Mapping[str, Any]) -> bool:
+    """Whether it is the kind that the page shows: an hour or more, with one fault at a time."""
+    return bool(row["seconds"] >= HOUR_SECONDS and not row["overlapping"])
 
 
 def storms(path: Path = STORMS) -> list[dict[str, Any]]:
@@ -60,7 +64,7 @@ def storms(path: Path = STORMS) -> list[dict[str, Any]]:
 
 def draw(document: str) -> str:
     """The document with its blocks drawn anew."""
-    blocks = {"targets": _targets, "hour": _hour, "storms": _storms, "simulated": _simulated}
+    blocks = {"targets": _targets, "hour": _hour, "simulated": _simulated}
     return _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]()}\n{found[4]}", document)
 
 
@@ -73,20 +77,20 @@ def _targets() -> str:
         f"{result['members']} voters: {result['date']}, {result['machine']}, load average {result['load_average']} before"
         for result in results
     )
-    return f"Median / 90th of 100 / slowest in milliseconds. {where}.\n\n{targets.table(results)}"
+    return f"Median / p90 / slowest in milliseconds. {where}.\n\n{targets.table(results)}"
 
 
 def _hour() -> str:
-    hours = [row for row in storms() if row["seconds"] >= HOUR_SECONDS and not row["overlapping"]]
+    hours = [row for row in storms() if _is_hour(row)]
     if not hours:
         return "Not recorded yet."
     row = hours[-1]
     lines = [
         f"{row['date']}, seed {row['seed']}: {sum(row['faults'].values())} faults of {len(row['faults'])} kinds.",
         "",
-        f"| {row['seconds'] / 60:g} minutes, {row['members']} members | To reach | Reached |",
+        f"| {row['seconds'] / 60:g} minutes, {row['members']} members | Target | Result |",
         "|---|---|---|",
-        f"| operations asked in the median second | 300 | {row['asked_per_second']:.0f} |",
+        f"| operations per second, median | 300 | {row['asked_per_second']:.0f} |",
         f"| raw requests to members that were up: answered | ≥ 99.9 % | {row['raw_answered']:.4%} of {row['raw_requests']:,} |",
         f"| calls of the client library: answered | ≥ 99.99 % | {row['library_answered']:.4%} of {row['library_calls']:,} |",
         f"| violations | 0 | {': '.join([str(row['violations']), *row.get('violated', ())])} |",
@@ -106,26 +110,6 @@ def _hour() -> str:
                 f"| until the next write was acknowledged after {what}: median / slowest | | {figures} |"
             )
     return "\n".join(lines)
-
-
-def _storms() -> str:
-    rows = storms()
-    if not rows:
-        return "None recorded yet."
-    lines = [
-        "| Date | Storm | Faults | Requests | Asked a second | Raw answered | Library answered | Events followed | Violations |",
-        "|---|---|---|---|---|---|---|---|---|",
-    ]
-    for row in rows:
-        how = "at once" if row["overlapping"] else "one at a time"
-        lines.append(
-            f"| {row['date']} | {row['seconds'] / 60:g} min, {row['members']} members, {row['network']}, seed {row['seed']} "
-            f"| {sum(row['faults'].values())}, {how} | {row['requests']:,} | {row['asked_per_second']:.0f} "
-            f"| {row['raw_answered']:.4%} | {row['library_answered']:.4%} | {row['events']:,} | {row['violations']} |"
-        )
-    faults = sum((Counter(row["faults"]) for row in rows), Counter[str]())
-    listed = ", ".join(f"{kind} {count:,}" for kind, count in sorted(faults.items()))
-    return "\n".join([*lines, "", f"Faults of these storms: {listed}."])
 
 
 def _simulated() -> str:

@@ -377,7 +377,7 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument(
         "--targets", action="store_true", help="no storm: measure how long people wait; see --targets --help"
     )
-    parser.add_argument("--record", action="store_true", help="add this storm to docs/results/storms.jsonl")
+    parser.add_argument("--record", action="store_true", help="store this storm in docs/results/storms.jsonl")
     parser.add_argument(
         "--draw", action="store_true", help="no storm: draw docs/operating/reliability.md from the records"
     )

@@ -215,7 +215,7 @@ def spread_ms(values: Sequence[float]) -> dict[str, float]:
 def table(results: Sequence[dict[str, Any]]) -> str:
     """Results of clusters of different sizes side by side, as Markdown: median / 90th of 100 / slowest, in milliseconds."""
     heads = [f"{result['members']} voters" for result in results]
-    lines = [f"| What | To reach | {' | '.join(heads)} |", "|---|---|" + "---|" * len(heads)]
+    lines = [f"| Event | Target | {' | '.join(heads)} |", "|---|---|" + "---|" * len(heads)]
     for name, case in CASES.items():
         rows = [result["rows"].get(name) for result in results]
         bounds = {bound.what: bound for bound in case.bounds}

@@ -55,9 +55,7 @@ what to do with a finding:
   a seed of the simulation   ./scripts/nightly --keep SEED   makes it a member of the corpus that ./scripts/test runs every time
   an example of Hypothesis   copy it from the log into the test, as @example(...)
   a storm, or a request      mend it, with a test of its own: processes do not repeat to the letter
-  a mutant that survived     a test that notices it, unless it means the same
-
-Before an issue is called done: ./scripts/nightly --hours 1 --record docs/results/nightly.jsonl"""
+  a mutant that survived     a test that notices it, unless it means the same"""
 
 
 @dataclass

@@ -1,4 +1,4 @@
-"""Defects of our own that were found and mended (docs/internals/defects-found.md), brought back to see that they would be found again."""
+"""Defects of our own that were found and fixed, brought back to see that they would be found again."""
 
 from __future__ import annotations
 

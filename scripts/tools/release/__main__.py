@@ -27,7 +27,7 @@ DEVELOPMENT = r"\.dev\d+"  # the suffix of a version between releases
 SAID = {
     "pyproject.toml": ('\nversion = "', '"\n'),
     "README.md": ("| **Status** | version ", ", "),
-    "docs/integrating/api-reference.md": ('"program": "', '"'),
+    "docs/reference/samples.md": ('"program": "', '"'),
     "CHANGELOG.md": ("\n## [", "] - "),
 }
 SCRIPT = ROOT / "scripts" / "release"

@@ -1,4 +1,4 @@
-"""Records the HTTP requests of docs/integrating/api-reference.md, and replays them to a later release.
+"""Records the HTTP requests of docs/reference/samples.md, and replays them to a later release.
 
 The node is a whole member, with a cluster of its own, in this process. What one run makes up (ids, tokens, cursors) is found in its answers, and
 later requests of another run are given what stands at the same place there. So a recording needs nothing but itself to be played.

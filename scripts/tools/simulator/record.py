@@ -138,7 +138,7 @@ def save(path: Path | None, record: Record) -> None:
 
 
 def table(record: Record) -> str:
-    """The record for `docs/internals/simulation.md`: `python -m scripts.tools.simulator.record FILE`."""
+    """The record for `docs/internals/testing.md`: `python -m scripts.tools.simulator.record FILE`."""
     lines = [
         f"{record.count:,} seeds, {record.simulated_hours:,.2f} simulated hours in {record.cpu_hours:,.2f} processor hours "
         f"({record.hours_per_cpu_hour:g} per processor hour), {record.operations:,} operations and {record.reads:,} reads judged, "

@@ -1,4 +1,4 @@
-"""The samples of docs/integrating/webhooks.md take what is really sent, and nothing else."""
+"""The samples of docs/integrating/events.md take what is really sent, and nothing else."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from deskraft.node.delivery.transports.webhook import WebhookMessage, WebhookPos
 from scripts.tools.servers.receiver import Received, receiving
 from tests.node.transports.test_webhook import KEYS, PAYLOAD, RAW, SHOWN
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "integrating" / "webhooks.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs" / "integrating" / "events.md"
 
 
 def samples() -> dict[str, Callable[[dict[str, str], bytes, str], Any]]:

@@ -47,12 +47,33 @@ def commit() -> str:
     return git("rev-parse", "--short", "HEAD") + ("+" if changed else "")
 
 
+def _stored(docs: Path) -> list[Run]:
+    """Newest first."""
+    path = docs / RESULTS
+    return msgspec.json.Decoder(Run).decode_lines(path.read_bytes())[::-1] if path.exists() else []
+
+
+def _with_peers(runs: list[Run]) -> Run | None:
+    return next((run for run in runs if any(each.system in STORES for each in run.series)), None)
+
+
+def current(runs: list[Run]) -> list[Run]:
+    """Of runs, newest first, those behind the page: the newest for each figure, and the newest with peers."""
+    known: set[str] = set()
+    kept = []
+    for run in runs:
+        if run.figures.keys() - known or run is _with_peers(runs):
+            kept.append(run)
+        known |= run.figures.keys()
+    return kept
+
+
 def record(report: Report, of_commit: str, arguments: str, docs: Path = DOCS) -> None:
-    """Add a run to the results, and draw."""
+    """Store a run in place of those that it supersedes, and draw."""
     today = datetime.now(UTC).date().isoformat()
     run = Run(today, of_commit, arguments, report.machine, report.figures, report.series)
-    with (docs / RESULTS).open("ab") as file:
-        file.write(msgspec.json.encode(run) + b"\n")
+    runs = current([run, *_stored(docs)])
+    (docs / RESULTS).write_bytes(msgspec.json.Encoder().encode_lines(runs[::-1]))
     draw(docs)
 
 
@@ -64,13 +85,12 @@ def draw(docs: Path = DOCS) -> None:
 
 def drawn(docs: Path = DOCS) -> dict[Path, str]:
     """What the page and the chart have to hold."""
-    runs = msgspec.json.Decoder(Run).decode_lines((docs / RESULTS).read_bytes())[::-1]
-    newest = next((run for run in runs if any(each.system in STORES for each in run.series)), None)
+    runs = _stored(docs)
+    newest = _with_peers(runs)
     picture = f"![Requests a second of each system; the table has the figures](../{CHART})"
     blocks = {
         "goals": _goals(runs),
-        "peers": f"{picture}\n\n{_side_by_side(runs)}" if newest else _side_by_side(runs),
-        "commits": _commits(runs),
+        "peers": f"{picture}\n\n{_side_by_side(newest)}" if newest else NOTHING,
         "runs": _runs(runs),
     }
     page = (docs / PAGE).read_text(encoding="utf-8")
@@ -85,59 +105,42 @@ def _table(heads: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 
 def _name(system: str, run: Run) -> str:
     if system in (*STORES, CONSTANT):
-        return "the constant" if system == CONSTANT else system
+        return "baseline" if system == CONSTANT else system
     return f"Deskraft {run.commit if system == OURS else system}"
 
 
 def _goals(runs: list[Run]) -> str:
     rows = []
     for key, goal in GOALS.items():
-        cells = ["not measured", "", "", ""]
-        if known := [(run.figures[key], run.commit) for run in runs if key in run.figures]:
-            (value, at), *older = known
-            verdict = goal.wanted and ("met" if goal.met(value) else "**missed**")
-            cells = [shown(value), verdict, at, ", ".join(f"{shown(was)} ({then})" for was, then in older)]
-        rows.append((f"`{case_of(key)}`", goal.title, goal.wanted, *cells))
-    return _table(("Case", "Figure", "Goal", "Measured", "Result", "Commit", "Earlier runs"), rows)
+        if (value := next((run.figures[key] for run in runs if key in run.figures), None)) is not None:
+            rows.append((f"`{case_of(key)}`", goal.title, shown(value), goal.wanted))
+    return _table(("Case", "Figure", "Measured", "Target"), rows)
 
 
-def _side_by_side(runs: list[Run]) -> str:
+def _side_by_side(run: Run) -> str:
     rows = []
-    for age, run in enumerate(runs):
-        by_name = {(each.system, each.case): each for each in run.series}
-        for system in dict.fromkeys(each.system for each in run.series):
-            row = [str(len(runs) - age), _name(system, run)]
-            for case in CASES:
-                if (series := by_name.get((system, case))) is None:
-                    row.append("")
-                    continue
-                cpu = median(paired.ratios(series.cpu_ms, by_name[CONSTANT, case].cpu_ms))
-                row.append(f"**{median(series.per_second):,.0f}** / {median(series.p99_ms):.0f} / {cpu:.1f}")
-            rows.append(row)
-    return _table(("Run", "System", *(f"`{case}`" for case in CASES)), rows)
-
-
-def _commits(runs: list[Run]) -> str:
-    rows = [
-        (str(len(runs) - age), f"`{case}`", f"{system} / {run.commit}", rate, cpu)
-        for age, run in enumerate(runs)
-        for case, system, *_, rate, cpu in paired.rows(run.series)[1:]
-        if system not in (OURS, CONSTANT, *STORES)
-    ]
-    return _table(("Run", "Case", "Commits", "Ratio of rates", "Ratio of CPU"), rows)
+    by_name = {(each.system, each.case): each for each in run.series}
+    for system in dict.fromkeys(each.system for each in run.series):
+        row = [_name(system, run)]
+        for case in CASES:
+            if (series := by_name.get((system, case))) is None:
+                row.append("")
+                continue
+            cpu = median(paired.ratios(series.cpu_ms, by_name[CONSTANT, case].cpu_ms))
+            row.append(f"**{median(series.per_second):,.0f}** / {median(series.p99_ms):.0f} / {cpu:.1f}")
+        rows.append(row)
+    return _table(("System", *(f"`{case}`" for case in CASES)), rows)
 
 
 def _runs(runs: list[Run]) -> str:
     rows = [
         (
-            str(len(runs) - age), run.date, run.commit, f"`{run.arguments}`", str(run.machine.cores), run.machine.python,
+            f"`{run.arguments}`", run.date, run.commit, str(run.machine.cores), run.machine.python,
             f"{run.machine.sync_p50_ms:.2f}", f"{run.machine.work_before_ms:.0f}, {run.machine.work_after_ms:.0f}",
         )
-        for age, run in enumerate(runs)
+        for run in runs
     ]  # fmt: skip
-    return _table(
-        ("Run", "Date", "Commit", "Arguments", "Cores", "Python", "Sync, ms", "Reference, ms"), rows
-    )
+    return _table(("Arguments", "Date", "Commit", "Cores", "Python", "Sync, ms", "Reference, ms"), rows)
 
 
 def _chart(run: Run) -> str:

@@ -33,7 +33,7 @@ class Goal(NamedTuple):
 def _http(case: str, per_second: float, cpu: float, lead: float) -> dict[str, Goal]:
     return {
         f"{case}.rate": Goal("requests/s", least=per_second),
-        f"{case}.cpu": Goal("CPU, × the constant's", most=cpu),
+        f"{case}.cpu": Goal("CPU, × the baseline's", most=cpu),
         f"{case}.lead": Goal("rate, × the best peer's", least=lead),
     }
 

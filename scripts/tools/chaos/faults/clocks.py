@@ -1,6 +1,6 @@
 """A wall clock that is wrong, and one that jumps.
 
-One member's at a time: the median of the clocks is right as long as a majority is, and more is not promised (docs/operating/operations.md, "A
+One member's at a time: the median of the clocks is right as long as a majority is, and more is not promised (docs/operating/runbook.md, "A
 clock is wrong"). Nobody is down meanwhile: a member whose clock is off serves as before, and hands leadership over if it led.
 """
 

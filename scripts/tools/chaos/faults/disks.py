@@ -1,7 +1,7 @@
 """Disks that are full, fail, are slow, or answer no more.
 
 A member that cannot write or sync its log **stops**: after such a failure nobody knows what is on the disk
-(docs/operating/operations.md, "The disk is full or fails"). It may also not notice, when it had nothing to write meanwhile. Then the disk is
+(docs/operating/runbook.md, "The disk is full or fails"). It may also not notice, when it had nothing to write meanwhile. Then the disk is
 mended, and it is started again over what it has.
 """
 
@@ -23,7 +23,7 @@ from scripts.tools.chaos.faults.stage import FOR_EVER, traced
 FULL = re.compile(r"No space left on device")
 BROKEN = re.compile(r"the disk failed: Input/output error")
 SILENT = re.compile(r"the disk failed: a call has not returned")
-REPLACED_SECONDS, STOP_SECONDS = 3.0, 10.0  # promised in docs/operating/operations.md
+REPLACED_SECONDS, STOP_SECONDS = 3.0, 10.0  # promised in docs/operating/runbook.md
 WRITES, SYNCS = "pwritev,pwritev2", "fsync,fdatasync"
 FILLER = "filler"
 PIECE_BYTES = 1 << 20

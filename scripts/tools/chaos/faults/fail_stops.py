@@ -1,6 +1,6 @@
 """Expected fail-stops.
 
-A disk that fails and files that are damaged end a member (docs/operating/operations.md, "Messages"): with exit code 1 and one line that says why.
+A disk that fails and files that are damaged end a member (docs/reference/messages.md, "Messages"): with exit code 1 and one line that says why.
 Anything else that a fault sees (another code, another line, a member that serves from what cannot be trusted) is a violation.
 """
 
