@@ -17,7 +17,10 @@ from deskraft.wire.cluster import CertificateView, DiagnosisView
 
 
 async def diagnosis(context: RequestContext, _: None) -> web.Response:
-    """This node's own measurements; no peer is contacted."""
+    """This node's own measurements; no peer is contacted.
+
+    `secrets` identifies the lines of the secret file without revealing them.
+    """
     require_local_or_admin(context)
     services = context.services
     replica, secret = services.replica, services.secret

@@ -36,7 +36,10 @@ SETUP_MS = 3_000  # after the birth
 
 
 async def cluster(context: RequestContext, _: None) -> web.Response:
-    """The cluster as this node sees it: all of it for administrators and for who has the members' secret, for others what clients need."""
+    """The cluster as this node sees it: all of it for administrators and for who has the members' secret, for others what clients need.
+
+    Nodes with the same `applied_index` must show the same `digest`. Only the leader knows `match_index`.
+    """
     status = context.services.replica.status()
     status = replace(
         status, members=[replace(member, url=url_of(context, member)) for member in status.members]
@@ -91,7 +94,10 @@ def url_of(context: RequestContext, member: MemberStatus) -> str:
 
 
 async def sightings(context: RequestContext, _: None) -> web.Response:
-    """The cluster events that this node has observed."""
+    """The cluster events that this node has observed.
+
+    The last 64, in memory and newest first. Other nodes may have observed different ones.
+    """
     services = context.services
     require_local_or_admin(context)
     seen = [

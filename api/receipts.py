@@ -24,7 +24,11 @@ MINUTES_PER_DAY = 24 * 60
 
 
 async def receipt(context: RequestContext, _: None) -> web.Response:
-    """This node's digest at an index."""
+    """This node's digest at an index.
+
+    If it equals the `Deskraft-Digest` of a response with that `Deskraft-Index`, this node has the same history up to there. A
+    node remembers the last 65,536 indexes, or those since the snapshot that it started from.
+    """
     replica = context.services.replica
     index = _index(context.request.match_info["index"])
     if index is None:
@@ -39,7 +43,11 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
 
 
 async def seat_day(context: RequestContext, _: None) -> web.Response:
-    """When a seat is taken on a local day, now or as it was at an index."""
+    """When a seat is taken on a local day, now or as it was at an index.
+
+    Adjacent bookings are merged, and owners are not shown. A node remembers only recent changes since its start or last installed
+    snapshot; another may remember more.
+    """
     state = await context.read_state()
     index = context.query.get("as_of", context.index)
     recent = state.occupancy.recent

@@ -58,8 +58,8 @@ LATE_SECONDS = 0.125  # a future whose effect has not come that long after its d
 DEADLINE_SLACK_MS = 5_000
 PROBE_SECONDS = 1.0
 REST_PROBE_SECONDS = 3.0  # while nothing is written
-LAG_LIMIT_ENTRIES = 1_000
-HAND_OVER_SECONDS = 2.0
+LAG_LIMIT_ENTRIES = 1_000  # beyond it: not ready
+HAND_OVER_SECONDS = 2.0  # beyond it: the leader stops without having handed over
 SILENT_SECONDS = 1.0  # of the disk, after which this node takes no requests that rest on it
 DISK_IS_SILENT = "the disk of this node does not answer"
 

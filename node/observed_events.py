@@ -12,7 +12,7 @@ from typing import Literal
 
 from msgspec import Struct
 
-OBSERVED_EVENTS_KEPT = 64
+OBSERVED_EVENTS_KEPT = 64  # beyond it: the oldest is dropped
 
 ObservedEventKind = Literal["started", "leads", "no-leader", "silent", "heard"]
 

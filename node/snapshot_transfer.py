@@ -39,7 +39,7 @@ MAX_OFFER_AGAIN_SECONDS = 16.0
 HOLD_SECONDS = 300.0  # since a peer last asked for a piece: the longest cut, and the longest installation, that needs no new beginning
 # Of the log, kept in memory behind what is being fetched.
 MAX_HELD_ENTRIES = 200_000
-MAX_HELD_BYTES = 256 << 20
+MAX_HELD_BYTES = 256 << 20  # beyond it: a member that fetches too slowly starts over with a newer snapshot
 
 
 class _Fetch:

@@ -139,7 +139,7 @@ MAX_BACKUP_FOLDER_CHARS = 500  # of its name: invalid-body
 # These limits bound what a node may put into a command. Nodes check what people send before it gets here, so
 # going past one of these is a node's mistake: malformed.
 MAX_SPACES = 1_000  # of a change: too-many-spaces
-MAX_SEATS_PER_SPACE = 1_000
+MAX_SEATS_PER_SPACE = 1_000  # beyond it: 409 too-many-seats; cluster.yml may hold 2,000 in all
 MAX_SPECIAL_DAYS = 300  # ranges of dates with other hours in one space; nodes answer invalid-body
 MAX_OWN_POLICIES = 100  # of one user, each in another space; nodes answer invalid-body
 MAX_ZONES = 100  # of one space that have rules; nodes answer invalid-body

@@ -65,7 +65,10 @@ _HEADERS = (
 
 
 async def ask(context: RequestContext, _: None) -> web.Response:
-    """A page with a button."""
+    """A page with a button.
+
+    Changes nothing, because mail scanners follow links.
+    """
     _read(context)
     words = _words(context)
     button = f'<form method="post"><button>{html.escape(words.button)}</button></form>'
@@ -73,7 +76,10 @@ async def ask(context: RequestContext, _: None) -> web.Response:
 
 
 async def decline(context: RequestContext, _: None) -> web.Response:
-    """Mail no more codes there."""
+    """Mail no more codes there.
+
+    Blocks codes for 180 days, and removes the address from the account unless it was confirmed. Also serves RFC 8058.
+    """
     user_id, mailbox = _read(context)
     state = context.services.replica.state
     if mailbox not in state.notifications.declined or names_unconfirmed(state, user_id, mailbox):

@@ -50,7 +50,10 @@ class CalendarBody(Body, frozen=True, omit_defaults=True):
 
 
 async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response:
-    """A new address; the one before for the same ends."""
+    """A new address; the one before for the same ends.
+
+    Without a body it covers the caller's bookings. `names` is for the space's staff, is audited, and lasts while they are staff.
+    """
     if body.space_id is None and (body.seat_id is not None or body.names):
         raise Refusal("invalid-body", errors=[("/space_id", "is missing")])
     services = context.services
@@ -63,7 +66,10 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
 
 
 async def list_feeds(context: RequestContext, _: None) -> web.Response:
-    """The caller's feed URLs."""
+    """The caller's feed URLs.
+
+    `path` and `url` are null after the cluster's secret was replaced; the address still works.
+    """
     identity = context.identity()
     state = await context.read_state()
     feeds = state.accounts.calendars.get(context.user_of(state, identity).id, {})
@@ -90,7 +96,12 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
 
 
 async def read_feed(context: RequestContext, _: None) -> web.Response:
-    """The bookings behind an address."""
+    """The bookings behind an address.
+
+    RFC 5545, in UTC. `UID` is stable and `SEQUENCE` grows with each change. A personal feed keeps cancelled bookings for 30 days
+    and past ones for 90. A space's feed covers yesterday and the next 92 days. Each has at most 1,000 events. A blocked user's
+    feeds are 404.
+    """
     secret = context.request.match_info["secret"]
     state = await context.read_state()
     feed = state.accounts.calendars_by_hash.get(hash_of(secret)) if _SECRET.fullmatch(secret) else None

@@ -132,7 +132,10 @@ def colleagues_of(state: State, user_id: str) -> list[PersonView]:
 
 
 async def set_colleagues(context: RequestContext, body: ColleaguesBody) -> web.Response:
-    """`PUT /api/v1/me/colleagues`. A hidden user and an unknown one get the same response."""
+    """`PUT /api/v1/me/colleagues`. A hidden user and an unknown one get the same response.
+
+    Each must share their location with the caller. Their bookings within five minutes produce one event.
+    """
     try:
         return await _name_people(context, body, Follow)
     except Refusal as refusal:

@@ -46,7 +46,10 @@ class DeviceBody(Body, frozen=True):
 
 
 async def get_devices(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/devices`."""
+    """`GET /api/v1/me/devices`.
+
+    `public_key` is the Web Push `applicationServerKey`; it is null unless `public_url` uses HTTPS.
+    """
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -65,7 +68,10 @@ def devices_of(state: State, user_id: str) -> list[DeviceView]:
 
 
 async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
-    """`POST /api/v1/me/devices`."""
+    """`POST /api/v1/me/devices`.
+
+    Takes the fields of `PushSubscription.toJSON()`. A sixth device replaces the oldest.
+    """
     services = context.services
     if not can_push(services.config.web.public_url):
         raise Refusal("no-push")

@@ -30,8 +30,8 @@ from deskraft.statemachine.state import State
 PAST_DAYS = 90
 CANCELLED_DAYS = 30
 DAYS_AHEAD = 92
-MAX_EVENTS = 1_000
-MAX_SCANNED = 5_000
+MAX_EVENTS = 1_000  # beyond it: the newest are in the feed
+MAX_SCANNED = 5_000  # beyond it: of the newest bookings, those that belong are in the feed
 EVENTS_A_TURN = 100
 REFRESH = "PT1H"
 _DAY_MS = 24 * 3600 * 1000

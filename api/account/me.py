@@ -106,7 +106,10 @@ async def sessions(context: RequestContext, _: None) -> web.Response:
 
 
 async def export(context: RequestContext, _: None) -> web.Response:
-    """All that the cluster keeps of the user."""
+    """All that the cluster keeps of the user.
+
+    Returns at most 2,000 bookings, newest first; follow `next`. A series comes with its first booking.
+    """
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

@@ -37,7 +37,11 @@ async def get_notifications(context: RequestContext, _: None) -> web.Response:
 
 
 async def set_notifications(context: RequestContext, body: NotificationsBody) -> web.Response:
-    """Replace my notification settings; another address is mailed a code."""
+    """Replace my notification settings; another address is mailed a code.
+
+    A new address gets only a confirmation code, and sending it again requests another. A null address is deleted. Earlier events
+    are not mailed. Codes are limited per user, mailbox and network; case, dots and `+` suffixes do not distinguish mailboxes.
+    """
     if body.address is not None and not is_address(body.address):
         raise Refusal("invalid-body", errors=[("/address", "is not an address that mail can be sent to")])
     wanted = ALL_KINDS if body.kinds is None else tuple(body.kinds)

@@ -37,7 +37,10 @@ audit = logging.getLogger("deskraft.audit")
 
 
 async def backup(context: RequestContext, _: None) -> web.Response:
-    """The state of the cluster as a file."""
+    """The state of the cluster as a file.
+
+    A node that fails midway closes the connection, and the file then lacks its final checksum.
+    """
     user = await administrator(context)
     services = context.services
     if services.concurrency.backup:

@@ -39,7 +39,11 @@ Change = Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]]
 
 
 async def close_days(context: RequestContext, body: ClosuresBody) -> web.Response:
-    """`POST /api/v1/admin/spaces/{space_id}/closures`."""
+    """`POST /api/v1/admin/spaces/{space_id}/closures`.
+
+    Takes CSV with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
+    remaining public holidays. Holidays do not replace special hours.
+    """
     await administrated(context)
     if (body.csv is None) == (body.country is None):
         raise Refusal("invalid-body", errors=[("/csv", "or a country is needed, and not both")])
@@ -99,7 +103,11 @@ def _refused(line: int, code: str, detail: str, value: str = "") -> Refusal:
 
 
 async def holidays(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/holidays`."""
+    """`GET /api/v1/admin/holidays`.
+
+    Lists days for a country and year, regions for a country, or else all countries. Governments may move holidays at short
+    notice.
+    """
     await administrated(context)
     query = context.query
     country, year = query.get("country"), query.get("year")

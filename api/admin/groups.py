@@ -84,7 +84,10 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 
 async def change_members(context: RequestContext, body: MembersBody) -> web.Response:
-    """`POST /api/v1/admin/groups/{group_id}/members`."""
+    """`POST /api/v1/admin/groups/{group_id}/members`.
+
+    All changes apply or none. Existing bookings stay.
+    """
     named = (*body.add, *body.remove)
     if len(set(named)) < len(named):
         raise Refusal("invalid-body", errors=[("/add", "somebody is named more than once")])

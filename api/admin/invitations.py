@@ -97,7 +97,10 @@ async def options(context: RequestContext, _: None) -> web.Response:
 
 
 async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Response:
-    """`POST /api/v1/auth/invitation`."""
+    """`POST /api/v1/auth/invitation`.
+
+    Returns 202 whether or not a mail is sent. The link creates one account, with this address confirmed, within an hour.
+    """
     _refuse_odd(body.address)
     services = context.services
     state = await context.read_state()
@@ -150,7 +153,10 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
 
 
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/invitations`. What people have asked for themselves is theirs."""
+    """`GET /api/v1/admin/invitations`. What people have asked for themselves is theirs.
+
+    `code` and `url` are null for a mailed invitation.
+    """
     state, _user = await administrated(context)
     views = [
         pre_encoded(_view(context, state, each))

@@ -42,7 +42,11 @@ async def mail_texts(context: RequestContext, _: None) -> web.Response:
 
 
 async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Response:
-    """`PUT /api/v1/admin/mail-texts`."""
+    """`PUT /api/v1/admin/mail-texts`.
+
+    `{seat}`, `{space}`, `{when}` and `{reason}` are filled in, and `{usual}` is the default text. Other braces are refused. An
+    empty field restores the default. A space's text overrides the general one.
+    """
     outcome = await context.carry_out(PutMailText(_checked(body)), body)
     return empty_answer(outcome.index)
 

@@ -57,7 +57,11 @@ audit = logging.getLogger("deskraft.audit")
 
 
 async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
-    """Make a member: a learner at first."""
+    """Make a member: a learner at first.
+
+    Like all membership changes, it is idempotent: `changed` is false if nothing had to be done, and true once the change is
+    committed. The audit log records the request and, separately, its completion.
+    """
     user = await administrator(context)
     try:
         address = member_address(body.id, body.raft, body.api)
@@ -79,7 +83,10 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 
 async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
-    """Give up a member's disk and wait for another one."""
+    """Give up a member's disk and wait for another one.
+
+    With `incarnation`, nothing is done if the member has another disk by now.
+    """
     user = await administrator(context)
     change = Change("replace", context.request.match_info["id"], disk=body.incarnation or "")
     return await _change(context, user, body, change)
@@ -106,7 +113,10 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
 
 
 async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Write a snapshot on this node."""
+    """Write a snapshot on this node.
+
+    After a 503 the writing continues; ask again.
+    """
     user = await administrator(context)
     replica, node_id = context.services.replica, context.services.node_id
 

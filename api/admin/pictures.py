@@ -60,7 +60,10 @@ REVISION = Parameter(
 
 
 async def put(context: RequestContext, body: PictureBody) -> web.Response:
-    """`PUT /api/v1/admin/spaces/{space_id}/picture`."""
+    """`PUT /api/v1/admin/spaces/{space_id}/picture`.
+
+    A PNG, JPEG or WebP in base64, `units` of the plan wide, with its upper left corner at 0, 0. Metadata is removed.
+    """
     await administrated(context)  # the log would refuse others too, and keep their pictures
     try:
         picture = cleaned(body.content)
@@ -82,7 +85,10 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 
 async def show(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/picture`."""
+    """`GET /api/v1/spaces/{space_id}/picture`.
+
+    With the picture's `revision` in the query, the response may be cached indefinitely.
+    """
     state = await context.read_state()
     space_id = context.request.match_info["space_id"]
     picture = state.spaces.pictures.get(space_id, {}).get(context.query.get("floor", ""))

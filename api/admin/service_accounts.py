@@ -51,7 +51,10 @@ async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response
 
 
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/service-accounts/{user_id}`."""
+    """`DELETE /api/v1/admin/service-accounts/{user_id}`.
+
+    Its tokens end and its own bookings are cancelled. Bookings that it made for others stay.
+    """
     command = RemoveServiceAccount(tokens.service_in_path(context))
     return empty_answer((await context.carry_out(command, EmptyBody())).index)
 

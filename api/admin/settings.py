@@ -87,7 +87,10 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 
 async def change(context: RequestContext, body: SettingsBody) -> web.Response:
-    """`PATCH /api/v1/admin/settings`."""
+    """`PATCH /api/v1/admin/settings`.
+
+    Omitted fields stay. `backups` cannot be changed together with other fields.
+    """
     state, _user = await administrated(context)
     rule = _rule(state, body)
     wanted = body.backups

@@ -98,7 +98,10 @@ async def letters(context: RequestContext, _: None) -> web.Response:
 
 
 async def replay(context: RequestContext, body: LettersBody) -> web.Response:
-    """Try dead letters again."""
+    """Try dead letters again.
+
+    Without `ids`, as many as there is room for. An empty list is refused.
+    """
     return await _to_letters(context, body, lambda places: ReplayLetters(_sink_id(context), places))
 
 

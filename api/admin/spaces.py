@@ -94,7 +94,10 @@ async def revise(context: RequestContext, body: SpaceChangeBody) -> web.Response
 
 
 async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
-    """Close some dates, give them other hours, or the usual ones again."""
+    """Close some dates, give them other hours, or the usual ones again.
+
+    At most 400 local dates. Earlier settings for them are replaced.
+    """
     return await shape(context, body, lambda space, rules: ({}, rules_with_days(body, rules)))
 
 
@@ -114,7 +117,10 @@ async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
 
 
 async def revise_seat(context: RequestContext, body: SeatChangeBody) -> web.Response:
-    """Change a seat."""
+    """Change a seat.
+
+    `outages` replaces all outages, widened to whole five minutes. In `fields`, null removes a value.
+    """
     space_id, seat_id = _space_id(context), context.request.match_info["seat_id"]
     base_of = await _base(context)
 

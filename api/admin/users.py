@@ -184,12 +184,18 @@ async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> we
 
 
 async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
-    """Set the spaces where a user is staff."""
+    """Set the spaces where a user is staff.
+
+    The assignment ends when the space is retired.
+    """
     return await _decided(context, body, SetStaff(_subject(context), body.staff_of))
 
 
 async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
-    """Replace the limits that a user has of their own."""
+    """Replace the limits that a user has of their own.
+
+    Limits omitted from a policy are unlimited. Existing bookings stay.
+    """
     spaces = [each.space_id for each in body.policies]
     if len(set(spaces)) < len(spaces):
         raise Refusal("invalid-body", errors=[("/policies", "a space is named more than once")])
@@ -210,7 +216,10 @@ def _cells(barred: BarredBody) -> tuple[int, int]:
 
 
 async def reset_password(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Give a user a one-time password."""
+    """Give a user a one-time password.
+
+    Ends the user's sessions. The password is valid for a day, and must be changed before anything else.
+    """
     await administrated(context)  # before the time of a hash is spent
     services, subject = context.services, _subject(context)
     seed = context.idempotency_key() or uuid7(services.replica.now_ms())

@@ -65,7 +65,10 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 
 async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
-    """Deliver events somewhere, from now on."""
+    """Deliver events somewhere, from now on.
+
+    `types` match whole or up to a dot; `space_ids` excludes events of other spaces or of none. The secret is shown once.
+    """
     state, _user = await administrated(context)  # authorise before any DNS lookup
     _check_spaces(state, body.space_ids)
     _check_security(body.types, is_narrowed=bool(body.space_ids or body.chat))
@@ -121,7 +124,10 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
 
 
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """Remove a webhook."""
+    """Remove a webhook.
+
+    Its pending events and dead letters are discarded.
+    """
     await _carry_out(context, EmptyBody(), RemoveSink(_sink_id(context)))
     return empty_answer(context.index)
 

@@ -45,7 +45,10 @@ PROLONG_SHARE = (
 
 
 async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:
-    """Open a session that the browser keeps."""
+    """Open a session that the browser keeps.
+
+    Sets an HttpOnly cookie, which only the endpoints below this path read. They need a member's `Origin` and `Deskraft-Page: 1`.
+    """
     secure = _page_is_secure(context)
     cookies = context.services.browser_cookies
     device = context.request.cookies.get(cookie_name(cookies.device_name, secure))
@@ -65,7 +68,10 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
 
 
 async def token(context: RequestContext, _: EmptyBody) -> web.Response:
-    """An access token for the session that the browser keeps."""
+    """An access token for the session that the browser keeps.
+
+    Returns 204 when nobody is logged in.
+    """
     secure = _page_is_secure(context)
     cookies = context.services.browser_cookies
     name = cookie_name(cookies.session_name, secure)

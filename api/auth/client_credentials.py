@@ -37,7 +37,12 @@ class ClientCredentials(Struct):
 
 
 async def grant(context: RequestContext, _: None) -> web.Response:
-    """`POST /api/v1/auth/token`, with a form."""
+    """`POST /api/v1/auth/token`, with a form.
+
+    RFC 6749, 4.4: the client id is an access token's id, and the client secret is the token, by HTTP Basic or in the form.
+    `scope` may narrow it, but must keep one `admin:` scope if the token has any. The JWT lasts 15 minutes and ends with the
+    token. Refusals also carry OAuth's `error`.
+    """
     pairs = parse_qsl((await context.read_bytes()).decode("ascii", "replace"))
     pairs = [each for each in pairs if each[0] in ClientCredentials.__struct_fields__]  # RFC 6749, 3.2
     form, services = dict(pairs), context.services

@@ -46,7 +46,10 @@ class HandOverBody(Body, frozen=True):
 
 
 async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
-    """A grant for the key; 204 unless the cookie names a session that has just begun."""
+    """A grant for the key; 204 unless the cookie names a session that has just begun.
+
+    The key is a non-exportable P-256 key in hexadecimal, bound within a minute of the log-in.
+    """
     cookies = context.services.browser_cookies
     session_id = cookies.read(session_cookie(context) or "")
     state = await context.read_state()

@@ -39,7 +39,10 @@ class ResetBody(Body, frozen=True):
 
 
 async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
-    """`POST /api/v1/auth/reset`."""
+    """`POST /api/v1/auth/reset`.
+
+    Returns 202 for any login. A confirmed address gets a link that works once within 30 minutes, at most five times a day.
+    """
     services = context.services
     try:
         _, login_key = canonical_login(body.login)
@@ -61,7 +64,10 @@ async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
 
 
 async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
-    """`POST /api/v1/auth/reset/confirm`."""
+    """`POST /api/v1/auth/reset/confirm`.
+
+    Ends all of the user's sessions and access tokens.
+    """
     services, key = context.services, context.idempotency_key()
     secret_hash = hash_of(body.code.strip())
     scope, new_hash = f"reset:{secret_hash.hex()}", ""

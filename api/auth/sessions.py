@@ -38,7 +38,13 @@ MAX_LOGIN_ATTEMPTS = 3  # the hash may be renewed by another log-in between veri
 
 
 async def register(context: RequestContext, body: RegisterBody) -> web.Response:
-    """Make a user."""
+    """Make a user.
+
+    A login has 3 to 64 characters: letters of one script (Latin or Cyrillic), digits and `. _ @ + -`. Case and look-alike letters
+    do not distinguish logins. A password has 8 to 128 characters and must take a million guesses by zxcvbn's estimate.
+    Registration rules are checked before `login-taken`. After `proof-needed`, repeat with `"proof": "<challenge>:<number>"`,
+    whose SHA-256 starts with `bits` zero bits; it is valid for 15 minutes on any node.
+    """
     services = context.services
     login, login_key = canonical_login(body.login)
     scope, key = f"login:{login_key}", context.idempotency_key()

@@ -37,11 +37,11 @@ from deskraft.statemachine.limits import REFRESH_GRACE_MS
 from deskraft.statemachine.records import Session
 from deskraft.statemachine.state import State
 
-ACCESS_SECONDS = 15 * 60
+ACCESS_SECONDS = 15 * 60  # beyond it: 401
 IDLE_MS = 14 * 24 * 3600 * 1000  # a session ends after so long without a refresh
 ADMINISTRATOR_IDLE_MS = 3600 * 1000  # the same for administrators
 VERIFIED_FOR_MS = 30_000
-MAX_REMEMBERED_TOKENS = 20_000
+MAX_REMEMBERED_TOKENS = 20_000  # beyond it: tokens are verified again
 MAX_TOKEN_CHARACTERS = 2048
 MAX_COOKIE_CHARACTERS = 200
 CLOCK_LEEWAY_SECONDS = 60  # the cluster's clock may step back a little when its leader changes

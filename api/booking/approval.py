@@ -26,7 +26,10 @@ SCANNED_A_TURN = 5_000
 
 
 async def requests(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/requests`."""
+    """`GET /api/v1/spaces/{space_id}/requests`.
+
+    For staff: the first 500, by start.
+    """
     state, space = await staffed_space(context)
     bookings, waiting = state.bookings.by_id, state.requests.open
     here = [

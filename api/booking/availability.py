@@ -26,7 +26,7 @@ from deskraft.statemachine.records.seat_fields import Condition, meets
 from deskraft.statemachine.records.spaces import Attribute, ZoneRules
 from deskraft.statemachine.state import State
 
-MAX_REMEMBERED_PAGES = 512
+MAX_REMEMBERED_PAGES = 512  # beyond it: day pages are rebuilt
 MAX_REMEMBERED_ROWS = 256  # of one page; with all pages remembered some tens of megabytes
 
 

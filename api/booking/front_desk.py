@@ -49,7 +49,10 @@ async def staffed_space(context: RequestContext) -> tuple[State, Space]:
 
 
 async def day(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/day`."""
+    """`GET /api/v1/spaces/{space_id}/day`.
+
+    For staff. Cancelled and released bookings are listed only if they had begun.
+    """
     state, space = await staffed_space(context)
     on: date = context.query["date"]
     zone, now_ms = zone_of(space.timezone), context.services.replica.now_ms()

@@ -62,7 +62,10 @@ async def list_kiosks(context: RequestContext, _: None) -> web.Response:
 
 
 async def add(context: RequestContext, body: KioskBody) -> web.Response:
-    """`POST /api/v1/spaces/{space_id}/kiosks`."""
+    """`POST /api/v1/spaces/{space_id}/kiosks`.
+
+    The key gives read-only access without a log-in. Only administrators may allow `initials`, which is audited.
+    """
     services = context.services
     kiosk_id = uuid7(services.replica.now_ms())
     secret_hash = hash_of(services.feed_secrets.new(kiosk_id))

@@ -30,7 +30,10 @@ _WORD = re.compile(r"[^\W_]+")
 
 
 async def get_now(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/now`."""
+    """`GET /api/v1/spaces/{space_id}/now`.
+
+    `until` is null when nothing changes for two weeks.
+    """
     identity = context.identity_if_given()
     state = await context.read_state()
     reader_id = context.user_of(state, identity).id if identity else ""

@@ -20,7 +20,7 @@ from deskraft.api.schemas.common import MAX_NAME_CHARACTERS
 from deskraft.api.serializers import is_retired
 from deskraft.wire.door import QrCodeView
 
-MAX_REMEMBERED_CODES = 1_024
+MAX_REMEMBERED_CODES = 1_024  # beyond it: QR codes are regenerated
 # Scanners accept any of the eight masks. Choosing the best would block the event loop for 20 ms instead of 4.
 MASK = 3
 
@@ -61,7 +61,11 @@ SEAT = Parameter(
 
 
 async def get_code(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/qr`."""
+    """`GET /api/v1/spaces/{space_id}/qr`.
+
+    Draw `path` in an SVG of `size` by `size`, with a white border of four squares. The link begins with `public_url`, or else the
+    requested address.
+    """
     state = await context.read_state()
     space = state.spaces.by_id.get(context.request.match_info["space_id"])
     seat_id = context.query.get("seat_id")

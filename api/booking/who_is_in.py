@@ -21,7 +21,10 @@ from deskraft.wire.bookings import WhoIsInView, WhoView
 
 
 async def who_is_in(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/people`."""
+    """`GET /api/v1/spaces/{space_id}/people`.
+
+    Lists other users who share their location with the caller; nobody in an `anonymous` space.
+    """
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

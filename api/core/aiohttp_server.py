@@ -38,14 +38,14 @@ from deskraft.node.transport.certificates import Certificate
 from deskraft.node.transport.tls_server import TlsServer
 
 MAX_CONNECTIONS = 12_000  # of which api/events/hub.py may take 10,000
-UNREAD_SECONDS = 10.0
+UNREAD_SECONDS = 10.0  # beyond it: a connection that reads none of its responses is closed
 MAX_UNSENT_BYTES = 64 << 20
 MAX_QUEUED_BYTES = 128 << 10
 TCP_NOTSENT_LOWAT = 25  # of linux/tcp.h; `socket` lacks it where Python was built for an old glibc
 SWEEP_SECONDS = 1.0
 TLS_SECONDS = 10.0  # for the first byte of a connection, and for its handshake
 MAX_BEGINNING = 1_000  # connections that have not come so far
-MAX_CACHED_PATHS = 1_024
+MAX_CACHED_PATHS = 1_024  # beyond it: the cache of routes is emptied
 MAX_CACHED_PATH_CHARACTERS = 200
 
 log = logging.getLogger("deskraft.api")

@@ -17,7 +17,7 @@ from deskraft.api.factors.step_up_calls import JUDGED_BY_NODE
 from deskraft.api.schemas.common import MAX_NAME_CHARACTERS, Body
 
 DEFAULT_LIMIT = 50
-MAX_LIMIT = 200
+MAX_LIMIT = 200  # beyond it: 422
 MAX_CURSOR_CHARACTERS = 200
 PAGE_HEADER = "Deskraft-Page"
 MAX_BODY_BYTES = 64 * 1024  # the default for an endpoint

@@ -18,7 +18,7 @@ import msgspec
 from deskraft.api.core.problems import Refusal
 from deskraft.api.schemas.common import Body
 
-MAX_ERRORS_SHOWN = 20
+MAX_ERRORS_SHOWN = 20  # beyond it: further errors of a body are not listed
 
 B = TypeVar("B", bound=Body)
 

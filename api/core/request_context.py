@@ -43,10 +43,10 @@ from deskraft.statemachine.records.security_log import Failure, Origin
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 
-MAX_KEY_CHARACTERS = 255
+MAX_KEY_CHARACTERS = 255  # beyond it: 422
 MAX_INDEX_DIGITS = 18
 MAX_AUTHORIZATION_CHARACTERS = 4096
-MAX_CACHED_QUERIES = 1_024
+MAX_CACHED_QUERIES = 1_024  # beyond it: the least recently used one is evicted
 MAX_CACHED_QUERY_CHARACTERS = 200
 IF_MATCH_PATTERN = r'(?:\*|"[0-9a-f.-]{1,64}")'
 

@@ -12,7 +12,7 @@ from msgspec import Struct
 from deskraft.node.delivery.cloudevents import EventStory, cloud_event, place_text, seen_by, story_of
 from deskraft.statemachine.event_log import EventLog, EventPosition, LoggedEvent
 
-MAX_REMEMBERED_EVENTS = 4_096
+MAX_REMEMBERED_EVENTS = 4_096  # beyond it: events are encoded again
 
 _encode = msgspec.json.Encoder().encode
 

@@ -28,8 +28,8 @@ from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.replica import Replica, UnavailableError
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
 
-MAX_STREAMS = 10_000
-MAX_STREAMS_PER_USER = 20
+MAX_STREAMS = 10_000  # beyond it: 429; five sixths of the connections where those are fewer
+MAX_STREAMS_PER_USER = 20  # beyond it: 429
 HEARTBEAT_SECONDS = 15.0
 STALLED_SECONDS = 20.0  # with a full buffer, before a reader is cut off
 STREAM_BUFFER_BYTES = 16 * 1024  # that wait in a connection before it is given more

@@ -73,7 +73,10 @@ async def options(context: RequestContext, body: FactorOptionsBody) -> web.Respo
 
 
 async def log_in(context: RequestContext, body: FactorLogInBody) -> web.Response:
-    """`POST /api/v1/auth/factor`."""
+    """`POST /api/v1/auth/factor`.
+
+    Takes `ticket` with `code` or `passkey`, or `passkey` alone. `code` is an app's code or a recovery code.
+    """
     return tokens_answer(context, await _open_session(context, body), new_device=True)
 
 

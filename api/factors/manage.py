@@ -88,7 +88,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
 
 async def begin(context: RequestContext, body: FactorSetupBody) -> web.Response:
-    """`POST /api/v1/me/factor-setup`. Nothing is kept until `add` has seen the factor work."""
+    """`POST /api/v1/me/factor-setup`. Nothing is kept until `add` has seen the factor work.
+
+    The first factor needs `password`. The ticket is valid for 15 minutes.
+    """
     services, identity, state = context.services, context.identity(), await context.read_state()
     user = context.user_of(state, identity)
     own = state.accounts.factors.get(user.id)
@@ -116,7 +119,10 @@ async def begin(context: RequestContext, body: FactorSetupBody) -> web.Response:
 
 
 async def add(context: RequestContext, body: NewFactorBody) -> web.Response:
-    """`POST /api/v1/me/factors`."""
+    """`POST /api/v1/me/factors`.
+
+    The first factor returns ten recovery codes, and ends the user's other sessions and access tokens.
+    """
     user = context.user_of(await context.read_state(), context.identity())
     factor = Factor("", "", b"", None) if is_repeated(context, user.id) else await _verified(context, body)
     return await _with_recovery_codes(context, body, factor)
@@ -161,7 +167,10 @@ async def _with_recovery_codes(
 
 
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/me/factors/{factor_id}`."""
+    """`DELETE /api/v1/me/factors/{factor_id}`.
+
+    The recovery codes are deleted with the last factor.
+    """
     return empty_answer(
         (await context.carry_out(RemoveFactor(in_path(context, "factor_id")), EmptyBody())).index
     )
@@ -179,7 +188,10 @@ async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Res
 
 
 async def reset(context: RequestContext, body: EmptyBody) -> web.Response:
-    """`POST /api/v1/admin/users/{user_id}/reset-factors`."""
+    """`POST /api/v1/admin/users/{user_id}/reset-factors`.
+
+    Also ends the user's sessions and access tokens. Not for the caller's own account.
+    """
     return empty_answer((await context.carry_out(ResetFactors(in_path(context, "user_id")), body)).index)
 
 

@@ -32,7 +32,10 @@ async def own(context: RequestContext, _: None) -> web.Response:
 
 
 async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
-    """`POST /api/v1/me/security-log/{number}/not-me`."""
+    """`POST /api/v1/me/security-log/{number}/not-me`.
+
+    Ends the user's other sessions, access tokens and calendar feeds.
+    """
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

@@ -23,7 +23,11 @@ class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):
 
 
 async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Response:
-    """`POST /api/v1/admin/end-sessions`."""
+    """`POST /api/v1/admin/end-sessions`.
+
+    Ends every session but the caller's. `tokens` also ends all access tokens and reset links. Open event streams end within about
+    15 seconds.
+    """
     return empty_answer((await context.carry_out(EndAllSessions(body.tokens), body)).index)
 
 

@@ -70,9 +70,9 @@ EXIT_USAGE = 2
 HARMLESS_SIGNALS = (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
 FINISH_SECONDS = 5.0  # for requests in flight when the node stops
 STEP_ASIDE_SECONDS = 0.3  # in which answers end the connections that are in use, before the rest are cut
-KEEPALIVE_SECONDS = 75.0
+KEEPALIVE_SECONDS = 75.0  # beyond it: an idle connection is closed
 BACKLOG_CONNECTIONS = 1024
-MAX_LINE_BYTES = 8190
+MAX_LINE_BYTES = 8190  # beyond it: 400
 CHECK_CERTIFICATES_SECONDS = 86_400.0
 FILES_KEPT_BACK = 256  # for the journal, snapshots and peers, whatever clients do
 

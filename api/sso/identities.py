@@ -36,7 +36,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
 
 async def link(context: RequestContext, body: LinkBody) -> web.Response:
-    """`POST /api/v1/me/identities/{provider}`."""
+    """`POST /api/v1/me/identities/{provider}`.
+
+    The password may be empty within five minutes of a single sign-on. The browser must open `path` within a minute.
+    """
     provider, services = await provider_in_path(context), context.services
     await confirm_identity(context, body.password, or_fresh=True)
     ticket = tickets.LinkTicket(
@@ -48,7 +51,10 @@ async def link(context: RequestContext, body: LinkBody) -> web.Response:
 
 
 async def unlink(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/me/identities/{provider}`."""
+    """`DELETE /api/v1/me/identities/{provider}`.
+
+    Ends the sessions opened through it. Only links that the user created can be removed.
+    """
     command = UnlinkIdentity(context.identity().user_id, in_path(context, "provider"))
     return empty_answer((await context.carry_out(command, EmptyBody())).index)
 

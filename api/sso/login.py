@@ -73,7 +73,11 @@ async def provider_in_path(context: RequestContext) -> Provider:
 
 
 async def start(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/auth/oidc/{provider}/start`."""
+    """`GET /api/v1/auth/oidc/{provider}/start`.
+
+    Redirects to the provider, with the flow in a cookie; nothing is written to the log. A program passes its loopback `port` and
+    a `challenge`, the base64url SHA-256 of a random verifier.
+    """
     query, services, origin = context.query, context.services, public_origin(context)
     port, challenge = int(query.get("port", 0)), query.get("challenge", "")
     if bool(port) != bool(challenge) or port > 65535 or (port and "link" in query):
@@ -134,7 +138,10 @@ async def start(context: RequestContext, _: None) -> web.Response:
 
 
 async def callback(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/auth/oidc/{provider}/callback`."""
+    """`GET /api/v1/auth/oidc/{provider}/callback`.
+
+    Works on any node. Redirects to the page, or to the program's port with `state` and `code` or `error`.
+    """
     services, secure = context.services, _is_secure(context)
     flow = tickets.read(services, context.request.cookies.get(_flow_cookie(context), ""), Flow)
     if flow is None or not hmac.compare_digest(flow.state, context.query.get("state", "")):
@@ -174,7 +181,10 @@ async def callback(context: RequestContext, _: None) -> web.Response:
 
 
 async def token(context: RequestContext, body: ProgramCodeBody) -> web.Response:
-    """`POST /api/v1/auth/oidc/token`."""
+    """`POST /api/v1/auth/oidc/token`.
+
+    The code works once, within a minute.
+    """
     ticket = tickets.read(context.services, body.code, ProgramTicket)
     if ticket is None or not hmac.compare_digest(ticket.challenge, s256(body.verifier)):
         raise Refusal("sso-failed")

@@ -27,7 +27,10 @@ LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"
 
 
 async def back_channel(context: RequestContext, _: None) -> web.Response:
-    """`POST /api/v1/auth/oidc/{provider}/backchannel-logout`, with the form field `logout_token`."""
+    """`POST /api/v1/auth/oidc/{provider}/backchannel-logout`, with the form field `logout_token`.
+
+    Ends the sessions with the token's `sid`, or without one all that its `sub` opened through this provider.
+    """
     form = parse_qs((await context.read_bytes()).decode("ascii", "replace"))
     provider, services = await provider_in_path(context), context.services
     token = form.get("logout_token", [""])[0]

@@ -103,7 +103,10 @@ async def show(context: RequestContext, _: None) -> web.Response:
 
 
 async def put(context: RequestContext, body: ProviderBody) -> web.Response:
-    """`PUT /api/v1/admin/sso/providers/{provider}`."""
+    """`PUT /api/v1/admin/sso/providers/{provider}`.
+
+    Omitted settings get their defaults, but an omitted secret is kept.
+    """
     state, _user = await administrated(context)
     provider_id = in_path(context, "provider")
     if not oidc.PROVIDER_ID.fullmatch(provider_id):
@@ -130,7 +133,10 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
 
 
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/sso/providers/{provider}`."""
+    """`DELETE /api/v1/admin/sso/providers/{provider}`.
+
+    Its links and sessions end; accounts stay.
+    """
     return await _done(context, RemoveProvider(in_path(context, "provider")), EmptyBody())
 
 
@@ -143,7 +149,10 @@ async def unlink(context: RequestContext, _: None) -> web.Response:
 
 
 async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.Response:
-    """`PUT /api/v1/admin/sso/break-glass`."""
+    """`PUT /api/v1/admin/sso/break-glass`.
+
+    Only the listed administrators can log in by password. An empty list allows everybody.
+    """
     state, _user = await administrated(context)
     ids = tuple(state.accounts.users_by_login.get(canonical_login(each)[1], "") for each in body.logins)
     if not all(ids):

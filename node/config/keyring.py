@@ -27,7 +27,7 @@ from deskraft.node.storage.backup_key import BACKUP_KEY_MARK, BackupKey, Recover
 from deskraft.node.storage.disk import sync_directory_of
 
 MIN_LINE_CHARACTERS = 32
-MAX_LINES = 16
+MAX_LINES = 16  # beyond it: the secret file is refused
 MAX_FILE_BYTES = 64 * 1024
 DERIVED_BYTES = 32
 CREATED_RANDOM_BYTES = 48

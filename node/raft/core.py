@@ -78,7 +78,7 @@ FULL_ENTRY_COMMANDS = 32  # an entry of so many does not linger
 SUCCESSOR_SECONDS = CAMPAIGN_SECONDS[1]  # by then a campaign is won or lost
 # Kept in memory behind a snapshot, so that a short absence needs no snapshot: so many entries, and no more than that many bytes of them.
 TRIM_BEHIND_ENTRIES = 2_000
-TRIM_BEHIND_BYTES = 32 << 20
+TRIM_BEHIND_BYTES = 32 << 20  # beyond it: a member that lacks more gets a snapshot
 MIN_LOG_BUDGET_BYTES = 16 << 20  # see `Core.log_budget_bytes`
 ROW_BYTES = 192  # of a booking, an outcome or an event in a snapshot, roughly
 

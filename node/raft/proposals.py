@@ -27,8 +27,8 @@ MAX_QUEUED_BYTES = 32 << 20
 # Well below what a request may take (`api.core.dispatcher`), and below the time in which a leader that hands over must have emptied its queue.
 MAX_QUEUED_SECONDS = 0.5
 MAX_COMMAND_BYTES = 256 << 10
-MAX_BATCH_COMMANDS = 2_048
-MAX_BATCH_BYTES = 1 << 20
+MAX_BATCH_COMMANDS = 2_048  # beyond it: the rest waits for the next entry
+MAX_BATCH_BYTES = 1 << 20  # beyond it: the rest waits for the next entry
 REFUSED_RETRY_SECONDS = 0.02  # after a refusal, unless a new leader is heard of first
 
 Failure = Literal["unavailable", "unknown", "overloaded", "no-room"]

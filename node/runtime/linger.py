@@ -14,7 +14,7 @@ from collections.abc import Callable
 WINDOW_SECONDS = 0.04
 SATURATED_SHARE = 0.7  # of a window
 STEP_SECONDS = 0.002
-MAX_LINGER_SECONDS = 0.016
+MAX_LINGER_SECONDS = 0.016  # beyond it: a saturated leader proposes what has gathered
 
 
 def runnable_seconds() -> float:

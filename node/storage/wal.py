@@ -49,7 +49,7 @@ from dataclasses import dataclass
 from deskraft.node.errors import CorruptJournalError
 from deskraft.node.storage.disk import Disk, File
 
-SEGMENT_BYTES = 8 << 20
+SEGMENT_BYTES = 8 << 20  # beyond it: the next segment begins
 SECTOR_BYTES = 512
 SECTOR_MARK = b"\xd5"  # more than one bit, so that no single flip makes it zero
 _SHARE_BYTES = SECTOR_BYTES - len(SECTOR_MARK)  # of a frame in each sector

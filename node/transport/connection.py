@@ -22,7 +22,7 @@ from deskraft.node.transport.handshake import (
 log = logging.getLogger("deskraft.peers")
 
 HANDSHAKE_SECONDS = 2.0  # for that of TLS, and for our own
-MAX_UNSENT_BYTES = 32 << 20
+MAX_UNSENT_BYTES = 32 << 20  # beyond it: the link is closed and redialled
 
 
 class _Seal:

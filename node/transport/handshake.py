@@ -34,7 +34,7 @@ from deskraft.node.raft.membership import Introduction, Verdict
 from deskraft.node.raft.messages import MAX_MESSAGE_BYTES
 
 MAX_HELLO_BYTES = 1024  # two addresses may be 260 each, three random names 32 each
-MAX_ANSWER_BYTES = 256
+MAX_ANSWER_BYTES = 256  # beyond it: the dialler hangs up
 _VERSION = 1
 _LINK_MAC_BYTES = 32
 _MAC_BYTES = 16

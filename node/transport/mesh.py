@@ -36,7 +36,7 @@ from deskraft.node.transport.tls_server import TlsServer
 
 log = logging.getLogger("deskraft.peers")
 
-MAX_UNAUTHENTICATED = 64
+MAX_UNAUTHENTICATED = 64  # beyond it: the oldest unauthenticated connection is closed
 REDIAL_SECONDS = (0.05, 0.2)
 OTHER_ADDRESS_SECONDS = 10.0
 REFUSED_REDIAL_SECONDS = (0.2, 2.0)  # after the first refusal, and at most; doubled in between

@@ -22,7 +22,11 @@ BY = ("day", "seat", "zone", "group", "space", "lead")
 
 
 async def booking_report(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/reports/bookings`."""
+    """`GET /api/v1/admin/reports/bookings`.
+
+    `cancelled` and `no_shows` are not part of `bookings`. `people` counts each user once and a guest per booking. `lead_hours` is
+    the median. Zones and groups are today's.
+    """
     state, _user = await administrated(context)
     query = context.query
     first, last, by = query["from"], query["to"], query.get("by", "day")

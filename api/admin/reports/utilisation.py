@@ -25,12 +25,17 @@ from deskraft.statemachine.records import CELL_SECONDS, Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import OccupancyRowView, OccupancyView
 
-MAX_REPORT_DAYS = 366
+MAX_REPORT_DAYS = 366  # beyond it: 422 invalid-parameter
 MAX_REPORT_SEAT_DAYS = 1_000_000  # seats times days: some tenths of a second of counting
 
 
 async def occupancy(context: RequestContext, _: None) -> web.Response:
-    """How seats were used."""
+    """How seats were used.
+
+    `share` is booked time over open time, by today's hours and seats, so it can exceed 1. Hours are wall-clock hours. By `group`,
+    a user in two groups counts in both, and the empty key is everybody without one. Seats are read one after another, so the
+    report is not a snapshot of one instant.
+    """
     query = context.query
     first, last = query["from"], query["to"]
     by = query.get("by", "day")

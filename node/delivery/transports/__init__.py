@@ -35,7 +35,7 @@ from deskraft.statemachine.state import State
 if TYPE_CHECKING:
     from deskraft.node.archive.reader import ArchiveReader
 
-DELIVERY_SECONDS = 10.0
+DELIVERY_SECONDS = 10.0  # beyond it: the attempt is cancelled and retried later
 
 
 @dataclass(frozen=True)

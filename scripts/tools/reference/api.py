@@ -43,6 +43,8 @@ def _type(schema: Schema, page: str = "") -> str:
         return " or ".join(_type(each, page) for each in schema["anyOf"])
     if "enum" in schema:
         return quoted(json.dumps(value) for value in schema["enum"])
+    if "x-extensible-enum" in schema:
+        return quoted(json.dumps(value) for value in schema["x-extensible-enum"]) + ", or a later addition"
     kind = schema.get("type", "any")
     if isinstance(schema.get("items"), dict):
         kind = f"array of {_type(schema['items'], page)}"
