@@ -44,6 +44,39 @@ async def booked(cluster: ProcessCluster) -> dict[str, str]:
         return {booking.id: booking.status async for booking in client.history()}
 
 
+async def test_without_init_the_old_secret_file_opens_the_backup(tmp_path: Path) -> None:
+    backup, config = str(tmp_path / "all.backup"), ["--config", str(tmp_path / "cluster.yml")]
+    async with running_cluster(tmp_path) as cluster:
+
+        async def run(*words: str) -> tuple[int, str]:
+            return await deskraft(cluster, *words, home=tmp_path)
+
+        before = await booked(cluster)
+        await run("login", ADMIN_LOGIN)
+        code, said = await run("cluster", "backup", backup)
+        assert code == 0 and "Keep a copy" in said, said
+        code, said = await run("cluster", "verify", backup, *config)
+        assert code == 0, said
+        old = shutil.copy(tmp_path / "secret", tmp_path / "old-secret")
+        (tmp_path / "secret").write_text(old.read_text() + "n" * 40)
+        code, said = await run("cluster", "reload")
+        assert code == 0 and "Keep a copy" in said, said
+
+        cluster.kill_all()
+        shutil.rmtree(tmp_path / "data")
+        (tmp_path / "secret").write_text("n" * 40)
+        code, said = await run("cluster", "restore", backup, *config)
+        assert code == 2 and "--secret-file" in said, said
+        code, said = await run("cluster", "restore", backup, *config, "--secret-file", str(old))
+        assert code == 0, said
+        for node in cluster:
+            node.start()
+        await cluster.wait_until_ready()
+        async with Client(cluster.urls) as client:
+            await client.login("ada-lovelace", "a long pass phrase")
+            assert {booking.id: booking.status async for booking in client.history()} == before
+
+
 async def test_backup_destroy_restore(tmp_path: Path) -> None:
     home = tmp_path / "home"
     home.mkdir()
@@ -54,8 +87,6 @@ async def test_backup_destroy_restore(tmp_path: Path) -> None:
         assert code == 1 and "log in" in said.lower(), said
         assert not backup.exists()
         assert (await deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
-        code, said = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
-        assert code == 1 and "deskraft init" in said, said
         config = ["--config", str(tmp_path / "cluster.yml")]
         code, said = await deskraft(cluster, "init", *config, home=home)
         assert code == 0, said

@@ -1,0 +1,82 @@
+"""Client names and `--json` keys of earlier releases."""
+
+import asyncio
+import importlib
+import json
+import pkgutil
+import warnings
+from datetime import UTC, datetime
+
+import msgspec
+import pytest
+from click.testing import CliRunner
+
+from deskraft import AsyncClient, Refused
+from deskraft.client import models
+from deskraft.console import main
+from tests.api.conftest import PASSWORD
+
+with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+    from deskraft.compat import client as package
+    from deskraft.compat.client import answers, places
+
+
+@pytest.fixture
+def url(node, monkeypatch):
+    monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
+    return str(node.client.make_url(""))
+
+
+def test_every_module_of_the_former_package_has_its_names():
+    for found in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
+        module = importlib.import_module(found.name)
+        assert all(hasattr(module, name) for name in getattr(module, "__all__", ()))
+
+
+def test_former_constructors_make_todays_types():
+    at = datetime(2030, 12, 2, tzinfo=UTC)
+    booking = answers.Booking("b", "hq", "A1", "ada", at, at, "confirmed", created_at=at)
+    assert (type(booking), booking.user_id, booking.status) == (models.Booking, "ada", "confirmed")
+    assert isinstance(booking, answers.Booking) and not isinstance(booking, answers.Space)
+    assert msgspec.json.decode(msgspec.json.encode(booking), type=answers.Booking).seat_id == "A1"
+    assert places.Outage(at, at) == models.Outage(at, at, None)
+    assert answers.Space("hq", "HQ", "UTC", "08:00", "22:00", 60, []).policy == places.Policy()
+    with pytest.raises(TypeError):
+        answers.Booking("b")
+
+
+async def test_former_methods(node, url):
+    await node.register("alice")
+    async with AsyncClient(url) as client:
+        await client.login("alice", PASSWORD)
+        of_space, own = await client.open_calendar("hq"), await client.open_calendar()
+        assert await client.calendar() == own
+        await client.close_calendar()
+        with pytest.raises(Refused) as refused:
+            await client.calendar()
+        assert (refused.value.status, refused.value.code) == (404, "not-found")
+        assert await client.calendars() == [of_space]
+        await client.tell("DELETE", f"/api/v1/me/calendars/{of_space.id}", None)
+        assert await client.calendars() == []
+        hours = (await client.space("hq")).hours
+        assert hours["mon"] == dict(hours)["mon"] == hours.get("mon") == models.Hours("08:00", "22:00")
+        assert "sun" in hours and "keys" not in hours and len(hours.items()) == 7
+
+
+async def test_former_keys_of_json(node, url, tmp_path):
+    await node.register("alice")
+    environment = {"DESKRAFT_SERVER": url, "DESKRAFT_PASSWORD": PASSWORD, "XDG_CONFIG_HOME": str(tmp_path)}
+
+    async def printed(*words):
+        result = await asyncio.to_thread(CliRunner().invoke, main, ["--json", *words], env=environment)
+        return json.loads(result.stdout)
+
+    await printed("login", "alice")
+    listed = (await printed("space", "list"))["items"][0]
+    assert (listed["space"]["id"], listed["retired"], listed["retired_seats"]) == (listed["id"], False, [])
+    assert (await printed("calendar"))["url"] is None
+    made, shown = await printed("calendar", "--new"), await printed("calendar")
+    assert shown == {"items": [made], **{name: made[name] for name in ("created_at", "path", "url")}}
+    refusal = await printed("cancel", "01a2047c-1f3e-748e-a9ad-04be399dff20")
+    assert refusal.items() >= {"status": 404, "limit": None, "affected": None}.items()
+    assert refusal["errors"] == refusal["alternatives"] == refusal["items"] == []

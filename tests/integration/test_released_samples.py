@@ -1,0 +1,161 @@
+"""The Python, curl and command-line samples in the documents of earlier releases, run against today's wheel outside the checkout.
+
+They are typed as written, except for what every reader has their own of: ports, ids, a mailed code (`tests.docs.reading`).
+"""
+
+import asyncio
+import json
+import re
+import shutil
+import time
+import urllib.request
+from pathlib import Path
+
+import pytest
+import yaml
+
+from scripts.tools.cluster.cluster import ADMIN_PASSWORD, ROOT, ended, running_cluster
+from scripts.tools.ports import free_ports
+from scripts.tools.release import kept, wheel
+from scripts.tools.servers.mail_server import mail_server
+from scripts.tools.servers.receiver import receiving
+from tests.docs.reading import UUID, Block, Reader
+
+WAIT_SECONDS = 30
+# The cluster is running already.
+NOT_TYPED = ("./scripts/", "DESKRAFT_ADMIN_PASSWORD=…")
+ENDLESS = "deskraft events --follow"
+# The first release's pages were no sequence: what a reader has done before a command that begins so.
+BEFORE = {
+    "deskraft completion fish": "mkdir -p ~/.config/fish/completions",
+    "deskraft basket": "deskraft login ada",
+    "deskraft waitlist join": "deskraft register bob\ndeskraft login bob",
+    "deskraft checkin": "deskraft login ada",
+    "deskraft notifications set --address": "deskraft login bob",
+    "deskraft user list": "deskraft login admin",
+    "deskraft cluster add": "deskraft login admin",
+}
+# Refused here by the first release, too: it is too early, no mail has failed, there is no broker.
+REFUSED = ("deskraft checkin BOOKING", "deskraft sink replay mail 1180.0", "deskraft sink remove broker")
+RUNS = [
+    pytest.param("a7b097a", "client.md", id="a7b097a-client"),
+    *(
+        pytest.param(release, pages, id=f"{release}-{pages.split('.')[0]}", marks=pytest.mark.nightly)
+        for release, pages in (
+            ("a7b097a", "README.md"),
+            ("a7b097a", "guide.en.md webhooks.md outbox.md operations.md"),
+            ("0.2.0", "README.md client.md guide.en.md webhooks.md outbox.md tls.md operations.md"),
+        )
+    ),
+]
+
+
+@pytest.fixture(scope="module")
+def node_command(tmp_path_factory):
+    """What runs a node in an environment that has the wheel and the command `deskraft`."""
+    folder = tmp_path_factory.mktemp("wheel")
+    command = wheel.install(wheel.build(folder), folder / "venv")
+    script = folder / "venv/bin/deskraft"
+    script.write_text(f"#!{command[0]}\nfrom deskraft.console import main\nmain()\n")
+    script.chmod(0o755)
+    return command
+
+
+@pytest.mark.parametrize("module", ["client.sync", "deskraft.client.sinks"])
+async def test_a_deprecated_import_warns_its_importer(node_command, module):
+    status, said = await ended([node_command[0], "-I", "-c", f"import {module}"], {}, WAIT_SECONDS)
+    assert status == 0 and said.startswith("<string>:1: DeprecationWarning"), said
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize(("release", "pages"), RUNS)
+async def test_the_samples_run_unchanged(node_command, release, pages, tmp_path):
+    samples = kept.unpacked(kept.KEPT / release / "samples.json.xz", dict)["pages"]
+    spaces = yaml.safe_load((ROOT / "cluster.yml").read_text(encoding="utf-8"))["bootstrap"]["spaces"]
+    (tmp_path / ".venv").symlink_to(Path(node_command[0]).parent.parent)
+    async with mail_server() as mails, receiving() as receiver:
+        extra = {
+            "smtp": {"host": "127.0.0.1", "port": mails.port, "security": "none", "from": "desk@example.org"},
+            "outbox": {"webhook_allow": ["127.0.0.1"]},
+        }
+        async with running_cluster(tmp_path, spaces=spaces, extra=extra, program=node_command) as cluster:
+            reader = _reader(cluster, mails, receiver.url)
+            blocks = [Block(page, **each) for page in pages.split() for each in samples[page]]
+            await asyncio.to_thread(_read, reader, blocks, first_release=release == "a7b097a")
+    assert not reader.stumbles, "\n\n".join(reader.stumbles)
+
+
+def _reader(cluster, mails, receiver_url):
+    ports = {f"800{number}": int(node.api.rpartition(":")[2]) for number, node in enumerate(cluster, 1)}
+    ports |= dict(zip(("7004", "8004"), free_ports(2), strict=True))
+    reader = Reader(cluster.folder, ports, {})
+
+    def mailed_code():
+        pattern = re.compile(r"^ {4}([0-9A-Z]{5}-[0-9A-Z]{5})$", re.MULTILINE)
+        give_up_at = time.monotonic() + WAIT_SECONDS
+        while not (found := pattern.findall("\n".join(mail.body("plain") for mail in mails.received))):
+            assert time.monotonic() < give_up_at, "no mail with a code has come"
+            time.sleep(0.05)
+        return found[-1]
+
+    def receipt():
+        with urllib.request.urlopen(f"{cluster.urls[0]}/api/v1/cluster") as answer:
+            return "{applied_index} {digest}".format_map(json.load(answer))
+
+    def lose_n2():
+        cluster["n2"].kill()
+        shutil.rmtree(cluster["n2"].data_dir)
+
+    reader.own |= {
+        rf"(?<=cancel ){UUID}|\bBOOKING\b": lambda: reader.last(rf"(?:Booked .*  |deskraft cancel )({UUID})"),
+        r"\bSERIES\b": lambda: reader.last(rf"deskraft series cancel ({UUID})"),
+        r"\bannie\b": lambda: "bob",
+        r"7K2M9-QX4TD": mailed_code,
+        r"https://example\.org/hook|\bURL\b": lambda: receiver_url,
+        r"\bID\b": lambda: reader.last(rf"Added ({UUID})"),
+        r"/etc/deskraft/secret": lambda: "secret",
+        r"/var/lib/deskraft/": lambda: "data/",
+        r"4711 7b69\w+": receipt,
+    }
+    reader.before |= {
+        "deskraft cluster replace n2": lose_n2,
+        "deskraft cluster verify --data-dir data/n1": cluster["n1"].kill,
+    }
+    return reader
+
+
+def _read(reader, blocks, first_release):
+    reader._passwords["admin"] = ADMIN_PASSWORD
+    window = reader.window()
+    try:
+        window.type(". .venv/bin/activate")
+        if not first_release:  # its demo came with a recovery key
+            reader.type(
+                window,
+                Block(
+                    "", 0, "sh", "deskraft init > recovery.key\ndeskraft login admin\ndeskraft cluster reload"
+                ),
+            )
+        for block in blocks:
+            if block.not_run:  # by its own release either; the options must be known
+                if not block.text.startswith(NOT_TYPED):
+                    reader.look_up(window, block)
+            elif block.language == "python":
+                reader.run(window, block)
+            else:
+                _type(reader, window, block, BEFORE if first_release else {})
+    finally:
+        reader.close()
+
+
+def _type(reader, window, block, before):
+    lines = []
+    for line in block.text.splitlines():
+        lines += [done for begin, done in before.items() if line.startswith(begin)]
+        if line.startswith(ENDLESS):  # status 124: it was still following
+            lines.append(f"timeout 3 {ENDLESS}; test $? = 124")
+        elif not line.startswith(NOT_TYPED):
+            lines.append(line)
+    reader.type(
+        window, Block(block.page, block.line, "sh", "\n".join(lines), refused=(*block.refused, *REFUSED))
+    )
