@@ -23,6 +23,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.transports.push_encryption import PushKeys, to_text
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.node.storage.backup_secret import backup_keys_of, key_for
 from deskraft.node.storage.new_cluster import make_members
 from tests.api import conftest
 from tests.api.conftest import CONFIG, SECRET_LINE, Node, expect_problem
@@ -167,7 +168,7 @@ async def test_a_secret_that_is_replaced_at_once_ends_its_signing_key(node: Node
     assert await statuses(node, "data_keys") == ["lost", "current"]
 
 
-@pytest.mark.parametrize("how", ["rotation", "restore"])
+@pytest.mark.parametrize("how", ["rotation", "restore", "restore by secret file"])
 async def test_secrets_outlive_the_line_that_they_were_made_under(
     node: Node, how: str, tmp_path: Path
 ) -> None:
@@ -185,14 +186,18 @@ async def test_secrets_outlive_the_line_that_they_were_made_under(
     for lines in ([SECRET_LINE, NEW_LINE], [NEW_LINE, SECRET_LINE], [NEW_LINE])[
         : 3 if how == "rotation" else 1
     ]:
-        secret.take_over(Keyring(lines, [recovery.backup_key]))
+        secret.take_over(Keyring(lines, [] if "secret" in how else [recovery.backup_key]))
         await maintain_keys(services)
-    if how == "restore":
+    if how != "rotation":
         file, config = (
             tmp_path / "backup",
             replace(CONFIG, data_dir=tmp_path, secret_file=tmp_path / "secret"),
         )
-        file.write_bytes(b"".join(backup.pieces(*node.replica.backup(), [recovery.backup_key])))
+        file.write_bytes(b"".join(backup.pieces(*node.replica.backup(), backup_keys_of(secret))))
+        if "secret" in how:
+            (tmp_path / "old").touch(0o600)
+            (tmp_path / "old").write_text(SECRET_LINE)
+            recovery = key_for(file, tmp_path / "old")
         secret.take_over(Keyring.create(config.secret_file))
         with patch("deskraft.node.storage.backup.make_members", wraps=make_members) as made:
             backup.restore_cluster(file, config, recovery)

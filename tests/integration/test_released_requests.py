@@ -19,6 +19,11 @@ from scripts.tools.release import kept
 SETTLE_SECONDS = 30
 # Since 0.2.0 the newest used refresh token may be repeated for ten seconds. One more refresh makes the sample's token an older one.
 REFRESH = {"method": "POST", "path": "/api/v1/auth/refresh", "body": {"refresh_token": "{ada_refresh}"}}
+# A security correction: strangers see less of the cluster.
+WITHHELD = {
+    "a7b097a": {"cluster": ["/configuration_index", "/founding", "/members/incarnation", "/members/voter"]},
+    "0.2.0": {},
+}
 
 
 def filled(value, known):
@@ -100,4 +105,4 @@ async def test_documented_requests_get_the_documented_answers(release, tmp_path)
                 known[name] = str(reduce(operator.getitem, path, answer)).partition(";")[
                     0
                 ]  # a cookie's value
-    assert not wrong
+    assert wrong == WITHHELD[release]
