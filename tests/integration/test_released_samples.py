@@ -150,7 +150,8 @@ def _read(reader, blocks, first_release):
 
 def _type(reader, window, block, before):
     lines = []
-    for line in block.text.splitlines():
+    # The sample that needs a stopped member comes last: those beside it need every member.
+    for line in sorted(block.text.splitlines(), key=lambda line: "verify --data-dir" in line):
         lines += [done for begin, done in before.items() if line.startswith(begin)]
         if line.startswith(ENDLESS):  # status 124: it was still following
             lines.append(f"timeout 3 {ENDLESS}; test $? = 124")
