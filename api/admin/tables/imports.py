@@ -57,6 +57,8 @@ _ENVELOPE_BYTES = 1024  # overhead of a command's envelope
 _SEAT_ID = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,31}")
 _LIST = re.compile(r"[,;]")
 
+_ids_by_label: dict[str, tuple[Space, dict[str, str]]] = {}  # by space, for as long as it is unchanged
+
 Work = ImportPeople | ImportSeats | ImportBookings
 
 
@@ -218,7 +220,7 @@ def _details(state: State, space: Space, row: Row) -> SeatDetails:
     label = row.get("label") or name
     details = state.spaces.details_of(space.id, seat_id)
     if details is None:
-        known = next((seat.label for seat in space.seats if seat.id == seat_id), label)
+        known = state.spaces.labels_of(space).get(seat_id, label)
         details = SeatDetails(space.id, seat_id, known)
     if len(max(label, row.get("zone"), row.get("floor"), key=len)) > MAX_TITLE_CHARACTERS:
         raise LineError(row.line, "invalid-body", f"a name may have {MAX_TITLE_CHARACTERS} characters")
@@ -359,7 +361,11 @@ def _seat_id(state: State, space: Space, name: str) -> str | None:
     """The seat that is known by this id or label."""
     if state.occupancy.seat(space.id, name) is not None:
         return name
-    return next((seat.id for seat in space.seats if seat.label.casefold() == name.casefold()), None)
+    known = _ids_by_label.get(space.id)
+    if known is None or known[0] is not space:
+        ids = {seat.label.casefold(): seat.id for seat in reversed(space.seats)}  # the first of a label wins
+        known = _ids_by_label[space.id] = space, ids
+    return known[1].get(name.casefold())
 
 
 def _error_view(error: LineError) -> LineView:
