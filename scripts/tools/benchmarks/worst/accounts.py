@@ -67,7 +67,7 @@ def _add_single_rows(office: Office) -> None:
     office.prepare(OpenCalendar("own", hash_of(OWN_FEED)), MEMBER)
     office.prepare(OpenCalendar("space", hash_of(SPACE_FEED), SPACE, "", names=True))
     office.prepare(AddKiosk("kiosk", SPACE, "", "Lobby", initials=True, secret_hash=hash_of(KIOSK_KEY)))
-    for number in range(office.size.request(limits.MAX_KIOSKS_PER_SPACE) - 2):
+    for number in range(office.size.request(limits.MAX_KIOSKS_PER_SPACE - 2)):
         office.prepare(
             AddKiosk(
                 f"kiosk{number}",

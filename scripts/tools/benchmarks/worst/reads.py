@@ -31,6 +31,7 @@ PLACEHOLDERS = {
 
 for _route in (
     "me",
+    "me/calendar",
     "me/calendars",
     "me/colleagues",
     "me/deputies",

@@ -1,0 +1,115 @@
+"""The worst cases of `./scripts/bench --case worst` at two small sizes, in executed lines instead of time."""
+
+from __future__ import annotations
+
+import functools
+from typing import get_args
+
+import pytest
+
+from deskraft.api.account import icalendar
+from deskraft.api.app import API_CALLS
+from deskraft.api.core import pacing
+from deskraft.statemachine.accounts import audit
+from deskraft.statemachine.commands import Command
+from deskraft.statemachine.store import timers
+from scripts import benchmark
+from scripts.tools.benchmarks.worst import accounts, run
+from scripts.tools.benchmarks.worst.meters import LineMeter
+from scripts.tools.benchmarks.worst.office import Office
+from scripts.tools.benchmarks.worst.registry import ENTRIES, REQUESTS
+from scripts.tools.benchmarks.worst.sizes import SIZES, Size
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+
+SMALL = Size(8, 100, 20, 40, 0.001, 0.02)
+FOURFOLD = Size(32, 400, 80, 160, 0.004, 0.08)
+MAX_GROWTH = 6  # linear work grows fourfold, and quadratic work sixteenfold
+MAX_LINES_A_TURN = 100_000
+
+# These multiply waiters by seats, or the items of a request by the member's bookings. The benchmark measures them.
+NOT_LINEAR = {
+    "AnswerRequest",
+    "BookSeries",
+    "BookSeries in a batch",
+    "CancelBooking",
+    "CancelBooking in a batch",
+    "CancelSeries",
+    "ChangeGroup",
+    "GiveUpDays",
+    "ImportSeats",
+    "JoinWaitlist",
+    "MoveSeries",
+    "ProviderLogIn",
+    "ReviseSpace closes days",
+    "ReviseSpace frees all waiters",
+    "ReviseSpace shortens the hours",
+    "timer no-shows",
+    "timer postponed waiters",
+    "timer requests lapse",
+}
+
+
+@functools.cache
+def office(size):
+    return accounts.fill(Office(size))
+
+
+def lines(size, names):
+    return dict(run.measure(office(size), names, LineMeter()))
+
+
+def faults(names):
+    small, large = lines(SMALL, names), lines(FOURFOLD, names)
+    found = []
+    for name in names:
+        before, after = small[name], large[name]
+        if problem := before.problem or after.problem:
+            found.append(f"{name}: {problem}")
+        if after.total > MAX_GROWTH * before.total:
+            found.append(f"{name}: grows from {before.total:.0f} to {after.total:.0f} lines")
+        if after.longest_turn > MAX_LINES_A_TURN:
+            found.append(f"{name}: a turn of {after.longest_turn:.0f} lines")
+    return found
+
+
+def test_every_command_timer_and_read_has_a_worst_case():
+    """scripts/tools/benchmarks/worst/registry.py shows how to add one."""
+    kinds = {value for name, value in vars(timers).items() if name.endswith("_DUE")}
+    assert {*get_args(Command), *kinds} - {case.covers for case in ENTRIES.values()} == set()
+    measured = {case.route for case in REQUESTS.values() if case.method == "GET"}
+    assert {call.path for call in API_CALLS if call.method == "GET"} - measured == set()
+    assert NOT_LINEAR - ENTRIES.keys() == set()
+
+
+def test_work_is_bounded_and_grows_linearly():
+    assert faults([name for name in run.names() if name not in NOT_LINEAR]) == []
+
+
+def test_a_planted_multiplying_loop_is_found(monkeypatch):
+    record = audit.record
+
+    def for_each_person_and_seat(state, *arguments):
+        for user_id in state.accounts.users:
+            for _seat in state.spaces.by_id["hq"].seats:
+                state.accounts.groups_of(user_id)
+        record(state, *arguments)
+
+    assert faults(["NoteAct"]) == []
+    monkeypatch.setattr(audit, "record", for_each_person_and_seat)
+    assert [each.split(" from ")[0] for each in faults(["NoteAct"])] == ["NoteAct: grows"]
+
+
+def test_long_reads_spread_their_work_over_turns(monkeypatch):
+    monkeypatch.setattr(pacing, "ROWS_A_TURN", 5)
+    monkeypatch.setattr(icalendar, "EVENTS_A_TURN", 5)
+    names = run.names(
+        ("calendar of a space", "{space_id}/day?", "{space_id}/people", "what=bookings", "me/deputies")
+    )
+    found = lines(FOURFOLD, names)
+    assert len(found) == 6
+    assert {name: work for name, work in found.items() if work.longest_turn > work.total / 2} == {}
+
+
+def test_the_command_line_offers_every_size():
+    assert benchmark.parse(["--case", "worst"]).sizes == list(SIZES)
