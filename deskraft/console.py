@@ -30,7 +30,7 @@ class _Console(click.Group):
         from deskraft import offline
         from deskraft.client.cli.main import COMMANDS
 
-        return [*offline.COMMANDS, "demo", "node", *COMMANDS]
+        return [*offline.COMMANDS, "demo", "node", "migrate", *COMMANDS]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         """The command of that name."""
@@ -40,6 +40,10 @@ class _Console(click.Group):
             from deskraft.demo import demo
 
             return demo
+        if cmd_name == "migrate":
+            from deskraft.migration.command import migrate
+
+            return migrate
         from deskraft import offline
         from deskraft.client.cli.commands.admin.cluster import cluster
         from deskraft.client.cli.main import COMMANDS

@@ -15,6 +15,7 @@ import fcntl
 import json
 import os
 import secrets
+import shlex
 import shutil
 import signal
 import socket
@@ -38,6 +39,7 @@ from deskraft.demo_world import furnish
 from deskraft.node.config.cluster_file import Config, ConfigError, NodeAddress, load_config
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.storage.backup_key import RecoveryError, RecoveryKey
+from deskraft.node.storage.data_directory import needs_migration
 
 SAMPLE = Path(__file__).with_name("cluster.yml")  # a test keeps it equal to the repository's
 
@@ -436,6 +438,11 @@ def launch(
     if fresh:
         record.remove_nodes()
         say("removed the data of the nodes")
+    if any(needs_migration(config.data_dir / node_id) for node_id in config.nodes):
+        raise LaunchError(
+            f"{config.data_dir} is in the format of release a7b097a. Convert it, keeping the old files: "
+            f"{command()} migrate --config {shlex.quote(str(config_path))}"
+        )
     record.settle(list(config.nodes))
     ensure_secret(config.secret_file)
     ensure_recovery_key(config.secret_file, config.data_dir / "recovery.key")

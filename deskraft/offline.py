@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -228,6 +228,7 @@ def verify(
         verify_members()
         return
     from deskraft.node.errors import StorageError
+    from deskraft.node.storage.backup import is_format_0
     from deskraft.node.storage.verify import Examined, examine_backup, examine_directories
 
     if data_dir is not None:
@@ -236,7 +237,12 @@ def verify(
     else:
         assert path is not None
         try:
-            examined = [examine_backup(path, _opening_key(path, key_path, secret_file, config_path))]
+            if is_format_0(path):
+                from deskraft.migration.backups import examine
+
+                examined = [examine(path)]
+            else:
+                examined = [examine_backup(path, _opening_key(path, key_path, secret_file, config_path))]
         except (StorageError, OSError) as error:
             examined = [Examined(str(path))]
             examined[0].faults.append(str(error))
@@ -321,12 +327,18 @@ def restore(
       deskraft cluster restore monday.backup --secret-file old-secret
     """
     from deskraft.node.errors import StorageError
-    from deskraft.node.storage.backup import restore_cluster
+    from deskraft.node.storage.backup import is_format_0, restore_cluster
 
     config = None if drill else _config(config_path)
     try:
-        with _backup_file(source, config_path) as path:
-            key = _opening_key(path, key_path, secret_file, config_path)
+        with _backup_file(source, config_path) as path, ExitStack() as stack:
+            key: RecoveryKey | None
+            if is_format_0(path):
+                from deskraft.migration.backups import converted
+
+                path, key = stack.enter_context(converted(path))
+            else:
+                key = _opening_key(path, key_path, secret_file, config_path)
             if key is None:
                 raise click.UsageError(
                     "this backup opens with the recovery key, which deskraft init showed: put it into a file and say --identity KEYFILE. "

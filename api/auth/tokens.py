@@ -52,7 +52,8 @@ _REFRESH_PURPOSE = b"refresh token"
 _COOKIE_PURPOSE = b"browser cookie"
 _MEMBER_PURPOSE = b"reading the record of members"
 _MAC_BYTES = 24
-_REQUIRED_CLAIMS = ["iss", "aud", "sub", "sid", "gen", "iat", "exp"]
+_REQUIRED_CLAIMS = ["iss", "aud", "sub", "sid", "iat", "exp"]
+_NO_GENERATION = -1  # tokens of release a7b097a name none, and last their 15 minutes whatever is refreshed
 _ID = re.compile(r"[0-9a-f-]{1,64}")
 _GENERATION = re.compile(r"0|[1-9][0-9]{0,14}")
 
@@ -80,6 +81,8 @@ class Identity(NamedTuple):
 
     def is_replaced(self, session: Session, now_ms: int) -> bool:
         """Whether the token ended with a refresh of its session. A node that has not heard of the refresh yet lets it pass."""
+        if self.generation == _NO_GENERATION:
+            return False
         behind = session.generation - self.generation
         return behind > 1 or (behind == 1 and now_ms - session.rotated_at_ms > REFRESH_GRACE_MS)
 
@@ -201,7 +204,7 @@ class AccessTokens:
             # Besides its own errors PyJWT lets some of json and base64 through for hostile headers.
             raise Refusal("unauthenticated") from error
         issued, expires = claims["iat"], claims["exp"]
-        user_id, session_id, generation = claims["sub"], claims["sid"], claims["gen"]
+        user_id, session_id, generation = claims["sub"], claims["sid"], claims.get("gen", _NO_GENERATION)
         if type(issued) is not int or type(expires) is not int or type(generation) is not int:
             raise Refusal("unauthenticated")
         if not isinstance(user_id, str) or not isinstance(session_id, str) or not user_id or not session_id:

@@ -134,11 +134,11 @@ def _grid(space: Space, rules: SpaceRules | None, first: date, last: date) -> Da
     days = _days(first - _DAY, min(last + _DAY, first + _DAY * (MAX_GRID_DAYS - 2)))
     windows = [window_of(space, each, rules) for each in days]
     slots_of_days = tuple((each.start_cell, each.slot_count) for each in windows if each.slot_count)
-    return DayGrid(space.revision, space.slot_cells, slots_of_days, *_periods(space.timezone, first))
+    return DayGrid(space.revision, space.slot_cells, slots_of_days, *periods_of(space.timezone, first))
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_DAYS)
-def _periods(zone_name: str, day: date) -> tuple[tuple[int, int], tuple[int, int]]:
+def periods_of(zone_name: str, day: date) -> tuple[tuple[int, int], tuple[int, int]]:
     """The week from Monday and the month of a local date, as ranges of cells."""
     monday, first = day - _DAY * day.weekday(), day.replace(day=1)
     edges = (monday, monday + 7 * _DAY, first, (first + 31 * _DAY).replace(day=1))

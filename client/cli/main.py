@@ -396,6 +396,6 @@ SECTIONS: dict[str, tuple[str, ...]] = {
         "webhook",
         "sink",
     ),
-    "The cluster": ("demo", "init", "node", "cluster", "taken"),
+    "The cluster": ("demo", "init", "node", "cluster", "migrate", "taken"),
     "More": (),
 }

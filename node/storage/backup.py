@@ -46,7 +46,7 @@ from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import UnknownVersionError
 
 _MAGIC, _END = b"DKRBACK1", b"DKRBEND1"
-_UNRELEASED = b"DSKBACK"  # how backups began before the first release
+FORMAT_0_MAGIC = b"DSKBACK1"  # `deskraft.migration` converts those
 _HASH_BYTES = 32
 _FOOTER_BYTES = len(_END) + _HASH_BYTES
 
@@ -170,9 +170,9 @@ def _frames(path: Path) -> Iterator[bytes]:
     left = path.stat().st_size - len(_MAGIC) - _FOOTER_BYTES
     with path.open("rb") as file:
         start = file.read(len(_MAGIC))
-        if start.startswith(_UNRELEASED):
+        if start == FORMAT_0_MAGIC:
             raise CorruptBackupError(
-                f"{path.name} was made before the first release: only the program that made it reads it"
+                f"{path.name} is a backup of release a7b097a: deskraft cluster verify and deskraft cluster restore read it"
             )
         if start != _MAGIC or left <= 0:
             raise CorruptBackupError(
@@ -190,6 +190,12 @@ def _frames(path: Path) -> Iterator[bytes]:
             raise CorruptBackupError(
                 f"{path.name} is no whole backup: it is damaged or cut short. Take another copy of it, or another backup"
             )
+
+
+def is_format_0(path: Path) -> bool:
+    """Whether the file begins like a backup of release a7b097a. Raises OSError."""
+    with path.open("rb") as file:
+        return file.read(len(FORMAT_0_MAGIC)) == FORMAT_0_MAGIC
 
 
 def opens(path: Path, key: RecoveryKey) -> bool:

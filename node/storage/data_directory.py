@@ -25,6 +25,7 @@ from __future__ import annotations
 import secrets
 import zlib
 from collections.abc import Callable, Collection
+from pathlib import Path
 from typing import NamedTuple
 
 import msgspec
@@ -41,9 +42,9 @@ from deskraft.statemachine.versions import VERSIONS
 
 _IDENTITY = "identity.json"
 _VERSION = 1
-_UNRELEASED = (
-    "the data here was written before the first release, in a form that this program does not read; nothing was changed. "
-    "Begin anew with the folders of all members moved away, or go on with the program that wrote them"
+MIGRATE_FIRST = (
+    "the data is in the format of release a7b097a, or its migration was interrupted; nothing was changed. "
+    "Stop all nodes and run: deskraft migrate --config cluster.yml"
 )
 _INCARNATION_BYTES = 16
 
@@ -71,7 +72,7 @@ class DiskIdentity(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit
 
 class _Version(msgspec.Struct):
     version: int = 0
-    format: int = 0  # the key in its place before the first release
+    format: int = 0  # the key in its place in format 0, which `deskraft.migration` reads
 
 
 class Opened(NamedTuple):
@@ -130,6 +131,14 @@ def owner_of(disk: Disk) -> DiskIdentity:
     return _parsed(disk.read(_IDENTITY))
 
 
+def needs_migration(folder: Path) -> bool:
+    """Whether the folder has data that only `deskraft migrate` opens. Damage is left for the node to report."""
+    try:
+        return msgspec.json.decode((folder / _IDENTITY).read_bytes(), type=_Version).format != 0
+    except (OSError, ValueError):
+        return False
+
+
 def write_identity(disk: Disk, cluster: str, member: MemberEntry, birth: ConfigurationAt) -> DiskIdentity:
     """Assign the directory to a member that was given its initial configuration."""
     return _write_identity(disk, DiskIdentity(_VERSION, cluster, member.id, member.incarnation, birth))
@@ -139,7 +148,7 @@ def _parsed(raw: bytes) -> DiskIdentity:
     try:
         found = msgspec.json.decode(raw, type=_Version)
         if found.format:
-            raise StorageError(_UNRELEASED)
+            raise StorageError(MIGRATE_FIRST)
         if found.version > _VERSION:
             raise StorageError(f"the data has version {found.version}; this program reads version {_VERSION}")
         identity = msgspec.json.decode(raw, type=DiskIdentity)

@@ -99,7 +99,7 @@ def make_members(
             for disk in disks if data else ():
                 segments.write(disk, number, data)
     for entry in entries:
-        _make_member(folders[entry.id], config.cluster, entry, begin, state)
+        make_member(folders[entry.id], config.cluster, entry, begin, state)
     return Made(founding, index)
 
 
@@ -125,7 +125,7 @@ def _link_digest(state: State, founding: str) -> None:
     state.digest = link.digest()
 
 
-def _make_member(folder: Path, cluster: str, entry: MemberEntry, begin: SnapshotHead, state: State) -> None:
+def make_member(folder: Path, cluster: str, entry: MemberEntry, begin: SnapshotHead, state: State) -> None:
     """One directory. Its identity comes last: without it no member starts there (`data_directory.read_identity`)."""
     disk = RealDisk(folder)
     try:

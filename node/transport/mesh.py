@@ -50,7 +50,7 @@ Address = tuple[str, int]
 _REFUSALS = {
     "not-a-member": "not a member of the cluster",
     "other-disk": "the cluster knows it by another disk",
-    "other-founding": "its cluster was founded another time",
+    "other-founding": "its cluster was founded another time (after deskraft migrate: see its --help)",
     OTHER_HOST: "its certificate is for another host",
     OTHER_RULES: "its program and ours apply commands by different rules. Run releases on every node that work together",
     OTHER_VERSION: "its program does not know the version that the cluster works by. Install the one that the others run",

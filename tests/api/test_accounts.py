@@ -391,7 +391,7 @@ async def test_forged_tokens_are_refused_whatever_is_wrong_with_them(node: Node)
         "junk": "a.b.c",
         "too long": token + "A" * 3000,
     }
-    for claim in ("iss", "aud", "exp", "sub", "sid", "gen", "iat"):
+    for claim in ("iss", "aud", "exp", "sub", "sid", "iat"):
         attacks[f"no {claim}"] = _forged({k: v for k, v in good.items() if k != claim}, key)
     for name, attack in attacks.items():
         answer = await node.get(ME, attack)

@@ -107,7 +107,7 @@ async def test_damaged_files_are_refused_and_the_others_serve(tmp_path: Path) ->
             ("snapshot, somewhere", snapshot, lambda: _flip(snapshot, rng.randrange(40, snapshot.stat().st_size))),
             ("snapshot cut short", snapshot, lambda: os.truncate(snapshot, snapshot.stat().st_size - 1)),
             ("identity", victim.data_dir / "identity.json", lambda: _flip(victim.data_dir / "identity.json", 12)),
-            ("from before the first release", victim.data_dir, lambda: (victim.data_dir / "identity.json").write_text('{"format":2}')),
+            ("of format 0", victim.data_dir, lambda: (victim.data_dir / "identity.json").write_text('{"format":2}')),
             ("no identity", victim.data_dir, lambda: _remove(victim.data_dir / "identity.json")),
             ("no journal", victim.data_dir, lambda: _remove(*victim.data_dir.glob("journal-*.seg"))),
         ]  # fmt: skip

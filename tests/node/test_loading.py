@@ -57,7 +57,7 @@ def test_data_from_before_the_first_release_are_refused_and_stay(tmp_path: Path,
     }
     for name, content in files.items():
         (tmp_path / name).write_bytes(content)
-    with pytest.raises(StorageError, match=r"before the first release.*nothing was changed. Begin anew"):
+    with pytest.raises(StorageError, match=r"nothing was changed.*deskraft migrate --config"):
         load(CONFIG, "n1", tmp_path, Progress())
     assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == files
 

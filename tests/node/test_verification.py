@@ -421,10 +421,10 @@ def test_each_of_several_recovery_keys_opens_and_proves(backup: tuple[Path, Worl
     assert "does not open" in examine_backup(path, stranger).faults[0]
 
 
-def test_a_backup_from_before_the_first_release_is_refused(backup: tuple[Path, World]) -> None:
+def test_a_backup_of_format_0_names_the_commands_that_read_it(backup: tuple[Path, World]) -> None:
     path, _ = backup
-    path.write_bytes(b"DSKBACK2" + path.read_bytes()[8:])
-    assert "before the first release" in examine_backup(path, KEY).faults[0]
+    path.write_bytes(b"DSKBACK1" + path.read_bytes()[8:])
+    assert "deskraft cluster restore" in examine_backup(path, KEY).faults[0]
 
 
 def opened(folder: Path, node_id: str) -> tuple[data_directory.Opened, data_directory.DiskIdentity]:

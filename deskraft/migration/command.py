@@ -1,0 +1,180 @@
+"""`deskraft migrate`. The rest of the package is imported when the command runs."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, terminal
+
+if TYPE_CHECKING:
+    from deskraft.migration.folder import Folder
+    from deskraft.migration.plan import Migration
+    from deskraft.node.config.cluster_file import Config
+
+_IDENTITY = "identity.json"
+
+
+@click.command()
+@click.option(
+    "--config",
+    "config_path",
+    type=click.Path(path_type=Path),
+    help="The cluster's file. [default: cluster.yml, unless --data-dir is given]",
+)
+@click.option(
+    "--data-dir",
+    "data_dirs",
+    metavar="DIR",
+    multiple=True,
+    type=click.Path(path_type=Path),
+    help="A member's folder, or a folder of several; repeatable. [default: data_dir of cluster.yml]",
+)
+@click.option(
+    "--from",
+    "copy_dirs",
+    metavar="DIR",
+    multiple=True,
+    type=click.Path(path_type=Path),
+    help="A copy of another member's folder, or a folder of several; repeatable. It is only read.",
+)
+@context.everywhere
+def migrate(config_path: Path | None, data_dirs: tuple[Path, ...], copy_dirs: tuple[Path, ...]) -> None:
+    """Convert the data folders of release a7b097a.
+
+    Stop every node first. The old files are kept in before-migration inside each folder. The command can be
+    interrupted and run again, and leaves folders of later releases as they are.
+
+    With members on separate machines, run it on each. It prints a founding name, which must be the same on all.
+    If the names differ, some members had missed the last writes: before you start any node, copy the folders of
+    the others to each machine and repeat with --from.
+
+    \b
+    Examples:
+      deskraft migrate --config cluster.yml
+      deskraft migrate --data-dir /var/lib/deskraft/n4
+      deskraft migrate --config cluster.yml --from /tmp/n2 --from /tmp/n3
+    """
+    from deskraft.migration import plan
+    from deskraft.node.config.cluster_file import ConfigError, load_config
+    from deskraft.node.errors import StorageError
+
+    try:
+        config = None if data_dirs and not config_path else load_config(config_path or Path("cluster.yml"))
+    except ConfigError as error:
+        context.fail(str(error))
+    try:
+        folders = _members(data_dirs) if config is None or data_dirs else _configured_members(config)
+        own = {folder.path for folder in folders}
+        copies = [copy for copy in _members(copy_dirs) if copy.path not in own]
+        if config is not None:
+            _refuse_other_clusters(config, folders)
+        done = None
+        if plan.is_needed(folders, copies):
+            if config is not None:
+                _refuse_old_nodes(config)
+            done = plan.migrate(folders, copies, lambda line: terminal.echo(line, err=True))
+    except (StorageError, OSError) as error:
+        advice = ". Correct that and run the command again" if isinstance(error, OSError) else ""
+        terminal.echo(f"Refused: {error}{advice}", err=True)
+        if context.wants_json():
+            context.print_json({"type": "migration-refused", "detail": str(error)})
+        sys.exit(context.EXIT_REFUSED)
+    _report(folders, done)
+
+
+def _members(paths: tuple[Path, ...]) -> list[Folder]:
+    from deskraft.migration.folder import Folder
+
+    found: list[Path] = []
+    for path in paths:
+        inside = [] if (path / _IDENTITY).exists() else sorted(path.glob(f"*/{_IDENTITY}"))
+        found += [file.parent for file in inside] or [path]
+    return [Folder(path) for path in dict.fromkeys(path.resolve() for path in found)]
+
+
+def _configured_members(config: Config) -> list[Folder]:
+    """Every `data_dir/<id>`, also of members that joined later. Copies under other names are left alone."""
+    from deskraft.migration.folder import Folder
+    from deskraft.node.errors import StorageError
+
+    files = sorted(config.data_dir.glob(f"*/{_IDENTITY}"))
+    named = [(file.parent.name, Folder(file.parent.resolve())) for file in files]
+    folders = [folder for name, folder in named if name == folder.node_id]
+    if not folders:
+        raise StorageError(f"there is no member's folder in {config.data_dir}; name one with --data-dir")
+    return folders
+
+
+def _refuse_other_clusters(config: Config, folders: list[Folder]) -> None:
+    from deskraft.node.errors import StorageError
+
+    for folder in folders:
+        if folder.cluster != config.cluster:
+            raise StorageError(
+                f"{folder.path} belongs to the cluster {folder.cluster}, not to {config.cluster}"
+            )
+
+
+def _refuse_old_nodes(config: Config) -> None:
+    """Nodes on other machines hold no lock here, so they are asked. Those that are migrated already may run."""
+    from deskraft.api.server.join import JoinError, running
+    from deskraft.node.errors import StorageError
+
+    try:
+        answers = asyncio.run(running(config, [node.api for node in config.nodes.values()]))
+    except JoinError as error:
+        context.fail(str(error))
+    old = [
+        f"{status.node_id} at {api}"
+        for api, status in answers.items()
+        if not any(member.program for member in status.members)  # that release did not name its program
+    ]
+    if old:
+        raise StorageError(
+            f"the cluster is running ({', '.join(old)}). Stop every node, and keep its supervisor from starting it again"
+        )
+
+
+def _report(folders: list[Folder], done: Migration | None) -> None:
+    migrated = done.migrated if done else []
+    foundings = {folder.founding for folder in folders if folder.old_files}
+    founding = done.founding if done else next(iter(foundings), None)
+    answer = {
+        "migrated": [str(folder.path) for folder in migrated],
+        "unchanged": [str(folder.path) for folder in folders if folder not in migrated],
+        "kept": {str(folder.path): str(folder.old_files) for folder in folders if folder.old_files},
+        "founding": founding,
+        "source": done and done.source,
+        "index": done and done.index,
+        "users": done and done.users,
+        "bookings": done and done.bookings,
+        "unseen_voters": done.unseen if done else [],
+        "notes": done.notes if done else [],
+    }
+    lines = [
+        f"migrated {folder.path}; its old files are in {folder.old_files}"
+        if folder in migrated
+        else f"{folder.path} needs no migration"
+        for folder in folders
+    ]
+    if founding:
+        lines.append(f"Founding name: {founding}")
+    if done and migrated:
+        lines += [f"note: {note}; the other members' data was used" for note in done.notes]
+        lines.append(
+            f"{done.users} users and {done.bookings} bookings, from the log of {done.source} up to entry {done.index}."
+        )
+        if done.unseen:
+            lines.append(
+                f"The logs of {', '.join(done.unseen)} were not read. Run this on their machines too and compare the founding names. "
+                "If they differ, copy the others' folders to each machine and repeat with --from before you start any node."
+            )
+        lines.append(
+            "Start the nodes as always, with the same secret file. The old files hold everybody's data: delete them when all is well."
+        )
+    context.show(answer, *lines)

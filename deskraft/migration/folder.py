@@ -1,0 +1,132 @@
+"""Replaces the files of one member's folder, so that the migration can be interrupted anywhere and run again.
+
+The work stays inside the folder, which may be a mount point. `identity.json` says which files count, and is replaced atomically:
+
+| `identity.json` | Stage | What a rerun does |
+|---|---|---|
+| of format 0 | `old`: the old files are in place, and the old program still runs on them | starts from the beginning |
+| a marker that stops every program | `interrupted`: the old files are moving to `before-migration/` | finishes the move, converts from there |
+| of today | `current` | nothing |
+
+Files that no node wrote, such as a secret kept in the folder, are not touched.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from itertools import count
+from pathlib import Path
+from typing import Literal
+
+import msgspec
+
+from deskraft.migration import files0
+from deskraft.migration.files0 import IDENTITY
+from deskraft.node.errors import StorageError
+from deskraft.node.raft.membership import ConfigurationAt
+from deskraft.node.storage.disk import sync_directory_of
+
+KEPT = "before-migration"
+_KEEPING = f"{KEPT}.part"
+_DRAFT = "migration.part"
+_MARKER_FORMAT = -1
+
+Stage = Literal["old", "interrupted", "current"]
+
+
+class _Owner(msgspec.Struct):
+    """What `identity.json` has at every stage."""
+
+    cluster: str
+    node_id: str
+    birth: ConfigurationAt | None = None
+    format: int = 0
+
+
+class Folder:
+    """A member's folder. The methods that change it need its lock, and raise OSError."""
+
+    def __init__(self, path: Path) -> None:
+        """Raises StorageError or OSError."""
+        try:
+            owner = msgspec.json.decode((path / IDENTITY).read_bytes(), type=_Owner)
+        except FileNotFoundError:
+            raise StorageError(f"{path} is not a member's folder: it has no {IDENTITY}") from None
+        except ValueError as error:
+            raise StorageError(f"{path / IDENTITY} is damaged: {error}") from None
+        self.path, self.cluster, self.node_id = path, owner.cluster, owner.node_id
+        self.founding = owner.birth.configuration.founding if owner.birth else ""
+        self.stage: Stage = (
+            "interrupted" if owner.format == _MARKER_FORMAT else "old" if owner.format else "current"
+        )
+
+    @property
+    def old_files(self) -> Path | None:
+        """Where its files of format 0 are, if it has any."""
+        if self.stage == "old":
+            return self.path
+        return self.path / KEPT if (self.path / KEPT / IDENTITY).exists() else None
+
+    def resume(self) -> None:
+        """Finish an interrupted move of the old files."""
+        keeping, kept = self.path / _KEEPING, self.path / KEPT
+        if self.stage != "interrupted" or not keeping.exists():
+            return
+        for file in _data_files(self.path):
+            file.rename(keeping / file.name)
+        sync_directory_of(keeping)
+        if kept.exists() and any(kept.iterdir()):  # from a migration that was undone by copying
+            names = (self.path / f"{KEPT}.{number}" for number in count(1))
+            kept.rename(next(name for name in names if not name.exists()))
+        keeping.rename(kept)
+        sync_directory_of(self.path)
+
+    def empty_draft(self) -> Path:
+        """Where the new files are to be written."""
+        draft = self.path / _DRAFT
+        if draft.exists():
+            shutil.rmtree(draft)
+        return draft
+
+    def install_draft(self, identity: files0.Identity) -> None:
+        """Move the old files aside and the new ones in. `identity` is the old one."""
+        draft = self.path / _DRAFT
+        if self.stage == "old":
+            (self.path / _KEEPING).mkdir(mode=0o700, exist_ok=True)
+            self._give_to_owner(self.path / _KEEPING)
+            self._write(self.path / _KEEPING / IDENTITY, (self.path / IDENTITY).read_bytes())
+            sync_directory_of(self.path)
+        marker = msgspec.structs.replace(identity, format=_MARKER_FORMAT)
+        self._write(self.path / IDENTITY, msgspec.json.encode(marker))
+        self.stage = "interrupted"
+        self.resume()
+        for file in _data_files(self.path):  # written by an earlier run, and never used by a cluster
+            file.unlink()
+        for files in (_data_files(draft), [draft / IDENTITY]):
+            for file in files:
+                self._give_to_owner(file)
+                file.rename(self.path / file.name)
+            sync_directory_of(self.path)
+        self.stage = "current"
+        shutil.rmtree(draft)
+
+    def _write(self, path: Path, data: bytes) -> None:
+        part = path.with_name(f"{path.name}.part")
+        with os.fdopen(os.open(part, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+            file.write(data)
+            file.flush()
+            os.fsync(file.fileno())
+        self._give_to_owner(part)
+        part.rename(path)
+        sync_directory_of(path.parent)
+
+    def _give_to_owner(self, path: Path) -> None:
+        """After `sudo deskraft migrate` the node's own account must still be able to open its files."""
+        if os.geteuid() == 0:
+            status = self.path.stat()
+            os.chown(path, status.st_uid, status.st_gid, follow_symlinks=False)
+
+
+def _data_files(path: Path) -> list[Path]:
+    return sorted([*path.glob("journal-*"), *path.glob("snapshot-*")])

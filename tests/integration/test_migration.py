@@ -1,0 +1,170 @@
+"""The folders and the backup of release a7b097a, on real nodes of today, give the answers that it gave."""
+
+import asyncio
+import shutil
+import subprocess
+import sys
+from datetime import UTC, datetime
+
+from aiohttp import web
+from standardwebhooks import Webhook
+
+from deskraft.statemachine.versions import VERSION
+from scripts.tools.cluster.clocks import Clock
+from scripts.tools.release.format0 import API_PORTS, HOST, WEBHOOK_PORT, place, request
+from scripts.tools.release.used_cluster import differences, started
+from tests.migration.recorded import ANSWERS, BACKUP, deskraft, migrate, unpack
+
+UNCOMMITTED = ANSWERS["uncommitted"]
+TOKENS = {user: tokens["access_token"] for user, tokens in ANSWERS["tokens"].items()}
+
+
+def stopped_clock(home):
+    (home / "secret").symlink_to(home / "data" / "secret")  # where the test cluster looks for it
+    clock = Clock(home)
+    clock.jump_to(datetime.fromisoformat(ANSWERS["stopped_at"]))
+    return clock
+
+
+async def call(path, body=None, token="", key="", method="", node="n3"):
+    url = f"http://{HOST}:{API_PORTS[node]}{path}"
+    return await asyncio.to_thread(
+        request, url, method or ("GET" if body is None else "POST"), body, token, key
+    )
+
+
+async def log_in(login, password=""):
+    return await call(
+        "/api/v1/auth/login", {"login": login, "password": password or ANSWERS["passwords"][login]}
+    )
+
+
+async def changed(tokens):
+    found = []
+    for read in ANSWERS["reads"]:
+        before, path = read["body"], read["path"]
+        now = (await call(path, token=tokens.get(read["user"], ""))).body
+        if path == "/history":
+            now["items"] = [
+                each for each in now["items"] if each["starts_at"] != UNCOMMITTED["body"]["starts_at"]
+            ]
+        elif path == "/api/v1/admin/audit":  # newest first
+            now["items"] = now["items"][-len(before["items"]) :]
+        elif path.startswith("/api/v1/events"):  # oldest first
+            before, now = before["items"], now["items"][: len(before["items"])]
+        found += differences(before, now, f"{read['user']} {path}")
+    return found
+
+
+async def serve(port, handler):
+    app = web.Application()
+    app.router.add_route("*", "/{path:.*}", handler)
+    runner = web.AppRunner(app)
+    await runner.setup()
+    await web.TCPSite(runner, HOST, port).start()
+    return runner
+
+
+async def test_migrated_folders_keep_everything(tmp_path):
+    unpack(tmp_path)
+    await asyncio.to_thread(migrate, "--config", tmp_path / "cluster.yml")
+    deliveries = asyncio.Queue()
+
+    async def receive(delivery):
+        deliveries.put_nowait((dict(delivery.headers), await delivery.text()))
+        return web.Response()
+
+    async with started(tmp_path, stopped_clock(tmp_path)) as cluster:
+        await cluster.wait_for_version(VERSION)
+        assert not await changed(TOKENS)
+
+        for sent in ANSWERS["keyed"]:
+            answer = await call(sent["path"], sent["body"], TOKENS[sent["user"]], sent["key"])
+            found = differences(sent["answer"], list(answer), sent["key"])
+            wording = ("/title", "/detail")  # of a problem: text for people, which is not stored
+            assert not [each for each in found if not each.partition(":")[0].endswith(wording)]
+        count = len((await call("/history", token=TOKENS["ada"])).body["items"])
+        retry = await call(UNCOMMITTED["path"], UNCOMMITTED["body"], TOKENS["ada"], UNCOMMITTED["key"])
+        assert retry.status == 201
+        assert len((await call("/history", token=TOKENS["ada"])).body["items"]) == count
+
+        assert b"BEGIN:VEVENT" in (await call(ANSWERS["calendar"])).body
+        assert (await log_in("борис")).status == (await log_in("carol")).status == 200
+        assert (await log_in("dave", ANSWERS["reset"]["one_time_password"])).status == 200
+        assert [(await log_in(login)).status for login in ("dave", "eve", "fred")] == [401, 403, 401]
+        tokens = {}
+        for user in ("admin", "ada"):  # both sessions are older than today's limits
+            fresh = await call(
+                "/api/v1/auth/refresh", {"refresh_token": ANSWERS["tokens"][user]["refresh_token"]}
+            )
+            tokens[user] = fresh.body["access_token"]
+            assert (await call("/api/v1/me", token=tokens[user])).status == 200
+
+        # The old policy holds, and the old waitlist is served, also under a quota that did not exist then.
+        too_long = await call("/api/v1/bookings", place("A1", 25, 10) | {"slots": 5}, tokens["ada"])
+        assert too_long.body["type"].endswith("too-long")
+        quota = {"policy": {"weekly_minutes": 2400}}
+        assert (await call("/api/v1/admin/spaces/hq", quota, tokens["admin"], method="PATCH")).status == 200
+        assert (
+            await call("/cancel", {"booking_id": ANSWERS["awaited_booking"]}, tokens["ada"])
+        ).status == 200
+        (waiting,) = (await call("/api/v1/waitlist", token=TOKENS["борис"])).body["items"]
+        assert waiting["status"] == "promoted"
+
+        # The paused webhook goes on from its cursor, and signs with the secret that the receiver has.
+        receiver = await serve(WEBHOOK_PORT, receive)
+        try:
+            await call(f"/api/v1/admin/sinks/{ANSWERS['webhook']['id']}/resume", {}, tokens["admin"])
+            async with asyncio.timeout(60):
+                while ANSWERS["awaited_booking"] not in (delivery := await deliveries.get())[1]:
+                    pass
+        finally:
+            await receiver.cleanup()
+        headers = {name.lower(): value for name, value in delivery[0].items()}
+        sent_at = datetime.fromtimestamp(int(headers["webhook-timestamp"]), UTC)
+        signature = Webhook(ANSWERS["webhook"]["secret"]).sign(headers["webhook-id"], sent_at, delivery[1])
+        assert signature in headers["webhook-signature"].split()
+        await cluster.wait_until_equal()
+        cluster.assert_no_traceback()
+
+
+async def test_the_backup_restores_whole(tmp_path):
+    data = unpack(tmp_path)
+    for name in API_PORTS:
+        shutil.rmtree(data / name)
+    deskraft("cluster", "restore", BACKUP, "--config", tmp_path / "cluster.yml")
+    async with started(tmp_path, stopped_clock(tmp_path)) as cluster:
+        assert (await call("/api/v1/me", token=TOKENS["ada"])).status == 401  # as after every restore
+        tokens = {
+            user: (await log_in(user)).body["access_token"] for user in ("admin", "ada", "борис", "carol")
+        }
+        assert not [each for each in await changed(tokens) if "/sessions:" not in each]
+        assert (await call(ANSWERS["calendar"])).status == 200
+        cluster.assert_no_traceback()
+
+
+async def test_an_old_node_on_another_machine_stops_the_migration(tmp_path):
+    data = unpack(tmp_path)
+
+    async def status(_):
+        return web.json_response(ANSWERS["status"])
+
+    server = await serve(API_PORTS["n1"], status)
+    try:
+        refused = await asyncio.to_thread(deskraft, "migrate", "--config", tmp_path / "cluster.yml", status=1)
+    finally:
+        await server.cleanup()
+    assert "the cluster is running (n1 at" in refused.stderr
+    assert not list(data.glob("*/before-migration"))
+
+
+def test_a_node_and_the_demo_name_the_command(tmp_path):
+    secret = (unpack(tmp_path) / "secret").read_bytes()
+    for words in (["node", "--id", "n1"], ["demo"]):
+        command = [sys.executable, "-m", "deskraft.console", *words]
+        result = subprocess.run(
+            command, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False
+        )
+        assert result.returncode == 1
+        assert "deskraft migrate --config" in result.stderr
+    assert (tmp_path / "data" / "secret").read_bytes() == secret

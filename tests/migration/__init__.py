@@ -1,0 +1,1 @@
+"""The migration of format 0, on files alone."""

@@ -1,0 +1,29 @@
+"""The cluster that release a7b097a left behind; `scripts/tools/release/format0.py` says what happened in it."""
+
+import json
+import lzma
+import tarfile
+
+from click.testing import CliRunner
+
+from deskraft.console import main
+from scripts.tools.release.format0 import FIXTURES
+
+ANSWERS = json.loads(lzma.decompress((FIXTURES / "answers.json.xz").read_bytes()))
+BACKUP = FIXTURES / "backup.dkb"
+
+
+def unpack(home):
+    with tarfile.open(FIXTURES / "cluster.tar.xz") as archive:
+        archive.extractall(home, filter="data")
+    return home / "data"
+
+
+def deskraft(*words, status=0):
+    result = CliRunner().invoke(main, [str(word) for word in words], catch_exceptions=False)
+    assert result.exit_code == status, result.output
+    return result
+
+
+def migrate(*words):
+    return json.loads(deskraft("migrate", "--json", *words).stdout)
