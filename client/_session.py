@@ -227,6 +227,10 @@ class BaseClient:
         call = Call(method, path, query or {}, encoded, key or self.make_key())
         await self._decided(call, signed=True)
 
+    async def tell(self, method: str, path: str, body: object, *, key: str | None = None) -> None:
+        """Deprecated: use `send_no_content`."""
+        await self.send_no_content(method, path, body, key=key)
+
     def forget_session(self) -> None:
         """The session has ended: keep it no longer."""
         self._forget()

@@ -1,7 +1,8 @@
 """What earlier releases offered and later ones replaced. It stays for the programs that use it; new ones use the successors.
 
 The modules of 0.2.0 that moved to `deskraft.client.admin` keep a file beside this one; the first release's top-level package
-`client` is in `deskraft/compat/client`, and former keys of `--json` are in `cli/deprecated.py`.
+`client` is in `deskraft/compat/client`, and former keys of `--json` are in `cli/deprecated.py`. `tell` is in
+`_session.py`, because every group of calls inherited it.
 """
 
 from __future__ import annotations
@@ -24,10 +25,6 @@ class DeprecatedCalls(Bookings):
                 Problem("urn:deskraft:problem:not-found", "Not found", 404, "You have no calendar feed.")
             )
         return feed
-
-    async def tell(self, method: str, path: str, body: object, *, key: str | None = None) -> None:
-        """Deprecated: use `send_no_content`."""
-        await self.send_no_content(method, path, body, key=key)
 
 
 def warn_moved(old: str, new: str) -> None:
