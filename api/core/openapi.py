@@ -16,6 +16,7 @@ from deskraft.api.core import openapi_examples, problems
 from deskraft.api.core.endpoint import PAGE_HEADER, Endpoint, Parameter
 from deskraft.api.core.request_context import IF_MATCH_PATTERN, MAX_INDEX_DIGITS, MAX_KEY_CHARACTERS
 from deskraft.api.factors.step_up_calls import JUDGED_BY_LOG
+from deskraft.wire.fields import OPEN_ENUM
 from deskraft.wire.problems import ProblemView
 
 _IN_PATH = re.compile(r"\{(\w+)\}")
@@ -104,7 +105,8 @@ def document(calls: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
             "summary": f"Book a desk on any node of the cluster {cluster}.",
             "description": (
                 "Times are RFC 3339 with an offset. Errors are application/problem+json. Every answer carries "
-                "Deskraft-Index. Reads are linearizable unless `consistency=stale` asks otherwise."
+                "Deskraft-Index. Reads are linearizable unless `consistency=stale` asks otherwise. "
+                f"`{OPEN_ENUM}` lists the words known today: accept others too."
             ),
         },
         "servers": [{"url": "/", "description": "The node that is asked; any of them will do."}],
@@ -258,7 +260,10 @@ def _responses(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any
             "content": {
                 problems.MEDIA_TYPE: {
                     "schema": {
-                        "allOf": [reference_of[ProblemView], {"properties": {"type": {"enum": types}}}]
+                        "allOf": [
+                            reference_of[ProblemView],
+                            {"properties": {"type": {"type": "string", OPEN_ENUM: types}}},
+                        ]
                     },
                     "examples": {code: {"$ref": f"#/components/examples/{code}"} for code in codes},
                 }

@@ -104,7 +104,7 @@ def draw_seats(out: Console, space: Space, day: Availability) -> None:
         for seat in day.seats:
             row = Text(f"{names[seat.id]:<{name_width}}  ")
             for state in seat.slots[chosen]:
-                symbol, style = _SYMBOLS[state]
+                symbol, style = _SYMBOLS.get(state, ("?", "dim"))  # a later version may add states
                 row.append(f"{symbol:^{cell_width - 1}} ", style=style)
             out.print(row)
     legend = Text()

@@ -129,7 +129,7 @@ def _cell(
 ) -> tuple[str, str]:
     if seat_id is None:
         return GAP_GLYPH * width, ""
-    glyph, style = STATES[states[seat_id]]
+    glyph, style = STATES.get(states[seat_id], STATES["closed"])  # a later version may add states
     text = f"{glyph}{seat_id}" + (f"·{marks[seat_id]}" if marks[seat_id] else "")
     return f"{text:<{width}}", style
 

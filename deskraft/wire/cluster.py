@@ -9,7 +9,7 @@ from msgspec import Struct
 from deskraft.wire.fields import Instant, known
 
 Registration = Annotated[str, known("open", "invitation", "domain", "closed")]
-Role = Literal["leader", "follower", "candidate", "learner"]
+Role = Annotated[str, known("leader", "follower", "candidate", "learner")]
 
 
 class LiveView(Struct, frozen=True):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import ItemsView, Iterator, KeysView, ValuesView
-from typing import Annotated, Literal
+from typing import Annotated
 
 from msgspec import Meta, Struct
 
@@ -13,7 +13,7 @@ from deskraft.wire.groups import GroupNameView
 
 Clock = Annotated[str, Meta(description="Local time of day; the end may be 24:00.", examples=["08:00"])]
 Date = Annotated[str, Meta(description="Local date.", examples=["2026-12-01"])]
-SlotState = Literal["free", "taken", "mine", "closed", "reserved", "past"]
+SlotState = Annotated[str, known("free", "taken", "mine", "closed", "reserved", "past")]
 WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 

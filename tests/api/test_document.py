@@ -49,7 +49,7 @@ def test_a_call_tells_what_may_come_of_it(call: Endpoint) -> None:
             continue
         assert list(answer["content"]) == [problems.MEDIA_TYPE]
         content = answer["content"][problems.MEDIA_TYPE]
-        types = content["schema"]["allOf"][1]["properties"]["type"]["enum"]
+        types = content["schema"]["allOf"][1]["properties"]["type"]["x-extensible-enum"]
         codes = [each.removeprefix(problems.TYPE_PREFIX) for each in types]
         assert {problems.KINDS[code].status for code in codes} == {int(status)}
         assert list(content["examples"]) == codes

@@ -37,7 +37,13 @@ booking = post_bookings.sync(
     body=BookingBody(space_id="hq", seat_id="A1", starts_at=starts_at),
 )
 assert booking.starts_at == starts_at
+assert type(booking).from_dict(booking.to_dict() | {"status": "a-later-word"}).status == "a-later-word"
 print(booking.status)
+"""
+LATER_WORDS = """
+import type { components } from "./api";
+export const status: components["schemas"]["BookingView"]["status"] = "a-later-word";
+export const slots: components["schemas"]["SeatDayView"]["slots"] = ["a-later-word"];
 """
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(900)]
 
@@ -94,4 +100,5 @@ def test_generated_types_compile(folder: Path) -> None:
     install(*npm, "install", "--no-audit", "--no-fund", *TYPESCRIPT_GENERATOR, folder=folder)
     said = run(*npm, "exec", "--", "openapi-typescript", "openapi.json", "-o", "api.ts", folder=folder)
     assert "arn" not in said, said
-    run(*npm, "exec", "--", "tsc", "--noEmit", "--strict", "api.ts", folder=folder)
+    (folder / "later.ts").write_text(LATER_WORDS, encoding="utf-8")
+    run(*npm, "exec", "--", "tsc", "--noEmit", "--strict", "api.ts", "later.ts", folder=folder)

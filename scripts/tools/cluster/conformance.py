@@ -20,6 +20,7 @@ import argparse
 import asyncio
 import contextlib
 import itertools
+import json
 import random
 import re
 import sys
@@ -319,7 +320,10 @@ class Guide:
 
 def explore(url: str, ground: Fixtures, plan: Plan, seed: int) -> Report:
     """Ask one node everything in one role."""
-    whole = schemathesis.openapi.from_url(f"{url}/openapi.json", config=_config(plan, seed))
+    # Open enums are closed here: a node must write only the words and problem codes that its own document lists.
+    text = requests.get(f"{url}/openapi.json", timeout=30).text.replace('"x-extensible-enum"', '"enum"')
+    whole = schemathesis.openapi.from_dict(json.loads(text), config=_config(plan, seed))
+    whole.location = f"{url}/openapi.json"  # the base of the document's relative server URL
     if plan.role == "leaver":
         schema = whole.include(path_regex=ENDING)
     else:

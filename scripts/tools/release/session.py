@@ -143,6 +143,8 @@ def _pairs(before: Any, now: Any) -> Iterator[tuple[str, str]]:
 def _missing(before: Any, now: Any, where: str) -> Iterator[str]:
     """Places that are gone, empty or of another kind; what has been added is no harm."""
     if isinstance(before, dict) and isinstance(now, dict):
+        if "x-extensible-enum" in now:  # of the API document: an enum that has been declared open
+            now = now | {"enum": now["x-extensible-enum"]}
         for name, value in before.items():
             if name in now:
                 yield from _missing(value, now[name], f"{where}/{name}")
