@@ -20,6 +20,7 @@ from deskraft.statemachine import released
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.release import artifacts, checksums, kept, making, used_cluster, wheel
+from scripts.tools.release.surface import recording, session
 
 VERSION_TEXT = re.compile(r"\d+\.\d+\.\d+")
 DEVELOPMENT = r"\.dev\d+"  # the suffix of a version between releases
@@ -126,6 +127,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     folder = kept.KEPT / version
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
+    if untried := recording.record(ROOT, folder / recording.FILE_NAME).untried:
+        shutil.rmtree(folder)
+        return _refuse(
+            f"nothing would guard {', '.join(untried)}: add commands to session.txt and keys to every_key.yml, "
+            "both in scripts/tools/release/surface"
+        )
+    session.mark_release(version)
     with tempfile.TemporaryDirectory(prefix="deskraft-wheel-") as made:
         shutil.copy(wheel.build(Path(made)), folder)
         asyncio.run(used_cluster.record(folder, VERSION, Path(made)))

@@ -9,6 +9,7 @@
 | `backup.dkb`, `recovery.key` | a sealed backup, and what opens it |
 | `rules.log.xz` | the entries of many small clusters, which the tests of the rules have made |
 | `peers.xz`, `session.json.xz` | conversations of members, and of clients with a node |
+| `surface.json.xz` | routes, commands, Python names, metrics, events and configuration keys (`surface`) |
 | `cluster.tar.xz`, `answers.json.xz` | a killed three-node cluster with its backup, and what it answered (`used_cluster`) |
 
 A folder is named by the release's version, or by its commit if it had no version of its own. The first release, `a7b097a`, has another

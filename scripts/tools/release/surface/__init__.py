@@ -1,0 +1,15 @@
+"""The public surface of a release, recorded from its own program, and the check that a later program still offers it.
+
+| Part | Taken from | Module |
+|---|---|---|
+| routes, parameters, fields, statuses, problem codes | `/openapi.json` of a running node | `http` |
+| metrics and their labels | `/metrics` of three nodes | `http` |
+| event fields | one event of every kind | `http` |
+| commands, arguments and flags | click's objects | `commands` |
+| exit codes and `--json` keys | `session.txt`, run against three nodes | `session` |
+| Python names, signatures and types | the imported client | `library` |
+| keys of `cluster.yml` | the parser, given variations of `every_key.yml` | `config` |
+
+`recording` holds them together, and `permitted` lists the few changes that are allowed. Nothing here imports Deskraft until
+`__main__` has chosen the source tree to import it from.
+"""

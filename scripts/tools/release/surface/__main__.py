@@ -1,0 +1,169 @@
+"""Records the surface of the program in a source tree: the checkout, or the `git archive` of a release."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import importlib
+import json
+import logging
+import os
+import sys
+import tempfile
+import tomllib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from scripts.tools.release.surface import commands, config, http, library, nodes, recording, session
+from scripts.tools.release.surface.model import Node
+
+# The first release had no package `deskraft`. These are the modules of its client that it documented.
+FIRST_CLIENT = [f"client.{name}" for name in ("sync", "aio", "errors", "answers", "events", "premises")]
+# These run until they are stopped, print no JSON, or need stopped nodes or an authenticator. Their flags are still compared.
+NOT_IN_SESSION = {
+    "node", "demo", "completion", "cluster move", "cluster recover", "factor add", "factor codes", "factor remove",
+}  # fmt: skip
+
+
+class Program:
+    """The code of a source tree. Once this is made, imports of the project's packages come from that tree."""
+
+    def __init__(self, source: Path) -> None:
+        self.source = source
+        # `deskraft/compat` holds the top-level packages that only a wheel installs.
+        self._path = [str(source / "deskraft" / "compat"), str(source)]
+        sys.path[:0] = self._path
+        for name in [name for name in sys.modules if name.partition(".")[0] == "scripts"]:
+            del sys.modules[name]
+        project = tomllib.loads((source / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+        self._module, _, self._function = project["scripts"]["deskraft"].partition(":")
+        self.main = self._load(self._module, self._function)
+
+    def command_line(self) -> list[str]:
+        """What runs `deskraft` in another process."""
+        code = f"import sys; sys.path[:0] = {self._path}; import {self._module} as entry; entry.{self._function}()"
+        return [sys.executable, "-P", "-c", code]
+
+    def find(self, name: str, definition: str, *folders: str) -> Any:
+        """An internal name, from the one module in `folders` with a line that begins with `definition`. Modules may move."""
+        (path,) = (
+            path.relative_to(self.source)
+            for folder in folders
+            for path in (self.source / folder).rglob("*.py")
+            if f"\n{definition}" in path.read_text(encoding="utf-8")
+        )
+        package = "deskraft." if (self.source / "deskraft" / path.parts[0]).exists() else ""
+        return self._load(package + _module_name(path), name)
+
+    def client_modules(self) -> list[str]:
+        """The public ones: no part of the name begins with an underscore, and the command line is internal."""
+        if not (self.source / "deskraft").exists():
+            return FIRST_CLIENT
+        names = [
+            _module_name(path.relative_to(self.source)) for path in (self.source / "client").rglob("*.py")
+        ]
+        return [
+            "deskraft",
+            *sorted(
+                f"deskraft.{name}" for name in names if "._" not in name and name.split(".")[1:2] != ["cli"]
+            ),
+        ]
+
+    def _load(self, module_name: str, name: str) -> Any:
+        module = importlib.import_module(module_name)
+        if not Path(str(module.__file__)).is_relative_to(self.source):
+            raise ImportError(f"{module_name} was imported from {module.__file__}, not from {self.source}")
+        return getattr(module, name)
+
+
+def _module_name(path: Path) -> str:
+    return ".".join(path.with_suffix("").parts).removesuffix(".__init__")
+
+
+def _events(program: Program) -> dict[str, list[Any]]:
+    story_of, cloud_event = (
+        program.find(name, f"def {name}(", "node") for name in ("story_of", "cloud_event")
+    )
+    stories = [story_of(event) for event in program.find("EVERY_EVENT", "EVERY_EVENT", "scripts", "tests")]
+    return {
+        "in full": [cloud_event("demo", (7, 2), story, story) for story in stories],
+        "public": [cloud_event("demo", (7, 2), story, story.public) for story in stories if story.public],
+    }
+
+
+def _library(program: Program, earlier: list[library.Library]) -> library.Library:
+    names = {module: library.defined_names(module) for module in program.client_modules()}
+    for each in earlier:
+        for module, members in each.modules.items():
+            names[module] = sorted({*names.get(module, []), *members})
+    return library.describe(names)
+
+
+def _command_names(node: Node, prefix: str = "") -> Iterator[str]:
+    inner = {name: each for name, each in node.children.items() if not name.startswith(("-", "argument "))}
+    if not inner:
+        yield prefix.strip()
+    for name, each in inner.items():
+        yield from _command_names(each, f"{prefix} {name}")
+
+
+def _record(
+    program: Program, folder: Path, lines: list[str], earlier: list[library.Library]
+) -> recording.Surface:
+    with nodes.running(program.command_line(), folder) as cluster, contextlib.chdir(folder):
+        metrics = [nodes.fetch(f"{url}/metrics") for url in cluster.urls]
+        openapi = json.loads(nodes.fetch(f"{cluster.urls[0]}/openapi.json"))
+        steps = list(session.run(program.main, cluster, lines))
+        metrics += [nodes.fetch(f"{url}/metrics") for url in cluster.urls]
+    load_config, error = (
+        program.find("load_config", "def load_config(", "node"),
+        program.find("ConfigError", "class ConfigError(", "node"),
+    )
+    (folder / "parsed").mkdir()
+    keys, untried = config.describe(config.Parser(load_config, error, folder / "parsed"))
+    declared = commands.describe(program.main)
+    untried += [
+        f"deskraft {name}"
+        for name in _command_names(declared)
+        if name not in NOT_IN_SESSION and not any(f" {name} " in f"{line} " for line in lines)
+    ]
+    return recording.Surface(
+        openapi,
+        http.metrics("".join(metrics)),
+        _events(program),
+        declared,
+        steps,
+        _library(program, earlier),
+        keys,
+        untried,
+    )
+
+
+def main() -> None:
+    """Write the recording."""
+    parser = argparse.ArgumentParser(prog="python -m scripts.tools.release.surface", description=__doc__)
+    parser.add_argument("source", type=Path, help="the folder with the program's pyproject.toml")
+    parser.add_argument("file", type=Path, help="the recording to write")
+    parser.add_argument("--release", default="", help="stop at this release's line in session.txt")
+    parser.add_argument("--steps", type=int, help="stop after this many steps of session.txt")
+    parser.add_argument(
+        "--earlier", type=Path, action="append", default=[], help="look for this recording's Python names too"
+    )
+    given = parser.parse_args()
+    logging.getLogger("mail.log").disabled = True
+    for name in [name for name in os.environ if name.startswith("DESKRAFT_")]:
+        del os.environ[name]
+    earlier = [recording.read(file).library for file in given.earlier]
+    with tempfile.TemporaryDirectory(prefix="deskraft-") as folder:
+        surface = _record(
+            Program(given.source.resolve()),
+            Path(folder),
+            session.script(given.release)[: given.steps],
+            earlier,
+        )
+    recording.write(surface, given.file)
+
+
+if __name__ == "__main__":
+    main()

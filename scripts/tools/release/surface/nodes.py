@@ -1,0 +1,149 @@
+"""Three nodes of any release on loopback, with a webhook receiver and a mail server.
+
+They are started by `deskraft node` and a `cluster.yml` alone, which every release understands.
+"""
+
+from __future__ import annotations
+
+import email
+import email.policy
+import json
+import os
+import queue
+import re
+import socket
+import subprocess
+import threading
+import time
+import urllib.request
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+from aiosmtpd.controller import Controller
+
+PASSWORD = "seven-quiet-desks-by-the-window"
+WAIT_SECONDS = 90.0
+SPACE = {
+    "id": "hq", "name": "Office", "timezone": "Europe/Moscow", "opens": "08:00", "closes": "22:00", "slot_minutes": 60,
+    "seats": ["A1", "A2", "A3", "A4"],
+}  # fmt: skip
+
+
+@dataclass
+class Nodes:
+    """`spare` are addresses that are reserved and refuse connections."""
+
+    folder: Path
+    urls: list[str]
+    receiver: str
+    spare: list[str]
+    mails: queue.Queue[str] = field(default_factory=queue.Queue)
+
+    async def handle_DATA(self, _server: object, _session: object, envelope: Any) -> str:
+        """Keep the text of a mail."""
+        body = email.message_from_bytes(envelope.content, policy=email.policy.default).get_body(("plain",))
+        self.mails.put("" if body is None else body.get_content())
+        return "250 OK"
+
+    def mailed(self, pattern: str) -> str:
+        """The match in the next mail that has one. Raises `queue.Empty` if none comes."""
+        while not (found := re.search(pattern, self.mails.get(timeout=WAIT_SECONDS))):
+            continue
+        return found[0]
+
+
+class _Receiver(BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(b"not a node")
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.send_response(204)
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def fetch(url: str) -> str:
+    """The body of a successful GET. Raises OSError."""
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+        url, timeout=WAIT_SECONDS
+    ) as response:
+        return str(response.read().decode())
+
+
+@contextmanager
+def running(deskraft: Sequence[str], folder: Path) -> Iterator[Nodes]:
+    """`deskraft` is the command line that runs the program. `restored` and `restored2` in `folder` are clusters without data."""
+    with ExitStack() as stack:
+        mail_port, *ports = (_reserve(stack) for _ in range(9))
+        addresses = [f"127.0.0.1:{port}" for port in ports]
+        receiver = stack.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), _Receiver))
+        threading.Thread(target=receiver.serve_forever, args=(0.05,), daemon=True).start()
+        stack.callback(receiver.shutdown)
+        urls = [f"http://{address}" for address in addresses[:3]]
+        nodes = Nodes(folder, urls, f"http://127.0.0.1:{receiver.server_port}", addresses[6:])
+        mail_server = Controller(
+            nodes, "127.0.0.1", mail_port, ready_timeout=WAIT_SECONDS, server_hostname="localhost"
+        )
+        mail_server.start()
+        stack.callback(mail_server.stop)
+        members = {f"n{at + 1}": {"api": addresses[at], "raft": addresses[at + 3]} for at in range(3)}
+        _write_config(folder, members, mail_port)
+        environment = os.environ | {"DESKRAFT_ADMIN_PASSWORD": PASSWORD}
+        log = stack.enter_context((folder / "nodes.log").open("wb"))
+        processes = []
+        for name in members:
+            command = [*deskraft, "node", "--config", str(folder / "cluster.yml"), "--id", name]
+            processes.append(subprocess.Popen(command, env=environment, stdout=log, stderr=log))
+            stack.callback(processes[-1].wait)
+            stack.callback(processes[-1].kill)
+        deadline = time.monotonic() + WAIT_SECONDS
+        while not all(map(_is_ready, urls)):
+            if time.monotonic() > deadline or any(each.poll() is not None for each in processes):
+                raise RuntimeError(
+                    f"the nodes did not start:\n{(folder / 'nodes.log').read_text('utf-8')[-2000:]}"
+                )
+            time.sleep(0.1)
+        yield nodes
+
+
+def _reserve(stack: ExitStack) -> int:
+    """A port that is bound without listening: the kernel gives it to nobody else, and a server may still bind it."""
+    holder = stack.enter_context(socket.socket())
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    return int(holder.getsockname()[1])
+
+
+def _write_config(folder: Path, members: dict[str, dict[str, str]], mail_port: int) -> None:
+    (folder / "secret").touch(0o600)
+    (folder / "secret").write_text(os.urandom(32).hex() + "\n", encoding="utf-8")
+    document = {
+        "cluster": "surface",
+        "nodes": members,
+        "data_dir": "data",
+        "secret_file": str(folder / "secret"),
+        "bootstrap": {
+            "admin": {"login": "admin", "password_env": "DESKRAFT_ADMIN_PASSWORD"},
+            "spaces": [SPACE],
+        },
+        "outbox": {"webhook_allow": ["127.0.0.1"]},
+        "smtp": {"host": "127.0.0.1", "port": mail_port, "security": "none", "from": "desks@example.org"},
+    }
+    for each in (folder, folder / "restored", folder / "restored2"):
+        each.mkdir(exist_ok=True)
+        (each / "cluster.yml").write_text(json.dumps(document), encoding="utf-8")
+
+
+def _is_ready(url: str) -> bool:
+    with suppress(OSError):
+        return bool(fetch(f"{url}/readyz"))
+    return False

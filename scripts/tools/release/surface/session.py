@@ -1,0 +1,131 @@
+"""Runs `session.txt` through a program's command line against three of its nodes, for exit codes and `--json` keys."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import click
+from click.testing import CliRunner
+from msgspec import Struct
+from PIL import Image
+
+from scripts.tools.release.surface.model import Break, Node, compare, shape
+from scripts.tools.release.surface.nodes import PASSWORD, Nodes
+
+SCRIPT = Path(__file__).with_name("session.txt")
+
+
+class Step(Struct, frozen=True):
+    """A line of the script, its exit code, and the shape of its output."""
+
+    line: str
+    exit_code: int
+    output: Node
+
+
+def script(release: str = "") -> list[str]:
+    """The steps that `release` has recorded; all of them if it has no `==` line."""
+    lines = SCRIPT.read_text(encoding="utf-8").partition(f"\n== {release}\n")[0].splitlines()
+    return [line for line in lines if line and not line.startswith(("#", "=="))]
+
+
+def mark_release(release: str) -> None:
+    """End the script with the line of a release that has just recorded it."""
+    text = SCRIPT.read_text(encoding="utf-8").replace(f"== {release}\n", "")
+    SCRIPT.write_text(f"{text}== {release}\n", encoding="utf-8")
+
+
+def run(main: click.Command, nodes: Nodes, lines: list[str]) -> Iterator[Step]:
+    """Each user has a configuration folder of their own. A value that an output lacks is kept as `missing`."""
+    values = _initial_values(nodes)
+    for line in lines:
+        user, _, rest = line.lstrip("~?").partition(": ")
+        command, _, kept = rest.partition(" -> ")
+        command, _, redirection = command.partition(" > ")
+        if "{mailed_code}" in command:
+            values["mailed_code"] = nodes.mailed(r"\b[0-9A-Z]{5}-[0-9A-Z]{5}\b")
+        words = [word.format_map(values) for word in shlex.split(command)]
+        environment: dict[str, str | None] = {
+            "XDG_CONFIG_HOME": str(nodes.folder / "users" / user),
+            "DESKRAFT_SERVER": ",".join(nodes.urls),
+            "DESKRAFT_PASSWORD": PASSWORD,
+        }
+        while variable := re.fullmatch(r"([A-Z_]+)=(.*)", words[0]):
+            environment[variable[1]] = variable[2]
+            del words[0]
+        result = CliRunner().invoke(main, words if redirection else [*words, "--json"], env=environment)
+        if redirection:
+            file = Path(redirection.format_map(values))
+            file.touch(0o600)
+            file.write_text(result.stdout, encoding="utf-8")
+        documents = _documents(result.stdout)
+        output = shape(documents)
+        if not isinstance(result.exception, SystemExit | None):
+            output = Node(fixed={"exception": type(result.exception).__name__})
+        elif result.exit_code and documents and "type" in documents[0]:
+            output.fixed["problem"] = documents[0]["type"]
+        for name, _, key in (each.partition("=") for each in kept.split()):
+            values[name] = str(documents[0].get(key, "missing")) if documents else "missing"
+        yield Step(line, result.exit_code, output)
+
+
+def _initial_values(nodes: Nodes) -> dict[str, str]:
+    today = datetime.now(UTC).date()
+    values = {f"day{number}": (today + timedelta(days=2 + number)).isoformat() for number in range(1, 5)}
+    (nodes.folder / "people.csv").write_text("login\nlee\n", encoding="utf-8")
+    (nodes.folder / "closures.csv").write_text(f"date,reason\n{values['day4']},Repairs\n", encoding="utf-8")
+    Image.new("RGB", (320, 200), "white").save(nodes.folder / "plan.png")
+    return values | {
+        "year": str((today + timedelta(days=60)).year),
+        "folder": str(nodes.folder),
+        "receiver": nodes.receiver,
+        "closed_url": f"http://{nodes.spare[0]}",
+        "spare_raft": nodes.spare[0],
+        "spare_api": nodes.spare[1],
+    }
+
+
+def _documents(text: str) -> list[Any]:
+    """One JSON document, or one on each line; none if the text is neither."""
+    for pieces in ([text], text.splitlines()):
+        try:
+            return [json.loads(piece) for piece in pieces]
+        except ValueError:
+            continue
+    return []
+
+
+def breaks(old: list[Step], new: list[Step]) -> Iterator[Break]:
+    """Steps are compared by position: each depends on those before it."""
+    for number, before in enumerate(old):
+        place = f"session step {number + 1} `{before.line.partition(' -> ')[0]}`"
+        if number >= len(new) or new[number].line != before.line:
+            yield Break(place, f"no longer at its place in {SCRIPT.name}")
+            return
+        after = new[number]
+        if "exception" in after.output.fixed:
+            yield Break(place, f"raises {after.output.fixed['exception']}")
+        elif before.line.startswith("?") and before.exit_code:
+            continue
+        elif after.exit_code != before.exit_code:
+            problem = after.output.fixed.get("problem", "no problem")
+            yield Break(place, f"exit code changed from {before.exit_code} to {after.exit_code} ({problem})")
+        else:
+            expected = _where_filled(before.output, after.output) if before.line[0] == "~" else before.output
+            yield from compare(expected, after.output, place)
+
+
+def _where_filled(old: Node, new: Node) -> Node:
+    """`old` without what lies below a null or an empty array of `new`."""
+    children = {
+        name: _where_filled(child, new.children[name]) if name in new.children else child
+        for name, child in old.children.items()
+        if new.children and (name != "[]" or name in new.children)
+    }
+    return Node(children, fixed=old.fixed)

@@ -1,0 +1,186 @@
+"""The tree still offers the public surface of every release, and the gate notices when it does not."""
+
+import re
+import shutil
+
+import pytest
+
+from scripts.tools.release import kept
+from scripts.tools.release.surface import recording
+from scripts.tools.release.surface.permitted import PERMITTED
+
+pytestmark = pytest.mark.members
+
+PLANTED_STEPS = 30
+# Folder, pattern, replacement, and the start of the break that must be reported.
+PLANTS = {
+    "route": (
+        "api",
+        r'"/api/v1/me/favourites"',
+        '"/api/v1/me/favorites"',
+        "http GET /api/v1/me/favourites: removed",
+    ),
+    "parameter": (
+        "api",
+        r'"as_of"',
+        '"at_index"',
+        "http GET /api/v1/spaces/{space_id}/seats/{seat_id}/day query as_of: removed",
+    ),
+    "request field": (
+        "api",
+        r"\bif_affected\b",
+        "when_affected",
+        "http POST /api/v1/admin/spaces/{space_id}/days body application/json .if_affected: removed",
+    ),
+    "narrowed field": (
+        "api",
+        r'Literal\["all", "free"\]',
+        'Literal["all"]',
+        "http POST /api/v1/series body application/json .mode: no longer accepts free",
+    ),
+    "required field": (
+        "api",
+        r'(Literal\["ru", "en"\]) = "en"',
+        r"\1",
+        "http POST /api/v1/me/devices body application/json .language: newly required",
+    ),
+    "response field": (
+        "deskraft/wire",
+        r"\bgrace_minutes:",
+        "grace:",
+        "http GET /api/v1/spaces/{space_id}/checkin 200 application/json .grace_minutes: removed",
+    ),
+    "word": (
+        "deskraft/wire",
+        r'"outdated"\)',
+        '"stale")',
+        "http GET /api/v1/waitlist/{waiting_id} 200 application/json .status =outdated: removed",
+    ),
+    "status": ("api", r"\{202: ", "{200: ", "http POST /api/v1/auth/reset 202: removed"),
+    "problem code": (
+        "api",
+        r'"seat-taken"',
+        '"seat-busy"',
+        "http POST /api/v1/bookings 409 seat-taken: removed",
+    ),
+    "metric": (
+        "api",
+        r"deskraft_password_queue",
+        "deskraft_passwords",
+        "metric deskraft_password_queue: removed",
+    ),
+    "label": (
+        "api",
+        r'\{\{member="',
+        '{{peer="',
+        "metric deskraft_peer_reachable deskraft_peer_reachable member: removed",
+    ),
+    "event field": (
+        "node",
+        r'"starts_at":',
+        '"begins_at":',
+        "event deskraft.booking.confirmed (in full) .data .starts_at: removed",
+    ),
+    "command": ("client", r'"history": history', '"past": history', "deskraft history: removed"),
+    "flag": ("client", r'"--slots",', '"--length",', "deskraft book --slots: removed"),
+    "exit code": (
+        "client",
+        r"EXIT_NO_NODE = 3",
+        "EXIT_NO_NODE = 4",
+        "session step 13 `nobody: seats --server {receiver}`: exit code changed from 3 to 4",
+    ),
+    "json key": (
+        "client",
+        r'\{"removed":',
+        '{"deleted":',
+        "session step 30 `admin: webhook remove {second_webhook} --yes` .removed: removed",
+    ),
+    "python name": (
+        "client",
+        r"\bNextBooking\b",
+        "LaterBooking",
+        "python deskraft.client.models.NextBooking: removed",
+    ),
+    "method": (
+        "client",
+        r"\bwrite_note\b",
+        "set_note",
+        "python deskraft.client._sync_client.Client.write_note: removed",
+    ),
+    "required argument": (
+        "client",
+        r"(def cancel\(\s*self,\s*booking_id: str,\s*\*,)",
+        r"\1 why: str,",
+        "python deskraft.client._sync_client.Client.cancel(why): parameter was added as required",
+    ),
+    "narrowed argument": (
+        "client",
+        r"servers: Sequence\[str\] \| str",
+        "servers: list[str]",
+        "python deskraft.client._sync_client.Client.__init__(servers): no longer accepts str",
+    ),
+    "key": ("node", r'"log_format"', '"log_style"', "cluster.yml log_format: removed"),
+    "narrowed key": (
+        "node",
+        r"MAX_SNAPSHOT_EVERY_ENTRIES = .*",
+        "MAX_SNAPSHOT_EVERY_ENTRIES = 5000",
+        "cluster.yml snapshot_every_entries: maximum lowered",
+    ),
+}
+
+
+@pytest.fixture(scope="module")
+def differences(tmp_path_factory):
+    tree = recording.record(recording.ROOT, tmp_path_factory.mktemp("surface") / recording.FILE_NAME)
+    return [
+        (release, found)
+        for release, file in recording.released().items()
+        for found in recording.breaks(recording.read(file), tree)
+    ]
+
+
+def test_every_release_has_a_recording():
+    assert set(recording.released()) == {"a7b097a", *(folder.name for folder in kept.releases())}
+
+
+def test_the_surface_of_every_release_is_still_offered(differences):
+    broken = [
+        f"{release}: {found}"
+        for release, found in differences
+        if not any(each.covers(release, found) for each in PERMITTED)
+    ]
+    assert not broken, "keep the old form beside the new one:\n" + "\n".join(broken)
+
+
+def test_every_permitted_difference_exists(differences):
+    assert [each for each in PERMITTED if not any(each.covers(*pair) for pair in differences)] == []
+
+
+def test_planted_changes_are_reported(tmp_path):
+    """In a copy of the source, all at once. Each is planted wherever its pattern occurs, so modules may move."""
+    source = tmp_path / "source"
+    for name in ("api", "client", "deskraft", "node", "scripts", "statemachine"):
+        shutil.copytree(recording.ROOT / name, source / name, symlinks=True)
+    shutil.copy(recording.ROOT / "pyproject.toml", source)
+    for kind, (folder, pattern, replacement, _) in PLANTS.items():
+        files = [
+            file for file in (source / folder).rglob("*.py") if re.search(pattern, file.read_text("utf-8"))
+        ]
+        assert files, f"nowhere to plant the {kind}"
+        for file in files:
+            file.write_text(re.sub(pattern, replacement, file.read_text("utf-8")), "utf-8")
+
+    planted = recording.record(source, tmp_path / recording.FILE_NAME, steps=PLANTED_STEPS)
+
+    released = recording.read(recording.released()["a0419170"])
+    found = [
+        each
+        for each in recording.breaks(released, planted)
+        if not any(one.covers("a0419170", each) for one in PERMITTED)
+    ]
+    missed = [
+        kind
+        for kind, (*_, expected) in PLANTS.items()
+        if not any(str(each).startswith(expected) for each in found)
+    ]
+    assert not missed, "\n".join(map(str, found))
