@@ -9,24 +9,61 @@ what a cache saved them, so every member counts the same.
 
 from __future__ import annotations
 
+from sys import maxsize
+from typing import NamedTuple
+
 from deskraft.statemachine.events import Event
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.records import Alternative, Imported
-from deskraft.statemachine.records.spaces import Affected, Limit
+from deskraft.statemachine.records.spaces import Affected, Limit, ZoneRules
 
 EVENT_WORK = 25  # a change of the tables with its event
+
+
+class Verdict(NamedTuple):
+    """What holds for a waitlist entry at every seat: whether its request is valid, the zones that are closed to its user, and the limit
+    that a booking would exceed.
+    """
+
+    valid: bool
+    closed_zones: dict[str, ZoneRules]
+    breach: Limit | None
 
 
 class ApplyContext:
     """The log entry being applied: where changes get their names, and where events gather."""
 
-    __slots__ = ("events", "index", "now_ms", "work")
+    __slots__ = (
+        "_work_limit",
+        "deferred_users",
+        "events",
+        "index",
+        "may_start",
+        "now_ms",
+        "verdicts",
+        "work",
+    )
 
     def __init__(self, index: int, now_ms: int) -> None:
         self.index = index
         self.now_ms = now_ms
         self.events: list[tuple[int, Event]] = []
         self.work = 0
+        self._work_limit = maxsize
+        self.may_start = True  # whether the budget admits the current command
+        # By user and waitlist entry. Cleared before each command; a rule that changes a user's bookings or limits removes theirs.
+        self.verdicts: dict[str, dict[str, Verdict]] = {}
+        self.deferred_users: set[str] = set()  # all of whose waitlist entries were deferred since `allow`
+
+    def allow(self, work: int) -> None:
+        """From now on the budget is exhausted after this much more work."""
+        self._work_limit = self.work + work
+        self.deferred_users.clear()
+
+    @property
+    def exhausted(self) -> bool:
+        """Whether work that can wait has to (`budget.py`)."""
+        return self.work >= self._work_limit
 
     @property
     def revision(self) -> str:

@@ -18,7 +18,7 @@ from deskraft.statemachine.accounts import administration, audit
 from deskraft.statemachine.accounts.users import is_user_sound
 from deskraft.statemachine.booking import baskets, history, placement
 from deskraft.statemachine.booking.policies import is_administrator
-from deskraft.statemachine.booking.waitlist_refit import offer_seat, rebase_waiters
+from deskraft.statemachine.booking.waitlist_refit import offer_seats, rebase_waiters
 from deskraft.statemachine.commands import BookFor, Envelope, ImportBookings, ImportSeats
 from deskraft.statemachine.commands.accounts import ImportPeople
 from deskraft.statemachine.events import SeatRevised, UserRegistered
@@ -151,7 +151,7 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         for part in command.spaces:
             fresh = [
                 details
-                for details, word in zip(part.seats, words[at:], strict=False)
+                for details, word in zip(part.seats, words[at : at + len(part.seats)], strict=True)
                 if word in (ADDED, CHANGED)
             ]
             at += len(part.seats)
@@ -204,10 +204,8 @@ def _put_seats(
 ) -> None:
     """Change the space once, and emit an event for each seat."""
     before = tables.spaces.by_id[space_id]
-    freed = [
-        freed_by(tables, each, listed=any(seat.id == each.seat_id for seat in before.seats)) for each in seats
-    ]
     labels = {seat.id: seat.label for seat in before.seats}
+    freed = [(each, freed_by(tables, each, listed=each.seat_id in labels)) for each in seats]
     for details in seats:
         if not details.retired:
             labels[details.seat_id] = details.label
@@ -219,12 +217,10 @@ def _put_seats(
     tables.spaces.put_rules(rules_of(tables, space_id))
     for details in seats:
         tables.put_seat_details(details)
-    rebase_waiters(tables, before)
+    rebase_waiters(tables, context, before)
     for details in seats:
         context.record(SeatRevised(details, space.revision, actor_id, context.now_ms))
-    for details, ranges in zip(seats, freed, strict=True):
-        if not details.retired:
-            offer_seat(tables, context, details, ranges)
+    offer_seats(tables, context, space_id, freed)
 
 
 # --- bookings ---------------------------------------------------------------------------------------------------

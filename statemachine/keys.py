@@ -23,9 +23,6 @@ def day_name(user_id: str, day: int) -> str:
     return f"{day}:{user_id}"
 
 
-def space_days(space_id: str, start_cell: int, end_cell: int) -> list[str]:
-    """The names of the UTC days of a space that `[start_cell, end_cell)` touches."""
-    return [
-        day_name(space_id, day)
-        for day in range(start_cell // CELLS_PER_DAY, (end_cell - 1) // CELLS_PER_DAY + 1)
-    ]
+def days_of(start_cell: int, end_cell: int) -> range:
+    """The UTC days that `[start_cell, end_cell)` touches."""
+    return range(start_cell // CELLS_PER_DAY, (end_cell - 1) // CELLS_PER_DAY + 1)

@@ -92,6 +92,13 @@ MAX_WAITING_PER_SLOT = 100  # who could be served by the same place: waitlist-fu
 # In one space on the UTC days of the request; bounds what freeing a seat examines: waitlist-full.
 MAX_WAITING_PER_DAY = 1_000
 MAX_DUE_PER_ENTRY = 200  # timers fired by one entry; the rest in the next one
+# Units of work, about a microsecond each, that one entry gives to each of timers, bulk commands and other commands; the rest is done by
+# later entries.
+ENTRY_WORK = 7_000
+COMMAND_WORK = 150  # of a command that is not a bulk one, before it counts against its entry
+MAX_REFITTED_AT_ONCE = (
+    1_000  # waitlist entries of a changed space; a longer waitlist is refitted by later entries
+)
 MAX_GRACE_MINUTES = 24 * 60  # before a booking is released: invalid-body
 MAX_SERIES_BOOKINGS = 60  # of one series: invalid-body
 # Changes of one booking that its history keeps; cancelling is always possible: too-many-changes.

@@ -33,6 +33,7 @@ Code = Literal[
     "already-born",  # BirthCluster on a cluster that has been born
     "not-born",  # any other command before BirthCluster
     "deadline-passed",  # log time is past the envelope's deadline: not executed
+    "busy",  # the entry's work budget is spent: not executed, and the node sends it again
     "malformed",  # an undecodable envelope: not executed
     "key-reused",  # this idempotency key was used with another request
     "too-many-keys",  # the user's allowance of remembered keys is spent

@@ -15,9 +15,11 @@ Overlap is not checked: nothing here claims a cell.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Sequence
 from hashlib import blake2b
 from itertools import pairwise
+from operator import itemgetter
 
 from msgspec.structs import replace
 
@@ -28,7 +30,7 @@ from deskraft.statemachine.booking.cancellation import cancel_and_free
 from deskraft.statemachine.booking.policies import is_policy_sound
 from deskraft.statemachine.booking.waitlist_refit import (
     are_windows_sound,
-    offer_seat,
+    offer_seats,
     rebase_waiters,
     refit,
     serve_all,
@@ -37,6 +39,7 @@ from deskraft.statemachine.commands import ChangeConsent, CreateSpace, Envelope,
 from deskraft.statemachine.events import BookingAffected, SeatRevised, SpaceCreated, SpaceRevised
 from deskraft.statemachine.limits import (
     MAX_AFFECTED,
+    MAX_BOOKING_CELLS,
     MAX_CELL,
     MAX_CLOSING_RANGES,
     MAX_DAY_PARTS,
@@ -53,7 +56,7 @@ from deskraft.statemachine.limits import (
     MAX_ZONES,
 )
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MINUTES, CELL_MS, Booking, Seat, Space
+from deskraft.statemachine.records import CELL_MINUTES, CELL_MS, CELLS_PER_DAY, Booking, Seat, Space
 from deskraft.statemachine.records.seat_fields import are_fields_sound, are_values_sound, fitting
 from deskraft.statemachine.records.spaces import (
     DAYS_OF_WEEK,
@@ -127,7 +130,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         start_retention(tables)
     if command.rules.seat_fields != was.seat_fields:
         _refit_values(tables, command.rules)
-    anew = refit(tables, before, was, command.windows)
+    anew = refit(tables, context, before, was, command.windows)
     position = context.record(SpaceRevised(space, command.rules, actor, context.now_ms))
     retired = command.rules.retired
     what = "space-revised" if retired == was.retired else "space-retired" if retired else "space-restored"
@@ -176,10 +179,10 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     # from now on bookings look at what administrators have set
     tables.spaces.put_rules(rules_of(tables, space.id))
     tables.put_seat_details(details)
-    rebase_waiters(tables, space)
+    rebase_waiters(tables, context, space)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
     _settle(tables, context, actor, touched, command.consent)
-    offer_seat(tables, context, details, freed)
+    offer_seats(tables, context, space.id, [(details, freed)])
     cancelled = len(touched) if command.consent.then == "cancel" else 0
     what = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"
     detail = _describe(touched, cancelled, command.consent.reason)
@@ -195,24 +198,63 @@ def affected_by_revision(tables: Tables, command: ReviseSpace, now_ms: int) -> l
     """The bookings that the change touches, by their start; None when one lies beyond the range that the command covers."""
     space_id = command.space_id
     retires = command.rules.retired and not rules_of(tables, space_id).retired
+    if command.until_cell < MAX_CELL and _live_bookings_in(
+        tables, space_id, [(command.until_cell, MAX_CELL)], now_ms
+    ):
+        return None
+    return _in_order(
+        _live_bookings_in(tables, space_id, [(0, MAX_CELL)] if retires else command.closing, now_ms)
+    )
+
+
+def _live_bookings_in(tables: Tables, space_id: str, ranges: Ranges, now_ms: int) -> list[Booking]:
+    """The live bookings of a space that touch the ranges and are not over. Looks at the bookings of a seat and day only if some do."""
+    if not ranges:
+        return []
+    seats = [
+        (by_start, tables.occupancy.seat(space_id, seat_id) or {})
+        for seat_id in tables.occupancy.seat_ids(space_id)
+        if (by_start := tables.bookings.live_by_seat.get(seat_name(space_id, seat_id)))
+    ]
+    days = set[int]().union(*(taken for _, taken in seats))
+    masks = {day: mask for day in days if (mask := _cells_on(ranges, day))}
     found = []
-    for seat_id in tables.occupancy.seat_ids(space_id):
-        for booking in live_bookings_of_seat(tables, space_id, seat_id, now_ms):
-            if booking.end_cell > command.until_cell:
-                return None
-            if retires or _meets(booking, command.closing):
-                found.append(booking)
-    return _in_order(found)
+    for by_start, taken in seats:
+        start_days: set[int] = set()
+        for day in masks.keys() & taken.keys():
+            if taken[day] & masks[day]:
+                # Only a day whose first cell is taken can have a booking that began earlier.
+                reach = MAX_BOOKING_CELLS // CELLS_PER_DAY if taken[day] & 1 else 0
+                start_days.update(range(day - reach, day + 1))
+        for day in start_days:
+            for booking_id in by_start.get(day, ()):
+                booking = tables.bookings.by_id[booking_id]
+                if booking.end_cell * CELL_MS > now_ms and _meets(booking, ranges):
+                    found.append(booking)
+    return found
+
+
+def _cells_on(ranges: Ranges, day: int) -> int:
+    """The cells of a UTC day that the ranges cover, as a bitmap."""
+    first, last = day * CELLS_PER_DAY, (day + 1) * CELLS_PER_DAY
+    cells = 0
+    at = bisect_right(ranges, first, key=itemgetter(1))
+    while at < len(ranges) and ranges[at][0] < last:
+        low, high = max(ranges[at][0], first), min(ranges[at][1], last)
+        cells |= ((1 << (high - low)) - 1) << (low - first)
+        at += 1
+    return cells
 
 
 def affected_by_seat(tables: Tables, details: SeatDetails, now_ms: int) -> list[Booking]:
     """The bookings that another state of the seat touches, by their start."""
     before = tables.spaces.details_of(details.space_id, details.seat_id)
-    live = live_bookings_of_seat(tables, details.space_id, details.seat_id, now_ms)
     if details.retired:
-        return [] if before is not None and before.retired else _in_order(live)
-    fresh = without(_ranges_of(details), _ranges_of(before) if before is not None else [])
-    return _in_order([booking for booking in live if _meets(booking, fresh)])
+        lost: Ranges = [] if before is not None and before.retired else [(0, MAX_CELL)]
+    else:
+        lost = without(_ranges_of(details), _ranges_of(before) if before is not None else [])
+    live = live_bookings_of_seat(tables, details.space_id, details.seat_id, now_ms) if lost else []
+    return _in_order([booking for booking in live if _meets(booking, lost)])
 
 
 def live_bookings_of_seat(tables: Tables, space_id: str, seat_id: str, now_ms: int) -> list[Booking]:
@@ -260,7 +302,8 @@ def rules_of(tables: Tables, space_id: str) -> SpaceRules:
 
 
 def _meets(booking: Booking, ranges: Ranges) -> bool:
-    return any(start < booking.end_cell and booking.start_cell < end for start, end in ranges)
+    at = bisect_right(ranges, booking.start_cell, key=itemgetter(1))
+    return at < len(ranges) and ranges[at][0] < booking.end_cell
 
 
 def _in_order(bookings: list[Booking]) -> list[Booking]:

@@ -54,10 +54,12 @@ from deskraft.statemachine.booking import (
     history,
     moves,
     placement,
+    rechecks,
     series,
     timers,
     waitlist,
 )
+from deskraft.statemachine.budget import BOUNDED_VERSION, CommandBudget, allow_upkeep
 from deskraft.statemachine.commands import (
     KEEP_NODE_KEY_MS,
     AnswerRequest,
@@ -217,6 +219,7 @@ _NOT_REMEMBERED: frozenset[Code] = frozenset(
         "credentials-changed",
         "refresh-reused",
         "deadline-passed",
+        "busy",
         "duplicate-id",
         "malformed",
         "too-many-keys",
@@ -424,10 +427,13 @@ class State(Tables):
                     login_throttle.expire(self)
                     address_consent.expire(self)
             if self.accounts.erasing and steps.upkeep(ERASURE):
+                allow_upkeep(context, self.version)
                 administration.erase_bookings(self, context)
+            allow_upkeep(context, self.version)
             timers.carry_out(self, context)
             if self.now_ms >= self.archive.mark.sweep_at_ms and steps.upkeep(SWEEP):
                 settling.sweep(self, payload, len(batch.envelopes))
+            budget = CommandBudget(context)
             for position, data in enumerate(batch.envelopes):
                 try:
                     envelope = decode_envelope(data)
@@ -437,8 +443,14 @@ class State(Tables):
                 if envelope is None or needed(envelope, self.version) > self.version:
                     results.append((0, "", "", context.refuse("malformed")))
                     continue
-                runs = steps.command(position, envelope)
-                outcome = self._decide(envelope, context) if runs else self._refuse_skipped(envelope, context)
+                if not steps.command(position, envelope):
+                    outcome = self._refuse_skipped(envelope, context)
+                elif self.version < BOUNDED_VERSION:
+                    outcome = self._decide(envelope, context)
+                else:
+                    context.may_start = budget.open(envelope.command)
+                    outcome = self._decide(envelope, context)
+                    budget.close(len(data))
                 results.append((envelope.request_id, envelope.scope, envelope.key, outcome))
         if context.events and steps.upkeep(FEED_OVERFLOW):
             sinks.make_room(self, context.events, index)
@@ -503,6 +515,9 @@ class State(Tables):
             if not self.goes_on_without_keys(scope, command):
                 return context.refuse("too-many-keys")
             lasting, keep_ms = False, KEEP_NODE_KEY_MS
+        if needs_session and not (context.may_start and rechecks.clear_the_way(self, context, command)):
+            return context.refuse("busy")
+        context.verdicts.clear()
         self.audit.token = token_id
         if token_id and not self.accounts.tokens[token_id].has_role:
             self.accounts.without_role = scope

@@ -218,6 +218,9 @@ SINCE: dict[str, int] = {
     "GiveUpSegment": 3,
     "archive_lost": 3,
     "suspended_steps": 3,
+    "busy": 3,
+    "rechecks": 3,
+    "refits": 3,
 }
 
 _encoder = msgpack.Encoder()

@@ -65,8 +65,7 @@ def closing_of(
 def windows_of_line(state: State, space: Space, after: SpaceRules) -> tuple[tuple[int, int], ...]:
     """The new slots of the days with waitlist entries, only the earliest days if there are very many. `space` is the revised one."""
     days: set[date] = set()
-    names = (each.partition(":") for each in state.waitlist.waiting_by_day)
-    waited = sorted(int(utc_day) for utc_day, _, space_id in names if space_id == space.id)
+    waited = sorted(state.waitlist.queues.get(space.id, ()))
     for utc_day in waited[:MAX_LINE_WINDOWS]:
         day = local_date(space, utc_day * CELLS_PER_DAY) - timedelta(days=1)
         last = local_date(space, (utc_day + 1) * CELLS_PER_DAY) + timedelta(days=1)

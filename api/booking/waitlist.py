@@ -27,8 +27,8 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import Body, EmptyBody, Name, SlotCount
 from deskraft.api.schemas.spaces import Attributes
 from deskraft.api.serializers import etag
+from deskraft.statemachine.booking.fitting import fitted, is_fit
 from deskraft.statemachine.booking.waitlist import position_of
-from deskraft.statemachine.booking.waitlist_refit import is_fit
 from deskraft.statemachine.commands import JoinWaitlist, LeaveWaitlist
 from deskraft.statemachine.records import Space
 from deskraft.statemachine.records.seat_fields import are_conditions_sound
@@ -92,6 +92,7 @@ def _joining(
 
 
 def waiting_view(state: State, waiter: WaitlistEntry) -> WaitingView:
+    waiter = fitted(state, waiter)
     want = waiter.want
     space = state.spaces.by_id.get(want.space_id)
     zone = zone_of(space.timezone if space else "UTC")

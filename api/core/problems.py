@@ -128,6 +128,7 @@ KINDS: dict[str, Kind] = {
     "already-born": Kind(409, "The cluster has already been set up"),
     "not-born": Kind(503, "The cluster has not been set up yet", retry=True),
     "deadline-passed": Kind(503, "The request came too late", "Nothing was done.", retry=True),
+    "busy": Kind(503, "The cluster is busy with other work", "Nothing was done.", retry=True),
     "malformed": Kind(500, "The node sent a command that cannot be read"),
     "key-reused": Kind(
         422, "This Idempotency-Key belongs to another request", "Use a new key for a new request."

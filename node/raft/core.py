@@ -69,6 +69,7 @@ REST_DELAY_SECONDS = 0.3  # more for a member at rest: every second turn has one
 EXPIRE_SECONDS = 0.05  # how often commands past their deadline are looked for
 LINK_SILENCE_SECONDS = 1.5  # a peer that sent nothing for so long is not reachable
 APPLY_COMMANDS_PER_STEP = 500  # then the driver gets a turn
+WORK_PER_COMMAND = 20  # of `Applied.work`: an entry counts as a command for each such amount, if it has fewer
 # In flight: proposed and not yet applied. Further commands wait and share the next entry.
 MAX_ENTRIES_IN_FLIGHT = 32
 MAX_BYTES_IN_FLIGHT = 2 << 20  # the last entry may exceed it
@@ -729,10 +730,12 @@ class Core:
                     applied = self._apply(index, command[1:])
                 except UnknownVersionError as error:
                     raise OtherProgramError(str(error)) from None
-                budget -= len(applied.results)
+                budget -= max(len(applied.results), applied.work // WORK_PER_COMMAND)
                 self.commands_applied += len(applied.results)
                 for request_id, _, _, outcome in applied.results if self.requests else ():
-                    if self.requests.done(request_id):
+                    if outcome.code == "busy":
+                        self.requests.on_refused(m.Refused([request_id], overloaded=True), self._monotonic())
+                    elif self.requests.done(request_id):
                         self._effects.append(CommandResult(request_id, outcome))
             elif command[:2] == ENTRY_PREFIX and index > self.applied_membership.index:
                 self._heartbeat_at = 0.0  # peers with empty disks wait to hear that the cluster is founded

@@ -1,7 +1,7 @@
 """Cancellation of a booking and its consequences.
 
 Whatever ends a booking goes through `cancel_and_free`: the cells become free, the history gets its line, the event is recorded, and
-those who wait are served, all in one place and one entry.
+those who wait are served, all in one place.
 """
 
 from __future__ import annotations
@@ -124,6 +124,7 @@ def _end(
         context.revision,
     )
     tables.bookings.end(booking)
+    context.verdicts.pop(booking.user_id, None)
     tables.occupancy.release(days, before.start_cell, before.end_cell)
     tables.requests.drop(booking.id)
     tables.check_ins.drop_expected(booking.id)

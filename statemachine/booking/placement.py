@@ -148,6 +148,7 @@ def confirm(
     approve it.
     """
     now_ms = context.now_ms
+    context.verdicts.pop(user_id, None)
     due_ms = policies.answer_due_ms(tables, by_user_id or user_id, user_id, want)
     if tables.waitlist.by_id:
         end_waits(tables, context, user_id, want)

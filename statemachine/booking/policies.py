@@ -25,9 +25,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from deskraft.statemachine.commands import BookSeat, DayGrid
+from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Code
-from deskraft.statemachine.records import CELL_MINUTES, CELL_MS, CELLS_PER_DAY, Booking
+from deskraft.statemachine.records import CELL_MINUTES, CELL_MS, CELLS_PER_DAY, NOBODY, Booking
 from deskraft.statemachine.records.spaces import NO_POLICY, Limit, Policy, ZoneRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -47,9 +48,10 @@ def policy_for(tables: Tables, user_id: str, space_id: str) -> Policy | None:
     rules = tables.spaces.rules.get(space_id)
     if rules is None:
         return None
-    for group_policy in rules.group_policies:
-        if group_policy.group_id in tables.accounts.groups_of(user_id):
-            return group_policy.policy
+    if rules.group_policies and (mine := set(tables.accounts.groups_of(user_id))):
+        for group_policy in rules.group_policies:
+            if group_policy.group_id in mine:
+                return group_policy.policy
     return rules.policy
 
 
@@ -100,11 +102,9 @@ def closed_zones(tables: Tables, user_id: str, space_id: str) -> dict[str, ZoneR
     rules = tables.spaces.rules.get(space_id)
     if rules is None or not rules.zones or (user_id and is_staff(tables, user_id, space_id)):
         return {}
-    mine = tables.accounts.groups_of(user_id)
+    mine = set(tables.accounts.groups_of(user_id))
     return {
-        each.zone: each
-        for each in rules.zones
-        if each.groups and not any(group_id in mine for group_id in each.groups)
+        each.zone: each for each in rules.zones if each.groups and (not mine or mine.isdisjoint(each.groups))
     }
 
 
@@ -144,9 +144,11 @@ def check_booking_policy(
     if is_unlimited or is_administrator(tables, actor_id):
         return None
     policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
+    context.work += _work_of(tables, policy, user_id, want) + len(beside) // 2
     start_cell, end_cell = _range_of(want)
     had = leaving if leaving is not None and leaving.space_id == want.space_id else None
-    closed = closed_zones(tables, whose_zones(tables, actor_id, user_id, want.space_id), want.space_id)
+    whose = whose_zones(tables, actor_id, user_id, want.space_id)
+    closed = closed_zones(tables, whose, want.space_id) if want.seat_id else {}
     zone = reserving(tables, closed, want.space_id, want.seat_id, start_cell)
     if zone is not None and (
         had is None
@@ -165,7 +167,9 @@ def check_booking_policy(
         return "too-long", Limit(longest)
     others = [_range_of(each) for each in beside if each.space_id == want.space_id]
     if policy.live_bookings and had is None:
-        ends = sorted(each.end_cell for each in _ahead(tables, user_id) if each.space_id == want.space_id)
+        ahead = _ahead(tables, user_id)
+        context.work += len(ahead) // 3
+        ends = sorted([each.end_cell for each in ahead if each.space_id == want.space_id])
         beyond = len(ends) + len(others) - policy.live_bookings
         if beyond >= 0:  # as many have to end, and one more
             return "too-many-live", Limit(
@@ -192,6 +196,29 @@ def check_booking_policy(
         or _too_close(tables, policy, user_id, want, leaving, others)
         or _too_much(tables, policy, user_id, want, leaving, others)
     )
+
+
+def _work_of(tables: Tables, policy: Policy, user_id: str, want: BookSeat) -> int:
+    """The work of a check: the zones and group policies of the space, and the user's bookings on the days that the policy looks at."""
+    rules = tables.spaces.rules.get(want.space_id)
+    work = 0 if rules is None else len(rules.zones) // 2 + len(rules.group_policies) // 16
+    if policy == NO_POLICY and not tables.spaces.exclusive:
+        return work
+    start_cell, end_cell = _range_of(want)
+    gap = policy.gap_minutes // CELL_MINUTES
+    near = _days_with_bookings(tables, start_cell - gap, end_cell + gap)
+    work += sum(1 + len(tables.bookings.live_on(user_id, day)) for day in near)
+    if policy.weekly_minutes or policy.monthly_minutes:
+        period = _days_with_bookings(tables, *(want.grid.month if policy.monthly_minutes else want.grid.week))
+        work += sum(1 + len(tables.bookings.live_on(user_id, day)) for day in period) // 4
+    return work
+
+
+def _days_with_bookings(tables: Tables, start_cell: int, end_cell: int) -> Sequence[int]:
+    """The UTC days of `[start_cell, end_cell)` in order; of a very long range, only those on which somebody has a booking."""
+    days = days_of(start_cell, end_cell)
+    known = tables.bookings.live_by_day
+    return days if len(days) <= len(known) else sorted(day for day in known if day in days)
 
 
 def _too_early_or_late(
@@ -268,15 +295,15 @@ def _too_much(
             following = last
         if not first <= start_cell < last:
             return "malformed", Limit(0)  # nodes say in which week and month a place begins
-        places = [*_places_of(tables, user_id, want.space_id, first, last, leaving), *others]
-        used = sum(end - start for start, end in places if first <= start < last) * CELL_MINUTES
-        used += tables.archive.used_cells(user_id, want.space_id, first, last) * CELL_MINUTES
-        stays = (
-            leaving is not None
-            and leaving.space_id == want.space_id
-            and first <= leaving.start_cell < last
-            and end_cell - start_cell <= leaving.end_cell - leaving.start_cell
-        )
+        cells = tables.bookings.booked_cells(user_id, want.space_id, first, last)
+        cells += sum(end - start for start, end in others if first <= start < last)
+        cells += tables.archive.used_cells(user_id, want.space_id, first, last)
+        stays = False
+        if leaving is not None and leaving.space_id == want.space_id and first <= leaving.start_cell < last:
+            stays = end_cell - start_cell <= leaving.end_cell - leaving.start_cell
+            if user_id not in NOBODY:  # whose bookings are in no total
+                cells -= leaving.end_cell - leaving.start_cell
+        used = cells * CELL_MINUTES
         if used + minutes > limit and not stays:
             return code, Limit(limit, next_cell=following, left=max(0, limit - used))
     return None
@@ -378,15 +405,16 @@ def _places_of(
 def _bookings_of(
     tables: Tables, user_id: str, start_cell: int, end_cell: int, leaving: Booking | None
 ) -> Iterator[Booking]:
-    """The user's confirmed bookings that touch `[start_cell, end_cell)`, in whatever space."""
+    """The user's live bookings that touch `[start_cell, end_cell)`, in whatever space."""
     first_day = start_cell // CELLS_PER_DAY
-    for day in range(first_day, (end_cell - 1) // CELLS_PER_DAY + 1):
+    leaving_id = "" if leaving is None else leaving.id
+    for day in _days_with_bookings(tables, start_cell, end_cell):
         for booking_id in tables.bookings.live_on(user_id, day):
             booking = tables.bookings.by_id[booking_id]
             if (
                 booking.start_cell < end_cell
                 and start_cell < booking.end_cell
-                and booking != leaving
+                and booking_id != leaving_id
                 and day == max(first_day, booking.start_cell // CELLS_PER_DAY)  # each once
             ):
                 yield booking

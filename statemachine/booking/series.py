@@ -11,13 +11,14 @@ for each. All of a user's bookings on given days, in a series or not, can be can
 from __future__ import annotations
 
 from deskraft.statemachine.accounts import audit
-from deskraft.statemachine.booking import moves, policies
+from deskraft.statemachine.booking import moves, policies, rechecks
 from deskraft.statemachine.booking.baskets import RESOLVE_AGAIN, beyond, book_all, refusal_of_several
 from deskraft.statemachine.booking.cancellation import cancel_and_free
 from deskraft.statemachine.booking.placement import (
     claim,
     confirm,
     conflict_reason,
+    end_of,
     free_places,
     validate_placement,
 )
@@ -163,9 +164,16 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
             return context.refuse("rules-changed")
     first = len(context.events)
     results = []
+    vacated: list[Booking] = []
     for move in command.moves:
+        before = tables.bookings.by_id[move.want.booking_id]
+        if _is_owed_to_waitlist(tables, context, move.want, vacated):
+            results.append(ItemResult("seat-taken", before))
+            continue
         outcome = moves.move_booking(tables, context, envelope, move)
         booking = tables.bookings.by_id[move.want.booking_id]
+        if outcome.ok:
+            vacated.append(before)
         if isinstance(outcome.result, Limit):
             results.append(beyond(tables, (outcome.code, outcome.result), booking))
         else:
@@ -174,6 +182,23 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         return refusal_of_several(context, results)
     position = len(context.events) - (len(context.events) > first)
     return Outcome("ok", context.index, position, BasketResult(tuple(results)))
+
+
+def _is_owed_to_waitlist(
+    tables: Tables, context: ApplyContext, want: BookSeat, vacated: list[Booking]
+) -> bool:
+    """Whether an earlier move of the same command has freed some of a place that others wait for, and their turn is deferred."""
+    if want.space_id not in tables.waitlist.rechecks:
+        return False
+    for each in vacated:
+        start_cell, end_cell = max(each.start_cell, want.start_cell), min(each.end_cell, end_of(want))
+        if (
+            (each.space_id, each.seat_id) == (want.space_id, want.seat_id)
+            and start_cell < end_cell
+            and rechecks.rivals_of(tables, context, want.space_id, want.seat_id, start_cell, end_cell)
+        ):
+            return not rechecks.catch_up(tables, context, (want,))
+    return False
 
 
 def give_up_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: GiveUpDays) -> Outcome:

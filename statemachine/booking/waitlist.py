@@ -1,7 +1,8 @@
 """The waitlist for taken seats.
 
 **No gap.** Whatever frees cells (cancelling, moving, releasing; a change of the space, by `waitlist_refit.py`) offers them to the
-waitlist in the same entry, before anything else can be decided. No client can get ahead of the waitlist.
+waitlist in the same entry, as far as its work budget goes; later entries do the rest (`rechecks.py`). No client can get ahead of the
+waitlist either way.
 
 **Order.** First come, first served; the order is that of the log, so every member promotes the same person. A user whose request does
 not fit what became free, or whom a policy forbids the booking at that moment, keeps their place and is skipped; they are checked again
@@ -17,24 +18,25 @@ owner as outdated (`waitlist_refit.py`).
 
 from __future__ import annotations
 
-from itertools import islice
-
-from deskraft.statemachine.booking import policies
-from deskraft.statemachine.booking.placement import claim, confirm, is_free, validate_placement, would_take
-from deskraft.statemachine.commands import BookSeat, Envelope, JoinWaitlist, LeaveWaitlist
-from deskraft.statemachine.events import WaiterPromoted, WaitingBegun, WaitingEnded
+from deskraft.statemachine.booking import policies, rechecks
+from deskraft.statemachine.booking.fitting import fitted
+from deskraft.statemachine.booking.placement import missing_place, validate_placement, would_take
+from deskraft.statemachine.booking.promotion import give_any_seat, give_seat, matching_seats, with_seat
+from deskraft.statemachine.commands import Envelope, JoinWaitlist, LeaveWaitlist
+from deskraft.statemachine.events import WaitingBegun, WaitingEnded
+from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import (
     MAX_ID_CHARS,
-    MAX_SEATS_EXAMINED,
     MAX_WAITING,
     MAX_WAITING_PER_DAY,
     MAX_WAITING_PER_SLOT,
     MAX_WAITING_PER_USER,
 )
 from deskraft.statemachine.outcomes import Code, Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking, BookingChange
+from deskraft.statemachine.records import CELLS_PER_DAY, Booking
 from deskraft.statemachine.records.seat_fields import are_conditions_sound
-from deskraft.statemachine.records.waitlist import Postponed, WaitlistEntry, rivals
+from deskraft.statemachine.records.waitlist import WaitlistEntry, rivals
+from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 # of policy; the others may be over when a place is free
@@ -61,17 +63,17 @@ def join_waitlist(
         command.waiter_id, user_id, want, "waiting", context.now_ms, context.index, len(context.events), context.revision,
         command.attributes, command.conditions,
     )  # fmt: skip
-    if not _wanted_seats(tables, waiter):
+    if not want.seat_id and not matching_seats(tables, waiter):
         return context.refuse("unknown-seat")
     if _holds(tables, user_id, waiter):
         return context.refuse("booked-already")
     mine = [tables.waitlist.by_id[each] for each in tables.waitlist.by_user.get(user_id, ())]
     for other in mine:
-        if other.status == "waiting" and _same(other, waiter):
+        if other.status == "waiting" and _same(fitted(tables, other), waiter):
             position = len(context.events)
             serve(tables, context, other)  # already waiting, further ahead
             return Outcome("ok", context.index, position, tables.waitlist.by_id[other.id])
-    full = _fullness(tables, waiter, sum(each.status == "waiting" for each in mine))
+    full = _fullness(tables, context, waiter, sum(each.status == "waiting" for each in mine))
     if full is not None:
         return context.refuse(full)
     for other in mine if len(mine) >= MAX_WAITING_PER_USER else ():
@@ -79,14 +81,20 @@ def join_waitlist(
             tables.waitlist.drop(other)  # evict an entry kept only for display
     position = context.record(WaitingBegun(waiter, context.now_ms))
     tables.waitlist.put(waiter)
-    around = tables.waitlist.around(want.space_id, want.start_cell, waiter.end_cell)
-    for each in sorted(around, key=lambda each: each.place_in_line):
-        if rivals(waiter, each):  # itself, too
-            serve(tables, context, each)
-            # An older entry of the same person was served, and covers it.
-            if waiter.id not in tables.waitlist.by_id:
-                return Outcome("ok", context.index, position, tables.waitlist.by_id[each.id])
+    for each in _rivals(tables, context, waiter):  # itself, too
+        serve(tables, context, each)
+        # An older entry of the same person was served, and covers it.
+        if waiter.id not in tables.waitlist.by_id:
+            return Outcome("ok", context.index, position, tables.waitlist.by_id[each.id])
     return Outcome("ok", context.index, position, tables.waitlist.by_id[waiter.id])
+
+
+def _rivals(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> list[WaitlistEntry]:
+    """The waiting entries that could compete with this one for a place, in queue order."""
+    want = waiter.want
+    found = rechecks.rivals_of(tables, context, want.space_id, want.seat_id, want.start_cell, waiter.end_cell)
+    context.work += len(found) // 8
+    return [tables.waitlist.by_id[each.waiter_id] for each in found]
 
 
 def _holds(tables: Tables, user_id: str, waiter: WaitlistEntry) -> bool:
@@ -117,7 +125,7 @@ def _validate_join(tables: Tables, context: ApplyContext, command: JoinWaitlist)
     if space is not None and not want.seat_id:
         if not space.seats:
             return "unknown-seat"
-        want = _with_seat(want, space.seats[0].id)  # any seat will do to validate the time
+        want = with_seat(want, space.seats[0].id)  # any seat will do to validate the time
     fault = validate_placement(tables, context, want)
     if fault is not None:
         return fault
@@ -137,14 +145,14 @@ def _place_of(waiter: WaitlistEntry) -> tuple[object, ...]:
     return *place, waiter.attributes, waiter.conditions
 
 
-def _fullness(tables: Tables, waiter: WaitlistEntry, mine: int) -> Code | None:
+def _fullness(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, mine: int) -> Code | None:
     if mine >= MAX_WAITING_PER_USER:
         return "too-many-waiting"
-    of_days = tables.waitlist.around(waiter.want.space_id, waiter.want.start_cell, waiter.end_cell)
+    days = days_of(waiter.want.start_cell, waiter.end_cell)
     if (
         len(tables.waitlist.by_id) >= MAX_WAITING
-        or len(of_days) >= MAX_WAITING_PER_DAY
-        or sum(rivals(waiter, other) for other in of_days) >= MAX_WAITING_PER_SLOT
+        or len(_rivals(tables, context, waiter)) >= MAX_WAITING_PER_SLOT
+        or len(tables.waitlist.queued_on(waiter.want.space_id, days)) >= MAX_WAITING_PER_DAY
     ):
         return "waitlist-full"
     return None
@@ -175,29 +183,57 @@ def offer(
     tables: Tables, context: ApplyContext, space_id: str, seat_id: str, start_cell: int, end_cell: int
 ) -> None:
     """Give the freed cells of a seat to matching waitlist entries, in queue order."""
-    around = tables.waitlist.around(space_id, start_cell, end_cell)
-    for waiter in sorted(around, key=lambda each: each.place_in_line) if around else ():
-        if (
-            would_take(tables, waiter, seat_id)
-            and waiter.want.start_cell < end_cell
-            and start_cell < waiter.end_cell
-        ):
-            promote(tables, context, waiter, seat_id)
+    if space_id not in tables.waitlist.queues or missing_place(tables, space_id, seat_id) is not None:
+        return
+    if not context.exhausted:
+        revision = tables.spaces.by_id[space_id].revision
+        for queued in rechecks.rivals_of(tables, context, space_id, seat_id, start_cell, end_cell):
+            context.work += 1
+            waiter = tables.waitlist.by_id.get(queued.waiter_id)
+            # One that awaits its refit is deferred already.
+            if waiter is not None and waiter.want.grid.rules_revision == revision:
+                promote(tables, context, waiter, seat_id)
+            if context.exhausted:
+                break
+        else:
+            return
+    rechecks.defer_time(tables, context, space_id, start_cell, end_cell)
+
+
+def promote(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat_id: str) -> None:
+    """Book a listed seat for the waiter, if it is free, they would take it and may have it."""
+    days = tables.occupancy.seat(waiter.want.space_id, seat_id)
+    assert days is not None, "the seat is listed"
+    if cells_between(days, waiter.want.start_cell, waiter.end_cell):
+        return
+    context.work += 3 + len(waiter.conditions)
+    if would_take(tables, waiter, seat_id) and not rechecks.defer_if_needed(tables, context, waiter):
+        give_seat(tables, context, waiter, (seat_id,))
+
+
+def serve(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
+    """Give a waiter the first seat that they would take and may have, if there is one: now, or in a later entry."""
+    if not rechecks.defer_if_needed(tables, context, waiter):
+        give_any_seat(tables, context, waiter)
 
 
 def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
     """Retry a user's waitlist entries after an obstacle may have gone: a booking that counted against a limit, or a block."""
-    for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
+    if user_id not in tables.waitlist.by_user or user_id in context.deferred_users:
+        return
+    context.verdicts.pop(user_id, None)
+    if context.exhausted:
+        context.deferred_users.add(user_id)
+    for waiter_id in tuple(tables.waitlist.by_user[user_id]):
         if (waiter := tables.waitlist.by_id.get(waiter_id)) is not None and waiter.status == "waiting":
             serve(tables, context, waiter)
 
 
 def serve_postponed(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
     """Recheck a postponed entry whose obstacle has expired, in queue order with others that became eligible for the same place."""
-    around = tables.waitlist.around(waiter.want.space_id, waiter.want.start_cell, waiter.end_cell)
-    for each in sorted(around, key=lambda each: each.place_in_line):
+    for each in _rivals(tables, context, waiter):
         postponed = tables.waitlist.postponed.get(each.id)
-        if postponed is not None and postponed.due_ms <= context.now_ms and rivals(waiter, each):
+        if postponed is not None and postponed.due_ms <= context.now_ms:
             tables.waitlist.drop_postponed(each.id)
             serve(tables, context, each)
 
@@ -208,64 +244,6 @@ def drop_promoted(tables: Tables, booking: Booking) -> None:
         waiter = tables.waitlist.by_id[waiter_id]
         if waiter.status == "promoted" and waiter.want.booking_id == booking.id:
             tables.waitlist.drop(waiter)
-
-
-def serve(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
-    """Give a waiter the first seat that they would take and may have, if there is one."""
-    for seat_id in _wanted_seats(tables, waiter):
-        if promote(tables, context, waiter, seat_id):
-            break
-
-
-def _wanted_seats(tables: Tables, waiter: WaitlistEntry) -> list[str]:
-    """The candidate seats of a waitlist entry."""
-    if waiter.want.seat_id:
-        return [waiter.want.seat_id]
-    seats = (each.id for each in tables.spaces.by_id[waiter.want.space_id].seats)
-    return list(islice((each for each in seats if would_take(tables, waiter, each)), MAX_SEATS_EXAMINED))
-
-
-def promote(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat_id: str) -> bool:
-    """Book the seat for the waiter, if it is to be had and they may have it."""
-    current = tables.waitlist.by_id.get(waiter.id)
-    if current is None or current.status != "waiting":
-        return False  # served or ended in this very entry
-    want = _with_seat(waiter.want, seat_id)
-    standing = tables.accounts.standings.get(waiter.user_id)
-    if (
-        (standing is not None and standing.blocked_at_ms > 0)
-        or validate_placement(tables, context, want) is not None
-        or not is_free(tables, want)
-    ):
-        return False
-    breach = policies.check_booking_policy(tables, context, waiter.user_id, want)
-    if breach is not None:
-        due_ms = breach[1].until_ms
-        known = tables.waitlist.postponed.get(waiter.id)  # of another seat, that they may have earlier
-        if 0 < due_ms < waiter.begins_ms and (known is None or due_ms < known.due_ms):
-            tables.waitlist.put_postponed(Postponed(waiter.id, due_ms))
-        return False
-    claimed = claim(tables, want)
-    assert claimed, "it was free"
-    booking = confirm(tables, context, waiter.user_id, want)
-    place = (booking.space_id, booking.seat_id, booking.start_cell, booking.end_cell)
-    reason = f"waited as {waiter.id}"
-    tables.bookings.add_step(
-        BookingChange(
-            booking.id, "promoted", context.now_ms, waiter.user_id, reason, *place, booking.revision
-        )
-    )
-    promoted = WaitlistEntry(
-        waiter.id, waiter.user_id, want, "promoted", waiter.created_at_ms, *waiter.place_in_line, context.revision, waiter.attributes,
-        waiter.conditions,
-    )  # fmt: skip
-    tables.waitlist.put(promoted)
-    context.record(WaiterPromoted(promoted, booking, context.now_ms))
-    return True
-
-
-def _with_seat(want: BookSeat, seat_id: str) -> BookSeat:
-    return BookSeat(want.booking_id, want.space_id, seat_id, want.start_cell, want.slots, want.grid)
 
 
 def position_of(tables: Tables, waiter: WaitlistEntry) -> int:

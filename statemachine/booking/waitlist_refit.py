@@ -1,4 +1,4 @@
-"""Refits waitlist entries to a changed space, in the same log entry as the change.
+"""Refits waitlist entries to a changed space.
 
 **Fit.** A request is checked against its own grid, whose revision proves that it was built from the current rules. A change that
 leaves the slots alone (a name, a policy, a seat) restamps the grids with the new revision. A change of time zone, hours, slot length
@@ -8,40 +8,33 @@ they leave, their time begins, or another change makes them fit again.
 
 **Promotion.** Capacity that a change frees (a new seat, one that is no longer retired or out of service, time that is open again, a
 restored space, a relaxed policy) is offered to the waitlist here, before anything else can be decided.
+
+**Long waitlists.** From version 3 on, one of more than MAX_REFITTED_AT_ONCE entries is left to later log entries: the change stores a
+`PendingRefit`, and the rechecks of the space's days (`rechecks.py`) fit each entry just before they try it.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Sequence
 
-from msgspec.structs import replace
-
-from deskraft.statemachine.booking.placement import validate_slots, would_take
-from deskraft.statemachine.booking.waitlist import promote, serve
-from deskraft.statemachine.commands import DayGrid
-from deskraft.statemachine.limits import MAX_CELL, MAX_LINE_WINDOWS, MAX_WINDOW_SLOTS
+from deskraft.statemachine.booking import rechecks
+from deskraft.statemachine.booking.fitting import Windows, is_fit, on_new_slots, restamped
+from deskraft.statemachine.booking.seat_offers import Freed, SeatOffers
+from deskraft.statemachine.booking.waitlist import serve
+from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.limits import MAX_CELL, MAX_LINE_WINDOWS, MAX_REFITTED_AT_ONCE, MAX_WINDOW_SLOTS
 from deskraft.statemachine.records import Space
-from deskraft.statemachine.records.spaces import SeatDetails, SpaceRules
-from deskraft.statemachine.records.waitlist import WaitlistEntry
+from deskraft.statemachine.records.spaces import SpaceRules
+from deskraft.statemachine.records.waitlist import PendingRefit, WaitlistEntry
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-Windows = Sequence[tuple[int, int]]  # (start cell, slots), in order
+REFIT_WORK = 4  # of one entry
 
 
 def line_of(tables: Tables, space_id: str) -> list[WaitlistEntry]:
     """Those who wait for something in a space, in the order in which they are served."""
-    waiting = [
-        each
-        for each in tables.waitlist.by_id.values()
-        if each.want.space_id == space_id and each.status == "waiting"
-    ]
-    return sorted(waiting, key=lambda each: each.place_in_line)
-
-
-def is_fit(waiter: WaitlistEntry, space: Space) -> bool:
-    """Whether an entry was fitted to the present rules of its space."""
-    return waiter.want.grid.rules_revision == space.revision
+    queued = tables.waitlist.queued_on(space_id, tables.waitlist.queues.get(space_id, ()))
+    return [tables.waitlist.by_id[each.waiter_id] for each in queued]
 
 
 def are_windows_sound(windows: Windows) -> bool:
@@ -54,8 +47,10 @@ def are_windows_sound(windows: Windows) -> bool:
     return len(windows) <= MAX_LINE_WINDOWS
 
 
-def refit(tables: Tables, before: Space, was: SpaceRules, windows: Windows) -> list[WaitlistEntry]:
-    """Refit the waitlist of a revised space. Returns the entries that may have become eligible, in queue order."""
+def refit(
+    tables: Tables, context: ApplyContext, before: Space, was: SpaceRules, windows: Windows
+) -> list[WaitlistEntry]:
+    """Refit the waitlist of a revised space. Returns the entries that may have become eligible and are not deferred, in queue order."""
     space, rules = tables.spaces.by_id[before.id], tables.spaces.rules[before.id]
     same_slots = (before.timezone, before.slot_minutes, was.week, was.special_days) == (
         space.timezone, space.slot_minutes, rules.week, rules.special_days,
@@ -65,36 +60,54 @@ def refit(tables: Tables, before: Space, was: SpaceRules, windows: Windows) -> l
         rules.zones,
         rules.group_policies,
     )
-    firsts = [first for first, _ in windows]
     anew = []
-    for waiter in line_of(tables, space.id):
+    for waiter in _line_to_refit(tables, context, before, windows, same_slots=same_slots):
         was_fit = is_fit(waiter, before)
-        if was_fit and same_slots:
-            fitted: WaitlistEntry | None = _with_grid(
-                waiter, replace(waiter.want.grid, rules_revision=space.revision)
-            )
-        else:
-            fitted = _fitted(waiter, space, windows, firsts)
+        fitted = restamped(waiter, space) if was_fit and same_slots else on_new_slots(waiter, space, windows)
         if fitted is not None:
             tables.waitlist.put(fitted)
             if reopened or not was_fit:
                 anew.append(fitted)
     if was.policy.one_seat_everywhere and not rules.policy.one_seat_everywhere:
-        anew += [
-            each
-            for each in tables.waitlist.by_id.values()
-            if each.status == "waiting" and each.want.space_id != space.id
-        ]
-        anew.sort(key=lambda each: each.place_in_line)  # users booked here may now have a seat elsewhere too
+        # Users booked here may now have a seat elsewhere too.
+        too_many = tables.version >= BOUNDED_VERSION and len(tables.waitlist.by_id) > MAX_REFITTED_AT_ONCE
+        for other_id in sorted(tables.waitlist.queues.keys() - {space.id}):
+            if too_many:
+                rechecks.defer_space(tables, context, other_id)
+            else:
+                anew += line_of(tables, other_id)
+        anew.sort(key=lambda each: each.place_in_line)
     return anew
 
 
-def rebase_waiters(tables: Tables, before: Space) -> None:
+def rebase_waiters(tables: Tables, context: ApplyContext, before: Space) -> None:
     """Restamp the entries' grids with the space's new revision after a seat-only change."""
-    revision = tables.spaces.by_id[before.id].revision
-    for waiter in line_of(tables, before.id):
+    space = tables.spaces.by_id[before.id]
+    for waiter in _line_to_refit(tables, context, before, (), same_slots=True):
         if is_fit(waiter, before):
-            tables.waitlist.put(_with_grid(waiter, replace(waiter.want.grid, rules_revision=revision)))
+            tables.waitlist.put(restamped(waiter, space))
+
+
+def _line_to_refit(
+    tables: Tables, context: ApplyContext, before: Space, windows: Windows, *, same_slots: bool
+) -> list[WaitlistEntry]:
+    """The entries of a changed space that are to be refitted now: all of them, or none when that is left to later log entries."""
+    pending = tables.waitlist.refits.get(before.id)
+    count = tables.waitlist.count_in(before.id)
+    if tables.version < BOUNDED_VERSION or (
+        pending is None and (not count or (count <= MAX_REFITTED_AT_ONCE and not context.exhausted))
+    ):
+        context.work += count * REFIT_WORK
+        return line_of(tables, before.id)
+    if not same_slots:
+        refit = PendingRefit(before.id, tables.spaces.by_id[before.id].revision, tuple(windows))
+    elif pending is None:
+        refit = PendingRefit(before.id, before.revision, tuple(windows))
+    else:
+        refit = PendingRefit(before.id, pending.same_slots_since, tuple(windows) or pending.windows)
+    rechecks.defer_space(tables, context, before.id)
+    tables.waitlist.put_refit(refit)
+    return []
 
 
 def serve_all(tables: Tables, context: ApplyContext, waiters: list[WaitlistEntry]) -> None:
@@ -103,32 +116,8 @@ def serve_all(tables: Tables, context: ApplyContext, waiters: list[WaitlistEntry
         serve(tables, context, waiter)  # unless what the change cancelled, or one of the others, has done it
 
 
-def offer_seat(
-    tables: Tables, context: ApplyContext, details: SeatDetails, freed: Sequence[tuple[int, int]]
-) -> None:
-    """Offer a seat's freed cell ranges to the waitlist, in queue order."""
-    if not freed:
-        return
-    for waiter in line_of(tables, details.space_id):
-        want = waiter.want
-        if would_take(tables, waiter, details.seat_id) and any(
-            start < waiter.end_cell and want.start_cell < end for start, end in freed
-        ):
-            promote(tables, context, waiter, details.seat_id)
-
-
-def _with_grid(waiter: WaitlistEntry, grid: DayGrid) -> WaitlistEntry:
-    return replace(waiter, want=replace(waiter.want, grid=grid))
-
-
-def _fitted(waiter: WaitlistEntry, space: Space, windows: Windows, firsts: list[int]) -> WaitlistEntry | None:
-    """The entry for the same time on the new grid; None when that time does not match consecutive slots."""
-    want, step = waiter.want, space.slot_cells
-    slots, rest = divmod(waiter.end_cell - want.start_cell, step)
-    first = max(0, bisect_right(firsts, want.start_cell) - 1)
-    last = bisect_right(firsts, waiter.end_cell - 1)
-    # In another zone a week begins some hours earlier or later: a request keeps the one in which it was made.
-    grid = DayGrid(space.revision, step, tuple(windows[first:last]), want.grid.week, want.grid.month)
-    if rest or validate_slots(grid, space.slot_minutes, want.start_cell, slots) is not None:
-        return None
-    return replace(waiter, want=replace(want, slots=slots, grid=grid))
+def offer_seats(tables: Tables, context: ApplyContext, space_id: str, seats: Sequence[Freed]) -> None:
+    """Offer the cell ranges that changed seats have gained to the waitlist, unless all of it is deferred anyway."""
+    gained = [(details, ranges) for details, ranges in seats if ranges and not details.retired]
+    if gained and space_id in tables.waitlist.queues and space_id not in tables.waitlist.refits:
+        SeatOffers(tables, context, space_id, gained).run(line_of(tables, space_id))

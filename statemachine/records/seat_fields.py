@@ -51,10 +51,11 @@ class Condition(Record, frozen=True):
 def meets(values: tuple[FieldValue, ...], conditions: tuple[Condition, ...]) -> bool:
     """Whether a seat with these values has all that is asked for. Both are of fields of its space."""
     known = {each.field_id: each.value for each in values}
-    return all(_is_met(known.get(each.field_id), each) for each in conditions)
+    return all(is_met(known.get(each.field_id), each) for each in conditions)
 
 
-def _is_met(value: bool | int | str | None, condition: Condition) -> bool:
+def is_met(value: bool | int | str | None, condition: Condition) -> bool:
+    """Whether a value of the condition's field meets it; None is no value."""
     wanted = condition.value
     if condition.relation == "is":
         return value == wanted

@@ -52,6 +52,28 @@ class Postponed(Record, frozen=True):
     due_ms: int
 
 
+class Recheck(Record, frozen=True):
+    """Those who wait in a space on a UTC day have yet to be tried, from `place` in the queue to `last`, inclusive. `due_ms` orders it
+    among the timers.
+    """
+
+    space_id: str
+    day: int
+    place: tuple[int, int]
+    last: tuple[int, int]
+    due_ms: int
+
+
+class PendingRefit(Record, frozen=True):
+    """A space has changed, and its rechecks fit each waitlist entry to it when they reach it. The slots are the same since the revision
+    `same_slots_since`; `windows` are the present ones, as in `ReviseSpace`.
+    """
+
+    space_id: str
+    same_slots_since: str
+    windows: tuple[tuple[int, int], ...]
+
+
 def rivals(one: WaitlistEntry, other: WaitlistEntry) -> bool:
     """Whether the two could compete for one free place, judged without the seats: their attributes may differ."""
     seats = (one.want.seat_id, other.want.seat_id)

@@ -60,7 +60,7 @@ from deskraft.statemachine.records.sso import (
     SsoSettings,
     UsedFlow,
 )
-from deskraft.statemachine.records.waitlist import Postponed, WaitlistEntry
+from deskraft.statemachine.records.waitlist import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
 from deskraft.statemachine.store.audit_log import AuditRecord
@@ -416,6 +416,20 @@ def _load_postponed(tables: Tables, postponed: Postponed) -> None:
     require(waiter is not None and waiter.status == "waiting", "nobody can be asked again")
     require(postponed.waiter_id not in tables.waitlist.postponed, "somebody is asked again twice")
     tables.waitlist.put_postponed(postponed)
+
+
+@_table("rechecks", Recheck, lambda tables, _: nested(tables.waitlist.rechecks))
+def _load_recheck(tables: Tables, recheck: Recheck) -> None:
+    require(recheck.space_id in tables.spaces.by_id, "a recheck of no space")
+    require(recheck.day not in tables.waitlist.rechecks.get(recheck.space_id, ()), "a recheck twice")
+    tables.waitlist.put_recheck(recheck)
+
+
+@_table("refits", PendingRefit, lambda tables, _: one_by_one(tables.waitlist.refits.values()))
+def _load_refit(tables: Tables, refit: PendingRefit) -> None:
+    require(refit.space_id in tables.waitlist.rechecks, "a refit without a recheck")
+    require(refit.space_id not in tables.waitlist.refits, "a refit twice")
+    tables.waitlist.put_refit(refit)
 
 
 @_table("booking_details", BookingDetails, lambda tables, _: listed(tables.bookings.details.values()))

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import asdict, force_setattr, replace
 
-from deskraft.statemachine.keys import day_name
+from deskraft.statemachine.keys import day_name, days_of
 from deskraft.statemachine.limits import GUEST_KEPT_MS
 from deskraft.statemachine.records import (
     CELL_MS,
@@ -26,6 +26,7 @@ from deskraft.statemachine.store.interning import intern_number, intern_text
 from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages
 from deskraft.statemachine.store.pre_images import LivingViews
+from deskraft.statemachine.store.quota_totals import QuotaTotals
 from deskraft.statemachine.store.timers import GUEST_DUE, Timers
 
 # Live bookings of one user and day that are kept as a tuple, which is copied for each change.
@@ -60,6 +61,7 @@ class BookingStore:
         self.live_by_seat: dict[str, dict[int, tuple[str, ...]]] = {}
         # Cancelled or released after they had begun, by `day_name` of the space and the start: the front desk shows them.
         self.ended_early: dict[str, dict[str, None]] = {}
+        self._totals = QuotaTotals()
 
     def add(self, booking: Booking) -> None:
         """Add a booking. The caller has claimed the cells of a live one."""
@@ -95,6 +97,22 @@ class BookingStore:
                 else:
                     of_day[user_id] = _of_day((*others, booking_id))
             self._note_live(booking, days[0])
+            self._totals.count(booking, 1)
+
+    def booked_cells(self, user_id: str, space_id: str, first: int, end: int) -> int:
+        """The cells of a user's live bookings in a space that begin in `[first, end)`."""
+        period = space_id, first, end
+        total = self._totals.get(user_id, period)
+        if total is None:
+            ids = {each for day in days_of(first, end) for each in self.live_on(user_id, day)}
+            total = sum(
+                booking.end_cell - booking.start_cell
+                for booking in map(self.by_id.__getitem__, ids)
+                if first <= booking.start_cell < end and booking.space_id == space_id
+            )
+            if len(ids) > MAX_DAY_TUPLE:  # fewer are added up as fast as a total is kept
+                self._totals.put(user_id, period, total)
+        return total
 
     def live_on(self, user_id: str, day: int) -> LiveOfDay:
         """The ids of a user's live bookings that touch a UTC day, oldest first."""
@@ -180,10 +198,12 @@ class BookingStore:
         self._note_seat(booking, booking.start_cell // CELLS_PER_DAY)
         if booking.user_id in NOBODY:
             return
+        self._totals.count(booking, 1)
         for day in _days(booking):
             others = {*self.live_on(booking.user_id, day), booking.id}
             # The order of the log, as a restored state would have it.
-            ordered = tuple(each for each in self.by_user[booking.user_id] if each in others)
+            candidates = self.by_user[booking.user_id] if len(others) > 1 else [booking.id]
+            ordered = tuple(filter(others.__contains__, candidates))
             self.live_by_day.setdefault(day, {})[booking.user_id] = _bare(ordered)
 
     def take(self, user_id: str, count: int) -> list[str]:
@@ -282,6 +302,7 @@ class BookingStore:
     def _leave_days(self, booking: Booking) -> None:
         if booking.user_id in NOBODY:
             return
+        self._totals.count(booking, -1)
         for day in _days(booking):
             of_day = self.live_by_day[day]
             others = of_day[booking.user_id]

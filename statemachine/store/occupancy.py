@@ -11,7 +11,7 @@ service, so that nobody is offered a place that cannot be taken.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from itertools import chain, islice
+from itertools import chain, compress, islice
 
 from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
 from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Space
@@ -20,6 +20,8 @@ from deskraft.statemachine.store.interning import intern_number
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
 
 SeatDays = dict[int, int]  # UTC day -> bitmap of its taken cells
+
+_DIGITS_AS_BYTES = bytes.maketrans(b"01", b"\0\1")
 
 
 class Occupancy:
@@ -132,6 +134,18 @@ class Occupancy:
                 and not self.out_of_service(space_id, other_id, start_cell, end_cell)
             ):
                 yield other_id
+
+    def unbooked_seats(
+        self, space_id: str, among: int, most: int | None, start_cell: int, end_cell: int
+    ) -> Iterator[str]:
+        """The seats that nobody has booked for any of `[start_cell, end_cell)`, in the order of the space's list. Looks at the seats whose
+        bits are set in `among`, and at the first `most` of these only.
+        """
+        chosen = f"{among:b}"[::-1].encode().translate(_DIGITS_AS_BYTES)
+        (day, mask), *later = day_masks(start_cell, end_cell)
+        for seat_id, days in islice(compress(self._order[space_id][0], chosen), most):
+            if not days.get(day, 0) & mask and not (later and cells_between(days, start_cell, end_cell)):
+                yield seat_id
 
 
 def day_masks(start_cell: int, end_cell: int) -> list[tuple[int, int]]:

@@ -7,6 +7,7 @@ from deskraft.statemachine.records.kiosks import Kiosk
 from deskraft.statemachine.records.pictures import FloorPicture
 from deskraft.statemachine.records.spaces import SeatDetails, SpaceRules, seat_name
 from deskraft.statemachine.store.last_changes import SPACES, LastChanges
+from deskraft.statemachine.store.seat_index import SeatIndex
 
 
 class SpaceStore:
@@ -24,11 +25,21 @@ class SpaceStore:
         # Derived: the spaces whose people sit in no other one meanwhile.
         self.exclusive: set[str] = set()
         self._labels: dict[str, tuple[Space, dict[str, str]]] = {}  # derived when asked for
+        self._seat_indexes: dict[str, SeatIndex] = {}  # the same
 
     def put(self, space: Space) -> None:
         """Add a space, or replace the record under the same id."""
         self._changes.note(SPACES)
         self.by_id[space.id] = space
+        self._seat_indexes.pop(space.id, None)
+
+    def seat_index(self, space: Space) -> SeatIndex:
+        """The index over the listed seats of a space as it is now."""
+        index = self._seat_indexes.get(space.id)
+        if index is None:
+            index = SeatIndex(self.details_of(space.id, seat.id) for seat in space.seats)
+            self._seat_indexes[space.id] = index
+        return index
 
     def labels_of(self, space: Space) -> dict[str, str]:
         """The labels of its listed seats, by id."""
@@ -41,6 +52,7 @@ class SpaceStore:
         """Set what is known of a seat."""
         self._changes.note(SPACES)
         self.seat_details[seat_name(details.space_id, details.seat_id)] = details
+        self._seat_indexes.pop(details.space_id, None)
 
     def put_rules(self, rules: SpaceRules) -> None:
         """Set the rules of a space."""

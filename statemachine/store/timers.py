@@ -14,6 +14,7 @@ SECURITY_DUE = "s:"
 LAPSE_DUE = "u:"
 REQUEST_DUE = "q:"
 BURST_DUE = "n:"
+RECHECK_DUE = "k:"
 # Stale heap entries allowed beyond twice the number of live ones.
 STALE_DUES_KEPT = 1_000
 
@@ -46,6 +47,10 @@ class Timers:
         """Cancel the subject's timer, and ignore `set` for it from now on."""
         self.suspended[subject] = None
         self.cancel(subject)
+
+    def resume(self, subject: str) -> None:
+        """Let a suspended subject have a timer again."""
+        del self.suspended[subject]
 
     def first(self) -> tuple[int, str] | None:
         """The earliest deadline and its subject. Pops stale heap entries on the way."""

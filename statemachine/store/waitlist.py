@@ -1,10 +1,26 @@
-"""Waitlist entries. No rules here."""
+"""Waitlist entries, their queues by space and day, and the work on them that is left for later entries. No rules here."""
 
 from __future__ import annotations
 
-from deskraft.statemachine.keys import space_days
-from deskraft.statemachine.records.waitlist import Postponed, WaitlistEntry
-from deskraft.statemachine.store.timers import POSTPONED_DUE, WAITER_DUE, Timers
+from bisect import bisect_left, insort
+from collections import Counter
+from collections.abc import Iterable
+from itertools import chain
+from typing import NamedTuple
+
+from deskraft.statemachine.keys import day_name, days_of
+from deskraft.statemachine.records.waitlist import PendingRefit, Postponed, Recheck, WaitlistEntry
+from deskraft.statemachine.store.timers import POSTPONED_DUE, RECHECK_DUE, WAITER_DUE, Timers
+
+
+class Queued(NamedTuple):
+    """What a search needs to know of a waiting entry; these sort in queue order. None of it changes while the entry waits."""
+
+    place: tuple[int, int]
+    waiter_id: str
+    start_cell: int
+    end_cell: int
+    seat_id: str  # empty: any seat
 
 
 class WaitlistStore:
@@ -14,27 +30,32 @@ class WaitlistStore:
         self._timers = timers
         self.by_id: dict[str, WaitlistEntry] = {}
         self.postponed: dict[str, Postponed] = {}  # by waiter
+        self.rechecks: dict[str, dict[int, Recheck]] = {}  # by space and UTC day; no space has an empty one
+        self.refits: dict[str, PendingRefit] = {}  # by space; only while it has rechecks
         # Derived from here on.
         self.by_user: dict[str, dict[str, None]] = {}
-        self.waiting_by_day: dict[str, dict[str, None]] = {}  # by `day_name` of the space; not the promoted
+        # By space and UTC day, in queue order; not the promoted. Nothing in it is empty.
+        self.queues: dict[str, dict[int, list[Queued]]] = {}
+        # By space and UTC day: how many waiting entries reach from it into the next day.
+        self.overnight: Counter[tuple[str, int]] = Counter()
 
     def put(self, waiter: WaitlistEntry) -> None:
-        """Add or replace a waitlist entry."""
+        """Add or replace a waitlist entry. A replacement is for the same time, and for the same seat unless it is promoted."""
         before = self.by_id.get(waiter.id)
-        if before is not None:
-            self._leave_line(before)
-            if waiter.status != "waiting":
-                self.drop_postponed(waiter.id)
         self.by_id[waiter.id] = waiter
-        self.by_user.setdefault(waiter.user_id, {})[waiter.id] = None
-        if waiter.status == "waiting":
-            for name in space_days(waiter.want.space_id, waiter.want.start_cell, waiter.end_cell):
-                self.waiting_by_day.setdefault(name, {})[waiter.id] = None
-        self._timers.set(WAITER_DUE + waiter.id, waiter.begins_ms)
+        if before is None:
+            self.by_user.setdefault(waiter.user_id, {})[waiter.id] = None
+            self._timers.set(WAITER_DUE + waiter.id, waiter.begins_ms)
+            if waiter.status == "waiting":
+                self._enqueue(waiter)
+        elif waiter.status != before.status:
+            self._dequeue(before)
+            self.drop_postponed(waiter.id)
 
     def drop(self, waiter: WaitlistEntry) -> None:
         """Remove a waitlist entry."""
-        self._leave_line(waiter)
+        if waiter.status == "waiting":
+            self._dequeue(waiter)
         self.drop_postponed(waiter.id)
         del self.by_id[waiter.id]
         self._timers.cancel(WAITER_DUE + waiter.id)
@@ -42,6 +63,32 @@ class WaitlistStore:
         del mine[waiter.id]
         if not mine:
             del self.by_user[waiter.user_id]
+
+    def _enqueue(self, waiter: WaitlistEntry) -> None:
+        want = waiter.want
+        queued = Queued(waiter.place_in_line, waiter.id, want.start_cell, waiter.end_cell, want.seat_id)
+        days = days_of(queued.start_cell, queued.end_cell)
+        queues = self.queues.setdefault(want.space_id, {})
+        for day in days:
+            insort(queues.setdefault(day, []), queued)
+        for day in days[:-1]:
+            self.overnight[want.space_id, day] += 1
+
+    def _dequeue(self, waiter: WaitlistEntry) -> None:
+        space_id = waiter.want.space_id
+        days = days_of(waiter.want.start_cell, waiter.end_cell)
+        queues = self.queues[space_id]
+        for day in days:
+            queue = queues[day]
+            del queue[bisect_left(queue, (waiter.place_in_line, waiter.id))]
+            if not queue:
+                del queues[day]
+        if not queues:
+            del self.queues[space_id]
+        for day in days[:-1]:
+            self.overnight[space_id, day] -= 1
+            if not self.overnight[space_id, day]:
+                del self.overnight[space_id, day]
 
     def put_postponed(self, postponed: Postponed) -> None:
         """Schedule a recheck of a waitlist entry."""
@@ -53,19 +100,56 @@ class WaitlistStore:
         if self.postponed.pop(waiter_id, None) is not None:
             self._timers.cancel(POSTPONED_DUE + waiter_id)
 
-    def _leave_line(self, waiter: WaitlistEntry) -> None:
-        if waiter.status == "waiting":
-            for name in space_days(waiter.want.space_id, waiter.want.start_cell, waiter.end_cell):
-                others = self.waiting_by_day[name]
-                del others[waiter.id]
-                if not others:
-                    del self.waiting_by_day[name]
+    # --- searching ------------------------------------------------------------------------------------------
+
+    def queued_on(self, space_id: str, days: Iterable[int]) -> list[Queued]:
+        """Those who wait in a space on these UTC days, each once, in queue order."""
+        queues = self.queues.get(space_id, {})
+        found = [queues[day] for day in days if day in queues]
+        if len(found) == 1:
+            return found[0].copy()
+        return sorted(dict.fromkeys(chain.from_iterable(found)))
 
     def around(self, space_id: str, start_cell: int, end_cell: int) -> list[WaitlistEntry]:
-        """Those who wait for something in the space on the UTC days of `[start_cell, end_cell)`, each once."""
-        if not self.waiting_by_day:
-            return []
-        found: dict[str, None] = {}
-        for name in space_days(space_id, start_cell, end_cell):
-            found.update(self.waiting_by_day.get(name, {}))
-        return [self.by_id[each] for each in found]
+        """Those who wait for something in the space on the UTC days of `[start_cell, end_cell)`, each once, in queue order."""
+        return [
+            self.by_id[each.waiter_id] for each in self.queued_on(space_id, days_of(start_cell, end_cell))
+        ]
+
+    def count_in(self, space_id: str) -> int:
+        """How many wait in a space; an entry counts once for each UTC day that it touches."""
+        return sum(map(len, self.queues.get(space_id, {}).values()))
+
+    # --- deferred work --------------------------------------------------------------------------------------
+
+    def put_recheck(self, recheck: Recheck) -> None:
+        """Add or replace the recheck of a day's queue."""
+        self.rechecks.setdefault(recheck.space_id, {})[recheck.day] = recheck
+        self._timers.set(RECHECK_DUE + day_name(recheck.space_id, recheck.day), recheck.due_ms)
+
+    def recheck_named(self, name: str) -> Recheck:
+        """The recheck whose timer has this subject."""
+        day, _, space_id = name.partition(":")
+        return self.rechecks[space_id][int(day)]
+
+    def drop_recheck(self, name: str) -> None:
+        """End the recheck whose timer has this subject. A space's pending refit ends with its last recheck."""
+        recheck = self.recheck_named(name)
+        self._timers.cancel(RECHECK_DUE + name)
+        del self.rechecks[recheck.space_id][recheck.day]
+        if not self.rechecks[recheck.space_id]:
+            del self.rechecks[recheck.space_id]
+            self.refits.pop(recheck.space_id, None)
+
+    def put_refit(self, refit: PendingRefit) -> None:
+        """Add or replace the pending refit of a space that has rechecks."""
+        self.refits[refit.space_id] = refit
+
+    def next_to_recheck(self, space_id: str, day: int) -> Queued | None:
+        """The first entry that the day's recheck has not reached; None when there is none, or no recheck."""
+        recheck = self.rechecks.get(space_id, {}).get(day)
+        if recheck is None:
+            return None
+        queue = self.queues.get(space_id, {}).get(day, [])
+        at = bisect_left(queue, (recheck.place,))
+        return queue[at] if at < len(queue) and queue[at].place <= recheck.last else None

@@ -27,26 +27,15 @@ FOURFOLD = Size(32, 400, 80, 160, 0.004, 0.08)
 MAX_GROWTH = 6  # linear work grows fourfold, and quadratic work sixteenfold
 MAX_LINES_A_TURN = 100_000
 
-# These multiply waiters by seats, or the items of a request by the member's bookings. The benchmark measures them.
+# The total work of these is a product: of waiters or a request's items, and their members' bookings. The benchmark measures them.
 NOT_LINEAR = {
-    "AnswerRequest",
-    "BookSeries",
     "BookSeries in a batch",
-    "CancelBooking",
-    "CancelBooking in a batch",
     "CancelSeries",
     "ChangeGroup",
-    "GiveUpDays",
-    "ImportSeats",
-    "JoinWaitlist",
-    "MoveSeries",
     "ProviderLogIn",
-    "ReviseSpace closes days",
-    "ReviseSpace frees all waiters",
     "ReviseSpace shortens the hours",
-    "timer no-shows",
+    "timer deferred waiters",
     "timer postponed waiters",
-    "timer requests lapse",
 }
 
 

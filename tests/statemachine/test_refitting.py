@@ -7,7 +7,8 @@ from __future__ import annotations
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.booking.waitlist_refit import is_fit, line_of
+from deskraft.statemachine.booking.fitting import is_fit
+from deskraft.statemachine.booking.waitlist_refit import line_of
 from deskraft.statemachine.commands import BookSeat, ChangeConsent, JoinWaitlist, PutSeat, ReviseSpace
 from deskraft.statemachine.events import SeatRevised, SpaceRevised, WaiterPromoted
 from deskraft.statemachine.limits import MAX_CELL, MAX_LINE_WINDOWS

@@ -415,7 +415,7 @@ def test_a_person_can_be_taken_out_of_all_lines() -> None:
     join(world, "w1")
     waitlist.forget_user(world.state, ApplyContext(99, world.now_ms), "ann")
     assert not world.state.waitlist.by_id
-    assert not world.state.waitlist.waiting_by_day
+    assert not world.state.waitlist.queues
 
 
 _act = st.tuples(

@@ -43,9 +43,9 @@ def _ended_early(state: State) -> object:
     return state.bookings.ended_early
 
 
-def _waiting_by_day(state: State) -> object:
-    """Whoever walks over those who wait sorts them by their places in the line."""
-    return {name: waiting.keys() for name, waiting in state.waitlist.waiting_by_day.items()}
+def _queues(state: State) -> object:
+    """Rules sort the spaces and days that they walk over."""
+    return state.waitlist.queues
 
 
 def _feed(state: State) -> object:
@@ -84,7 +84,7 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "bookings.live_by_seat": _live_by_seat,
     "bookings.live_by_user": _live_by_user,
     "accounts.session_ends": _session_ends,
-    "waitlist.waiting_by_day": _waiting_by_day,
+    "waitlist.queues": _queues,
 }
 
 

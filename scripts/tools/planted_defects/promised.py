@@ -239,5 +239,5 @@ def cancelling_skips_waitlist(patch: pytest.MonkeyPatch) -> None:
 
 def changes_skip_waitlist(patch: pytest.MonkeyPatch) -> None:
     """A seat that is back, and hours that are, are for whoever comes next."""
-    patch.setattr(spaces, "offer_seat", lambda *_: None)
+    patch.setattr(spaces, "offer_seats", lambda *_: None)
     patch.setattr(spaces, "serve_all", lambda *_: None)

@@ -28,9 +28,14 @@ def measure(case: EntryCase, office: Office, meter: Meter, cpu_seconds: float) -
     signal.setitimer(signal.ITIMER_VIRTUAL, cpu_seconds)
     try:
         with meter.running():
-            codes = _apply(state, encode_batch(office.now_ms, envelopes), meter, work)
-            if codes - {case.expect}:
-                work.problem = f"answered {', '.join(sorted(codes))}, not {case.expect}"
+            while True:
+                codes = _apply(state, encode_batch(office.now_ms, envelopes), meter, work)
+                if unexpected := set(codes) - {case.expect, "busy"}:
+                    work.problem = f"answered {', '.join(sorted(unexpected))}, not {case.expect}"
+                # As a node does, send again what the entry had no budget for.
+                envelopes = [each for each, code in zip(envelopes, codes, strict=True) if code == "busy"]
+                if not envelopes:
+                    break
             while state.due_ms is not None and state.due_ms <= office.now_ms:
                 _apply(state, encode_batch(office.now_ms, []), meter, work)
     except TimeoutError:
@@ -39,13 +44,13 @@ def measure(case: EntryCase, office: Office, meter: Meter, cpu_seconds: float) -
     return {case.name: work}
 
 
-def _apply(state: State, payload: bytes, meter: Meter, work: Work) -> set[str]:
+def _apply(state: State, payload: bytes, meter: Meter, work: Work) -> list[str]:
     before = meter.read()
     try:
         applied = state.apply(state.index + 1, payload)
     finally:
         work.add_turn(meter.read() - before)
-    return {outcome.code for *_, outcome in applied.results}
+    return [outcome.code for *_, outcome in applied.results]
 
 
 def _give_up(_number: int, _frame: FrameType | None) -> None:

@@ -5,12 +5,13 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits
+from deskraft.statemachine.booking.rechecks import BACK, FRONT
 from deskraft.statemachine.commands import SetCheckIn
 from deskraft.statemachine.records import CELL_MS, GUEST, BookingDetails, OwnChoices, PendingCheckIn
 from deskraft.statemachine.records.bursts import Burst
 from deskraft.statemachine.records.notifications import Reminder
 from deskraft.statemachine.records.registration import RegistrationRule, SetRegistration, UnusedAccount
-from deskraft.statemachine.records.waitlist import Postponed
+from deskraft.statemachine.records.waitlist import Postponed, Recheck
 from deskraft.statemachine.store import timers as kinds
 from scripts.tools.benchmarks.worst.accounts import add_requests
 from scripts.tools.benchmarks.worst.office import MEMBER, SPACE, Office, cell
@@ -44,6 +45,12 @@ def _waits_end(office: Office) -> None:
 def _postponed(office: Office) -> None:
     for waiter in office.waiters[: limits.MAX_WAITING_PER_DAY]:
         office.state.waitlist.put_postponed(Postponed(waiter.id, office.now_ms))
+
+
+@timer(kinds.RECHECK_DUE, "deferred waiters")
+def _rechecks(office: Office) -> None:
+    for day in office.state.waitlist.queues[SPACE]:
+        office.state.waitlist.put_recheck(Recheck(SPACE, day, FRONT, BACK, office.now_ms))
 
 
 @timer(kinds.REMINDER_DUE, "reminders")

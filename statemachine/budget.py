@@ -1,0 +1,83 @@
+"""The work budget of one log entry, from version 3 on. Every node applies every entry, so a slow one would stall the whole cluster.
+
+Work is counted in `ApplyContext.work`, never in time, so all members stop at the same place. An entry has three separate allowances, so
+that none of the three kinds of work can crowd out another:
+
+- **Timers** fire until ENTRY_WORK is spent. The rest stay due. A step of an account's erasure has as much again.
+- **Bulk commands**, whose size grows with the request or the data, are started until ENTRY_WORK is spent.
+- **Other commands** are started until twice that is spent. The first COMMAND_WORK of each is free, which covers an ordinary one.
+
+A command that has started is carried out whole. Only what follows from it, serving and refitting the waitlist, stops at ENTRY_WORK and
+goes on in later entries (`booking/rechecks.py`). A command that is not started gets `busy`, which is not remembered: the node that took
+the request sends it again. The first command of each kind in an entry always starts, as do those without a session.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.commands import (
+    BookSeries,
+    CancelSeries,
+    Command,
+    CreateSpace,
+    GiveUpDays,
+    ImportBookings,
+    ImportSeats,
+    MoveSeries,
+    PutSeat,
+    ReviseSpace,
+)
+from deskraft.statemachine.commands.accounts import (
+    ChangeGroup,
+    EndAllSessions,
+    EraseAccount,
+    ImportPeople,
+    RemoveGroup,
+)
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.limits import COMMAND_WORK, ENTRY_WORK
+from deskraft.statemachine.records.pictures import PutPicture
+from deskraft.statemachine.records.registration import DeleteAccount
+
+BOUNDED_VERSION = 3  # the version since when an entry has a budget
+BYTES_PER_WORK = 8  # of an envelope: decoding and validating it
+
+BULK: frozenset[type] = frozenset((
+    BookSeries, CancelSeries, ChangeGroup, CreateSpace, DeleteAccount, EndAllSessions, EraseAccount, GiveUpDays, ImportBookings,
+    ImportPeople, ImportSeats, MoveSeries, PutPicture, PutSeat, RemoveGroup, ReviseSpace,
+))  # fmt: skip
+
+
+def allow_upkeep(context: ApplyContext, version: int) -> None:
+    """Give the timers of an entry, or its step of an erasure, their allowance."""
+    if version >= BOUNDED_VERSION:
+        context.allow(ENTRY_WORK)
+
+
+class CommandBudget:
+    """What the commands of one entry have spent."""
+
+    __slots__ = ("_begun", "_bulk", "_context", "_is_bulk", "_other")
+
+    def __init__(self, context: ApplyContext) -> None:
+        self._context = context
+        self._bulk = self._other = self._begun = 0
+        self._is_bulk = False
+
+    def open(self, command: Command) -> bool:
+        """Give a command what is left of its allowance for the work that follows from it. Returns whether it may start."""
+        self._begun = self._context.work
+        self._is_bulk = type(command) in BULK
+        if self._is_bulk:
+            self._context.allow(ENTRY_WORK - self._bulk)
+            return self._bulk < ENTRY_WORK
+        self._context.allow(max(0, ENTRY_WORK - self._other) + COMMAND_WORK)
+        return self._other < 2 * ENTRY_WORK
+
+    def close(self, envelope_bytes: int) -> None:
+        """Charge the command that was opened last."""
+        self._context.work += envelope_bytes // BYTES_PER_WORK
+        spent = self._context.work - self._begun
+        if self._is_bulk:
+            self._bulk += spent
+        elif spent > COMMAND_WORK:
+            self._other += spent - COMMAND_WORK

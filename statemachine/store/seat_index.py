@@ -1,0 +1,49 @@
+"""Finds the seats that have given attributes and field values, without looking at each seat."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from deskraft.statemachine.records.seat_fields import Condition, is_met
+from deskraft.statemachine.records.spaces import Attribute, SeatDetails
+
+CONDITIONS_CACHED = 1_024
+
+
+class SeatIndex:
+    """An index over a fixed list of seats; None is a seat without details. Sets of seats are bitmaps: bit `i` is the list's seat `i`."""
+
+    def __init__(self, seats: Iterable[SeatDetails | None]) -> None:
+        self._all = 0
+        self._by_attribute: dict[Attribute, int] = {}
+        self._by_value: dict[str, dict[bool | int | str, int]] = {}  # by field
+        self._by_condition: dict[Condition, int] = {}
+        for number, details in enumerate(seats):
+            bit = 1 << number
+            self._all |= bit
+            if details is None:
+                continue
+            for attribute in details.attributes:
+                self._by_attribute[attribute] = self._by_attribute.get(attribute, 0) | bit
+            for each in details.values:
+                by_value = self._by_value.setdefault(each.field_id, {})
+                by_value[each.value] = by_value.get(each.value, 0) | bit
+
+    def matching(self, attributes: Iterable[Attribute], conditions: Iterable[Condition]) -> int:
+        """The seats that have all the attributes and meet all the conditions."""
+        found = self._all
+        for attribute in attributes:
+            found &= self._by_attribute.get(attribute, 0)
+        for condition in conditions:
+            found &= self._meeting(condition)
+        return found
+
+    def _meeting(self, condition: Condition) -> int:
+        found = self._by_condition.get(condition)
+        if found is None:
+            if len(self._by_condition) >= CONDITIONS_CACHED:
+                self._by_condition.clear()
+            by_value = self._by_value.get(condition.field_id, {})
+            found = sum(seats for value, seats in by_value.items() if is_met(value, condition))
+            self._by_condition[condition] = found
+        return found

@@ -1,0 +1,322 @@
+"""The work budget of an entry: what is deferred is done later, in queue order, alike on every member, and nobody gets ahead meanwhile."""
+
+from collections import Counter
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.statemachine import budget, limits
+from deskraft.statemachine import commands as c
+from deskraft.statemachine.booking import placement, policies, promotion, waitlist_refit
+from deskraft.statemachine.booking.fitting import fitted, is_fit
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.records.spaces import Policy, SeatDetails, SpaceRules
+from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.versions import VERSION
+from scripts.tools.model.builders import HOUR, MONTH_MS, OPEN_CELL, World, new_space
+from scripts.tools.model.derived import differences
+from tests.statemachine.crowds import Crowd
+
+KEEP = c.ChangeConsent("", "keep", "")
+
+
+def drain(world):
+    """Apply empty entries while something is due, as the leader does; returns the work of each."""
+    work = []
+    while world.state.due_ms is not None and world.state.due_ms <= world.now_ms:
+        world.batch()
+        work.append(world.applied.work)
+        assert len(work) < 10_000
+    return work
+
+
+def could_have(state, waiter, seat_id):
+    """Judged as a booking would be, without the code that serves the waitlist."""
+    context = ApplyContext(state.index, state.now_ms)
+    want = replace(fitted(state, waiter).want, seat_id=seat_id)
+    standing = state.accounts.standings.get(waiter.user_id)
+    return (
+        waiter.status == "waiting"
+        and placement.would_take(state, waiter, seat_id)
+        and not (standing and standing.blocked_at_ms)
+        and placement.validate_placement(state, context, want) is None
+        and placement.is_free(state, want)
+        and policies.check_booking_policy(state, context, waiter.user_id, want) is None
+    )
+
+
+def passed_over(state, want):
+    """Those who wait for some of a free place and could have it."""
+    return [
+        each
+        for each in state.waitlist.by_id.values()
+        if each.want.space_id == want.space_id
+        and each.want.start_cell < placement.end_of(want)
+        and want.start_cell < each.end_cell
+        and could_have(state, each, want.seat_id)
+    ]
+
+
+# --- random logs under a tiny budget --------------------------------------------------------------------------
+
+
+def shrink(monkeypatch, work):
+    monkeypatch.setattr(budget, "ENTRY_WORK", work)
+    monkeypatch.setattr(budget, "COMMAND_WORK", 30)
+    monkeypatch.setattr(waitlist_refit, "MAX_REFITTED_AT_ONCE", 10)
+
+
+SEEDS = [0, 1, 2, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(3, 30))]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_member_restored_in_the_middle_of_deferred_work_decides_alike(monkeypatch, seed):
+    shrink(monkeypatch, (40, 150, 400)[seed % 3])
+    twins, seen = [], Counter()
+
+    def mirror(crowd, payload):
+        state = crowd.state
+        for twin in twins:
+            applied = twin.apply(state.index, payload)
+            assert (applied.work, applied.events, twin.digest) == (
+                crowd.applied.work,
+                crowd.applied.events,
+                state.digest,
+            )
+        if state.waitlist.rechecks:
+            seen["deferred"] += 1
+            if seen["deferred"] % 20 == 1:
+                assert all(twin.checksum() == state.checksum() for twin in twins)
+                assert not differences(state)
+                twins[:] = [restore(state.freeze().chunks())]
+
+    crowd = Crowd(seed, VERSION, mirror)
+    for _ in range(400):
+        crowd.step()
+    assert seen["deferred"] > 10
+
+
+@pytest.mark.parametrize("policies_on", [False, True])
+@pytest.mark.parametrize("seed", SEEDS)
+def test_nobody_is_passed_over_and_in_the_end_nobody_waits_for_a_free_seat(monkeypatch, seed, policies_on):
+    shrink(monkeypatch, (40, 150, 400)[seed % 3])
+    crowd = Crowd(seed, VERSION, policies=policies_on)
+    state, claim, book = crowd.state, placement.claim, promotion._book
+
+    def claim_in_turn(tables, want):
+        assert not (placement.is_free(tables, want) and passed_over(tables, want))
+        return claim(tables, want)
+
+    def book_in_turn(tables, context, waiter, want):
+        assert min(each.place_in_line for each in passed_over(tables, want)) == waiter.place_in_line
+        book(tables, context, waiter, want)
+
+    for module in ("placement", "baskets", "series"):
+        monkeypatch.setattr(f"deskraft.statemachine.booking.{module}.claim", claim_in_turn)
+    if (
+        not policies_on
+    ):  # with policies, a seat is offered before its last holder's other entries are tried again
+        monkeypatch.setattr(promotion, "_book", book_in_turn)
+    deferred = 0
+    for step in range(500):
+        crowd.step()
+        deferred += bool(state.waitlist.rechecks)
+        if step % 25 == 24:
+            drain(crowd)
+            assert not state.waitlist.rechecks
+            assert not state.waitlist.refits
+            for waiter in state.waitlist.by_id.values():
+                seats = state.spaces.by_id[waiter.want.space_id].seats
+                assert not any(could_have(state, waiter, seat.id) for seat in seats), waiter
+    assert deferred
+
+
+# --- under the real budget ------------------------------------------------------------------------------------
+
+
+class Office(World):
+    """Open from 06:00 to 20:00 UTC."""
+
+    def __init__(self, seats, version=VERSION):
+        state = State()
+        state.version = version
+        super().__init__(state, spaces=(new_space(seats=tuple(f"A{number}" for number in range(seats))),))
+
+    def want(self, name, seat, day, hour=0, hours=1):
+        opens = OPEN_CELL + day * CELLS_PER_DAY
+        return c.BookSeat(name, "hq", seat, opens + hour * HOUR, hours, self.grid((opens, 14)))
+
+    def ok(self, command, user):
+        outcome = self.do(command, session=f"s-{user}")
+        assert outcome.ok, outcome
+        return outcome.result
+
+    def person(self, name):
+        if name not in self.state.accounts.users:
+            self.do(c.RegisterUser(name, name, name, "hash"), scope=f"login:{name}")
+            self.do(c.OpenSession(f"s-{name}", name, "hash", "", MONTH_MS), scope=f"login:{name}")
+        return name
+
+    def give_up(self, first_day):
+        return c.GiveUpDays((("hq", OPEN_CELL + first_day * CELLS_PER_DAY, limits.MAX_CELL),), "")
+
+    def status(self, waiter_id):
+        return self.state.waitlist.by_id[waiter_id].status
+
+
+def wanted_days(days):
+    """Ann holds the only seat on that many days, and somebody waits for each."""
+    office = Office(1)
+    for day in range(1, days + 1):
+        office.ok(office.want(f"b{day}", "A0", day), "ann")
+        office.ok(
+            c.JoinWaitlist(f"w{day}", office.want(f"got{day}", "A0", day)), office.person(f"p{day // 20}")
+        )
+    return office
+
+
+def test_a_small_change_promotes_in_its_own_entry():
+    office = wanted_days(30)
+    office.ok(office.give_up(1), "ann")
+    assert {each.status for each in office.state.waitlist.by_id.values()} == {"promoted"}
+    assert not office.state.waitlist.rechecks
+
+
+LAST = 480
+
+
+@pytest.fixture(scope="module")
+def just_given_up():
+    office = wanted_days(LAST)
+    assert [each.code for each in office.ok(office.give_up(1), "ann").items] == ["ok"] * LAST
+    assert office.status(f"w{LAST}") == "waiting"
+    return list(office.state.freeze().chunks()), office.requests
+
+
+@pytest.fixture
+def office(just_given_up):
+    """Ann has given up so many days that the last waiters are still to be served."""
+    office = Office(1)
+    office.state, office.requests = restore(just_given_up[0]), just_given_up[1]
+    return office
+
+
+def test_a_large_change_is_answered_whole_and_later_entries_serve_the_waitlist(office):
+    work = drain(office)
+    assert len(work) > 1
+    assert max(work) < 1.1 * limits.ENTRY_WORK
+    assert {each.status for each in office.state.waitlist.by_id.values()} == {"promoted"}
+
+
+@pytest.mark.parametrize("way", ["book", "for", "basket", "series", "move", "move series", "import", "join"])
+def test_whoever_comes_meanwhile_finds_the_seat_given_to_the_waiter(office, monkeypatch, way):
+    monkeypatch.setattr(
+        "deskraft.statemachine.booking.timers.MAX_DUE_PER_ENTRY", 0
+    )  # only the command can serve
+    (own,) = office.ok(c.BookSeries("series", "daily", True, (office.want("own", "A0", 1, 5),)), "root").items
+    want = office.want("new", "A0", LAST)
+    move = c.MoveBooking(want=replace(want, booking_id="own"), from_revision=own.booking.revision)
+    command, code = {
+        "book": (want, "seat-taken"),
+        "for": (c.BookFor("bob", "", "", want), "seat-taken"),
+        "basket": (c.BookTogether((want,)), "seat-taken"),
+        "series": (c.BookSeries("other", "daily", False, (want,)), "seat-taken"),
+        "move": (move, "seat-taken"),
+        "move series": (c.MoveSeries("series", (move,)), "seat-taken"),
+        "import": (c.ImportBookings((c.BookFor("bob", "", "", want),)), "import-refused"),
+        "join": (c.JoinWaitlist("later", want), "ok"),
+    }[way]
+    assert office.do(command, session="s-root").code == code
+    assert office.status(f"w{LAST}") == "promoted"
+    assert office.status(f"w{LAST - 1}") == "waiting"
+
+
+def test_a_series_does_not_move_onto_what_it_has_just_freed_for_a_waiter(monkeypatch):
+    office = Office(1)
+    items = (office.want("one", "A0", 1), office.want("two", "A0", 2))
+    made = office.ok(c.BookSeries("series", "daily", True, items), "ann").items
+    office.ok(c.JoinWaitlist("w", office.want("got", "A0", 1)), "bob")
+    wants = (office.want("one", "A0", 3), office.want("two", "A0", 1))
+    moves = tuple(
+        c.MoveBooking(want=want, from_revision=each.booking.revision)
+        for want, each in zip(wants, made, strict=True)
+    )
+    shrink(monkeypatch, 1)
+    assert [each.code for each in office.ok(c.MoveSeries("series", moves), "ann").items] == [
+        "ok",
+        "seat-taken",
+    ]
+    drain(office)
+    assert office.status("w") == "promoted"
+
+
+def test_bulk_commands_beyond_the_budget_wait_and_hold_up_no_ordinary_one():
+    office = Office(30)
+    series = [
+        c.BookSeries(f"s{seat}", "daily", True, tuple(office.want(f"b{seat}-{day}", f"A{seat}", day) for day in range(1, 61)))
+        for seat in range(30)
+    ]  # fmt: skip
+    left = [office.envelope(each, session="s-ann") for each in series]
+    *outcomes, ordinary = office.batch(
+        *left, office.envelope(office.want("one", "A0", 1, 5), session="s-bob")
+    )
+    assert ordinary.ok
+    assert {each.code for each in outcomes} == {"ok", "busy"}
+    while left := [
+        envelope for envelope, outcome in zip(left, outcomes, strict=True) if outcome.code == "busy"
+    ]:
+        assert office.applied.work < 3 * limits.ENTRY_WORK
+        outcomes = office.batch(*left)  # under the same keys
+        assert outcomes[0].ok
+    assert len(office.state.bookings.by_id) == 30 * 60 + 1
+
+
+def test_a_full_batch_of_ordinary_bookings_is_carried_out_whole():
+    office = Office(100)
+    wants = [office.want(f"b{number:032}", f"A{number % 100}", 1 + number // 100) for number in range(2_048)]
+    assert all(each.ok for each in office.batch(*(office.envelope(each, session="s-ann") for each in wants)))
+
+
+def test_a_long_waitlist_is_refitted_by_later_entries_and_never_looks_outdated(monkeypatch):
+    monkeypatch.setattr(waitlist_refit, "MAX_REFITTED_AT_ONCE", 10)
+    office = wanted_days(20)
+    state = office.state
+    office.ok(
+        c.PutSeat(state.spaces.by_id["hq"].revision, False, SeatDetails("hq", "A0", "Renamed"), KEEP), "root"
+    )
+    space = state.spaces.by_id["hq"]
+    assert not any(is_fit(each, space) for each in state.waitlist.by_id.values())
+    assert all(is_fit(fitted(state, each), space) for each in state.waitlist.by_id.values())
+    drain(office)
+    assert all(is_fit(each, space) for each in state.waitlist.by_id.values())
+    assert not state.waitlist.refits
+
+
+def test_a_skipped_recheck_is_given_up_and_its_day_is_served_again_afterwards(office):
+    state = office.state
+    name = state.timers.first()[1]
+    day = (state.waitlist.recheck_named(name[2:]).day * CELLS_PER_DAY - OPEN_CELL) // CELLS_PER_DAY + 1
+    state.steps.skip = {(state.index + 1, 0)}
+    drain(office)
+    assert [each.id for each in state.waitlist.by_id.values() if each.status == "waiting"] == [f"w{day}"]
+    assert not state.waitlist.rechecks
+    assert not state.timers.suspended
+    office.ok(c.JoinWaitlist("later", office.want("later", "A0", day)), "bob")
+    assert office.status(f"w{day}") == "promoted"
+
+
+@pytest.mark.parametrize("version", [2, VERSION])
+def test_policies_are_checked_once_for_a_waiter_however_many_seats_are_free(monkeypatch, version):
+    office = Office(128, version)
+    assert office.set_rules(SpaceRules("hq", policy=Policy(one_seat_at_a_time=True))).ok
+    office.ok(office.want("in-the-way", "A0", 1), "ann")
+    office.ok(office.want("other", "A0", 2), "ann")
+    for hours in range(2, 7):
+        office.ok(c.JoinWaitlist(f"w{hours}", office.want(f"got{hours}", "", 1, 0, hours)), "ann")
+    checks, check = [], policies.check_booking_policy
+    monkeypatch.setattr(
+        policies, "check_booking_policy", lambda *terms: checks.append(terms) or check(*terms)
+    )
+    office.ok(c.CancelBooking("other"), "ann")
+    assert len(checks) == 5

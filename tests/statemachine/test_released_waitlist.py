@@ -1,0 +1,61 @@
+"""Logs of versions 1 and 2 replay exactly as under the released program, whose waitlist tried every seat with every check."""
+
+from collections import Counter
+
+import pytest
+from msgspec import msgpack
+
+from deskraft.statemachine.versions import encode
+from scripts.tools.cluster.cluster import ROOT
+from scripts.tools.release import kept, older
+from tests.statemachine.crowds import Crowd
+
+
+@pytest.fixture(scope="module")
+def released():
+    return older.load(kept.wheel_of(ROOT / "tests/fixtures/a0419170"))
+
+
+def compare(released, seed, version, entries, seats=3):
+    """Apply one random log under both programs; returns how often each event occurred."""
+    theirs = released.state.State()
+    theirs.version = version
+    seen = Counter()
+
+    def mirror(crowd, payload):
+        ours = crowd.state
+        applied = theirs.apply(ours.index, payload)
+        where = f"seed {seed}, entry {ours.index}"
+        assert encode(crowd.applied.events, version) == released.versions.encode(applied.events, version), (
+            where
+        )
+        assert ours.digest == theirs.digest, where  # covers the outcomes
+        assert msgpack.encode(ours.waitlist.postponed) == msgpack.encode(theirs.waitlist.postponed), where
+        assert ours.due_ms == theirs.due_ms, where
+        if ours.index % 100 == 0:
+            assert ours.checksum() == theirs.checksum(), where
+        seen.update(type(event).__name__ for _, event in applied.events)
+        seen["postponed"] += bool(ours.waitlist.postponed)
+
+    crowd = Crowd(seed, version, mirror, seats=seats)
+    for _ in range(entries):
+        crowd.step()
+    assert crowd.state.checksum() == theirs.checksum()
+    return seen
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_random_crowded_logs_have_the_released_outcomes_events_and_rows(released, version):
+    seen = sum((compare(released, seed, version, 500) for seed in range(3)), Counter())
+    assert seen["WaiterPromoted"] > 100
+    assert all(seen[each] for each in ("postponed", "BookingCancelled", "BookingMoved", "BookingReleased"))
+
+
+def test_spaces_with_more_seats_than_are_examined(released):
+    assert compare(released, 0, 2, 300, seats=130)["WaiterPromoted"]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("seed", range(3, 43))
+def test_more_logs(released, seed):
+    compare(released, seed, 1 + seed % 2, 1_000)
