@@ -32,6 +32,8 @@ CHEAP = Cost(memory_kib=8, passes=1, lanes=1)  # passwords are no subject here
 REMEMBERED = ("ETag", "Location", "Set-Cookie")
 LEAST = ("minItems", "minLength")  # of what is sent: who sent more is served as before
 RAISED_SECONDS = 30.0
+# Older recordings add a member at a private address, which the node would dial.
+LOOPBACK = {"10.0.0.4:": "127.0.0.4:"}
 SHORTEST_NAME = 6  # of what one run makes up
 
 
@@ -96,7 +98,7 @@ async def record(url: str) -> Session:
 async def play(session: Session, url: str) -> list[str]:
     """Ask all of it again; what a client that was written then would look for in vain."""
     missed = []
-    known = {session.url: url}
+    known = {session.url: url, **LOOPBACK}
     async with aiohttp.ClientSession() as client:
         for before in session.exchanges:
             headers = {name: _renamed(value, known) for name, value in before.headers.items()}
