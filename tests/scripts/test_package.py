@@ -131,7 +131,7 @@ def test_the_lowest_allowed_versions_work(wheel, tmp_path, monkeypatch):
     book_a_desk(python, tmp_path, monkeypatch)
 
     tools = ["pytest", "pytest-asyncio", "pytest-timeout", "hypothesis", "jsonschema", "aiosmtpd", "trustme"]
-    run(python, "-m", "pip", "install", *tools, "icalendar", *floors)
+    run(python, "-m", "pip", "install", *tools, "icalendar", "joserfc", *floors)
     tests = [
         "tests/api/test_passkeys.py",
         "tests/api/test_days.py",
