@@ -279,8 +279,8 @@ def _reseal(state: State, config: Config, key: RecoveryKey) -> None:
 
     def anew(sealed: Sealed, label: str) -> Sealed:
         try:
-            if key.keyring is not None:
-                plain = sealing.unseal(key.keyring, sealed, label)
+            if key.unseal is not None:
+                plain = key.unseal(sealed, label)
             else:
                 plain = (
                     key.open(sealed.recovery) if str(key.backup_key.recipient) in sealed.recipients else None

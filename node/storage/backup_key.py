@@ -20,12 +20,11 @@ Limitation: anyone with a member's secret file can forge a backup. They could eq
 from __future__ import annotations
 
 import hmac
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
-if TYPE_CHECKING:
-    from deskraft.node.config.keyring import Keyring
+Unseal = Callable[..., bytes | None]  # `node.config.sealing.unseal`, bound to a keyring
 
 BACKUP_KEY_MARK = "backup-key "
 _IDENTITY_MARK = "AGE-SECRET-KEY-1"
@@ -96,14 +95,14 @@ def _checked(recipient: str, proof_key: bytes) -> str:
 class RecoveryKey:
     """The operators' private key. `text` is the line; its representation shows the public half only.
 
-    `keyring` is the secret file that it was derived from, for a cluster without a recovery key (`node.storage.backup_secret`).
+    `unseal` opens values sealed by the secret file that it was derived from, for a cluster without a recovery key (`node.storage.backup_secret`).
     """
 
-    __slots__ = ("_identity", "backup_key", "keyring")
+    __slots__ = ("_identity", "backup_key", "unseal")
 
-    def __init__(self, identity: Any, keyring: Keyring | None = None) -> None:
+    def __init__(self, identity: Any, unseal: Unseal | None = None) -> None:
         """Take an `x25519.Identity` of pyrage."""
-        self.keyring = keyring
+        self.unseal = unseal
         self._identity = identity
         proof_key = hmac.digest(self.text.encode(), _PROOF_KEY_PURPOSE, "sha256")
         self.backup_key = BackupKey(str(identity.to_public()), proof_key)
@@ -116,11 +115,11 @@ class RecoveryKey:
         return cls(x25519.Identity.generate())
 
     @classmethod
-    def from_seed(cls, seed: bytes, keyring: Keyring) -> Self:
-        """The key whose secret is these 32 bytes, derived from the keyring."""
+    def from_seed(cls, seed: bytes, unseal: Unseal) -> Self:
+        """The key whose secret is these 32 bytes, derived from a secret file."""
         from pyrage import x25519
 
-        return cls(x25519.Identity.from_str(_identity_text(seed)), keyring)
+        return cls(x25519.Identity.from_str(_identity_text(seed)), unseal)
 
     @classmethod
     def from_text(cls, text: str) -> Self:

@@ -7,8 +7,10 @@ kept the old file. `deskraft init` ends both.
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
+from deskraft.node.config import sealing
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import BackupKey, RecoveryKey
@@ -31,4 +33,5 @@ def key_for(path: Path, secret_file: Path) -> RecoveryKey | None:
 
 
 def _derived(keyring: Keyring) -> list[RecoveryKey]:
-    return [RecoveryKey.from_seed(seed, keyring) for seed in keyring.keys(_PURPOSE).values()]
+    unseal = partial(sealing.unseal, keyring)
+    return [RecoveryKey.from_seed(seed, unseal) for seed in keyring.keys(_PURPOSE).values()]
