@@ -7,7 +7,7 @@ import sys
 
 from scripts.tools.chaos import scaled
 from scripts.tools.chaos.faults import Struck
-from scripts.tools.chaos.judge import HEALED_SECONDS, honest, in_quiet
+from scripts.tools.chaos.judge import HEALED_SECONDS, honest, in_quiet, too_slow
 from scripts.tools.chaos.people import Call
 
 LOOK = Call(0.0, 0.01, "look", "n1", 200, "", final=True, write=False)
@@ -49,6 +49,16 @@ def test_a_machine_that_is_too_busy_is_known_by_its_quiet_moments() -> None:
     asked = (49.0, 49.995, 106.0, 110.5, 120.0 + HEALED_SECONDS - 0.1, 120.0 + HEALED_SECONDS + 0.1)
     quiet = in_quiet([SILENT._replace(began=began) for began in asked], struck)
     assert (quiet.asked, quiet.enough) == (2, False)
+
+
+def test_others_must_stay_within_200_ms_at_p99_beside_a_heavy_member():
+    def complaints(slow, quiet_seconds=0.01):
+        struck = [Struck("heavy-member", (), began=100.0, ended=110.0)]
+        calls = [LOOK._replace(began=101.0, seconds=0.3 if number < slow else 0.01) for number in range(1000)]
+        return too_slow(honest(calls, struck), in_quiet([LOOK._replace(seconds=quiet_seconds)], struck))
+
+    assert complaints(9) == complaints(20, quiet_seconds=0.15) == []
+    assert complaints(20) == ["heavy-member: the others' requests took 300 ms at p99, more than 200"]
 
 
 def test_a_member_can_have_room_for_fewer_keys() -> None:

@@ -10,7 +10,7 @@ import pytest
 from scripts.tools.chaos import judge, records
 from scripts.tools.chaos.faults import FAULTS
 from scripts.tools.chaos.report import write_report
-from scripts.tools.chaos.storm import Plan, line, run
+from scripts.tools.chaos.storm import Outcome, Plan, line, run
 from scripts.tools.seeds import seed_of_run
 
 pytestmark = [pytest.mark.alone, pytest.mark.timeout(400)]
@@ -63,7 +63,17 @@ def test_bookings_settle_while_the_archive_is_damaged(tmp_path: Path) -> None:
     _storm(plan, tmp_path)
 
 
-def _storm(plan: Plan, tmp_path: Path) -> None:
+@pytest.mark.nightly
+@pytest.mark.parametrize("fault", ["heavy-member", "heavy-administrator"])
+def test_a_heavy_fault_carries_out_its_expensive_requests(tmp_path, fault):
+    plan = Plan(seconds=1.0, faults=(fault,), seed=1, overlapping=False, operations_per_second=30.0)
+    figures = _storm(plan, tmp_path).figures
+    assert figures["heavy_requests"]["POST /api/v1/waitlist"] == 20
+    assert figures["heavy_cancellations"] >= 480
+    assert figures["honest"][fault]["asked"]
+
+
+def _storm(plan: Plan, tmp_path: Path) -> Outcome:
     outcome = asyncio.run(run(plan, tmp_path))
     print(line(outcome))
     assert outcome.verdict.ok, outcome.verdict.violations
@@ -77,3 +87,4 @@ def _storm(plan: Plan, tmp_path: Path) -> None:
     again = records.read(path)
     assert again == outcome.diary.operations, "a history comes back from its file as it was"
     assert judge.judge_history(again).ok
+    return outcome

@@ -32,6 +32,7 @@ from deskraft.client._async_client import Client
 from deskraft.client._sse import MessageReader
 from deskraft.client.errors import DeskraftError
 from deskraft.client.events import Reset
+from scripts.tools.chaos.people import HEAVY_SPACE
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ProcessCluster
 from scripts.tools.cluster.webhook_failover import complaints
@@ -49,6 +50,7 @@ class Event(NamedTuple):
     id: str
     type: str
     subject: str
+    space_id: str = ""
 
     @property
     def place(self) -> tuple[int, int]:
@@ -116,7 +118,9 @@ class Consumers:
                 if isinstance(item, Reset):
                     self.resets.append(f"the library's reader was asked to begin anew: {item.reason}")
                 else:
-                    self.by_library.append(Event(item.id, item.type, item.subject))
+                    self.by_library.append(
+                        Event(item.id, item.type, item.subject, item.data.get("space_id", ""))
+                    )
         except DeskraftError as error:
             self.resets.append(f"the library's reader gave up: {error}")
 
@@ -156,7 +160,11 @@ class Consumers:
                         self.resets.append(f"the wanderer was asked to begin anew by {url}")
                     else:
                         event = json.loads(message.data)
-                        self.by_wandering.append(Event(message.id, event["type"], event["subject"]))
+                        self.by_wandering.append(
+                            Event(
+                                message.id, event["type"], event["subject"], event["data"].get("space_id", "")
+                            )
+                        )
         return reader
 
     async def _renew(self) -> None:
@@ -215,7 +223,9 @@ async def _kept_by(url: str) -> list[Event]:
         after: str | None = None
         while True:
             page = await client.events_page(after, types=TYPES)
-            found += [Event(each.id, each.type, each.subject) for each in page.items]
+            found += [
+                Event(each.id, each.type, each.subject, each.data.get("space_id", "")) for each in page.items
+            ]
             if page.next is None:
                 return found
             after = page.next
@@ -237,6 +247,8 @@ def _differ(name: str, heard: Sequence[Event], other: str, wanted: Sequence[Even
 
 def _against_answers(heard: Iterable[Event], operations: Sequence[Operation]) -> list[str]:
     """Every booking and cancellation that was answered has one event, and no event names a booking that nobody has."""
+    # The heavy faults' requests are not in the history.
+    heard = [event for event in heard if event.space_id != HEAVY_SPACE]
     counts = Counter((event.type.rpartition(".")[2], event.subject.rpartition("/")[2]) for event in heard)
     wrong, there = [], set()
     for operation in operations:

@@ -32,7 +32,7 @@ from deskraft.node.storage.verify import examine_directories
 from scripts.tools.chaos.clients import RawPerson
 from scripts.tools.chaos.faults import Struck
 from scripts.tools.chaos.faults.archive import archive_metrics
-from scripts.tools.chaos.faults.field import ABUSES, Return
+from scripts.tools.chaos.faults.field import ABUSES, HEAVY, Return
 from scripts.tools.chaos.people import ATTEMPT_SECONDS, Call, Keyed, Storm
 from scripts.tools.checkers.history import Listed, Operation, ReadUser
 from scripts.tools.checkers.linearizability import check_history
@@ -49,6 +49,7 @@ MORE_MEMORY_BYTES = 192 << 20  # than when it has just begun anew from its disk;
 SESSIONS_AT_ONCE = 4
 LEADER_GONE = ("kill", "kill-leader", "kill-majority", "kill-all")
 LEADER_SILENT = ("pause", "isolate", "one-way")
+P99_TARGET_MS = 200  # of the others' requests, beside a heavy member or administrator
 HEALED_SECONDS = 3.0  # after a fault, until all is as before
 HANDED_OVER = ("rolling", "transfer", "hand-over")
 
@@ -302,6 +303,13 @@ class Served:
 
     asked: int = 0
     failed: Counter[str] = field(default_factory=Counter)  # by what was asked and what came
+    seconds: list[float] = field(default_factory=list)
+
+    @property
+    def p99_ms(self) -> float:
+        """Of all requests, answered or not; 0 when there were none."""
+        ordered = sorted(self.seconds)
+        return round(ordered[int(len(ordered) * 0.99)] * 1e3, 1) if ordered else 0.0
 
     @property
     def enough(self) -> bool:
@@ -316,6 +324,7 @@ class Served:
     def note(self, call: Call) -> None:
         """A request to retry later does not count as served."""
         self.asked += 1
+        self.seconds.append(call.seconds)
         if not call.final or call.status in (401, 429):
             self.failed[f"{call.kind}: {call.status or 'no answer'} {call.code}".strip()] += 1
 
@@ -325,7 +334,12 @@ class Served:
 
     def figures(self) -> dict[str, Any]:
         """For the report."""
-        return {"asked": self.asked, "served": self.share, "failed": dict(self.failed.most_common(5))}
+        return {
+            "asked": self.asked,
+            "served": self.share,
+            "p99_ms": self.p99_ms,
+            "failed": dict(self.failed.most_common(5)),
+        }
 
 
 def honest(calls: Sequence[Call], struck: Sequence[Struck]) -> dict[str, Served]:
@@ -365,6 +379,20 @@ def in_quiet(calls: Sequence[Call], struck: Sequence[Struck]) -> Served:
         if not before or latest[before - 1] <= call.began:
             served.note(call)
     return served
+
+
+def fast_enough(quiet: Served) -> bool:
+    """Whether latency can be judged: a machine that needs half of the target without any fault proves nothing."""
+    return quiet.asked > 0 and quiet.p99_ms <= P99_TARGET_MS / 2
+
+
+def too_slow(under: dict[str, Served], quiet: Served) -> list[str]:
+    """The heavy faults under which others waited too long."""
+    return [
+        f"{kind}: the others' requests took {served.p99_ms:.0f} ms at p99, more than {P99_TARGET_MS}"
+        for kind, served in under.items()
+        if kind in HEAVY and served.p99_ms > P99_TARGET_MS and fast_enough(quiet)
+    ]
 
 
 def late(calls: Sequence[Call]) -> int:

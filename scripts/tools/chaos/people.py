@@ -33,6 +33,7 @@ LOG_INS_UNDER_ABUSE = (
     0.02  # share of what people do then: who has a session would not notice that nobody can get one
 )
 ATTEMPT_SECONDS = 2.5  # every request is answered within that
+HEAVY_SPACE = "heavy"  # of the heavy member and administrator
 SPACE_RULES: dict[str, Any] = {
     "id": SPACE,
     "name": "Storm",

@@ -124,10 +124,11 @@ def _heard(figures: dict[str, Any]) -> dict[str, int]:
 
 def _honest(honest: dict[str, dict[str, Any]]) -> str:
     rows = [
-        (kind, f"{counts['asked']:,}", _share(counts["served"])) for kind, counts in sorted(honest.items())
+        (kind, f"{counts['asked']:,}", _share(counts["served"]), f"{counts['p99_ms']} ms")
+        for kind, counts in sorted(honest.items())
     ]
     return (
-        f"<div><h2>People beside who means harm</h2>{_table(('', 'asked', 'served'), rows)}</div>"
+        f"<div><h2>People beside who means harm</h2>{_table(('', 'asked', 'served', 'p99'), rows)}</div>"
         if rows
         else ""
     )

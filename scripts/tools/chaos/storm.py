@@ -82,6 +82,7 @@ class Plan:
     warm_seconds: float = 3.0  # without faults, before and after them
     catch_up_seconds: float = CATCH_UP_SECONDS  # for readers and receivers, after the storm
     settle_seconds: float = 0.0  # until bookings are archived and keys forgotten; 0: as in the product
+    judge_latency: bool = False  # under heavy faults; it depends on the machine, so tests leave it off
 
 
 @dataclass
@@ -272,7 +273,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         begun = [call for call in calls if call.began >= until - plan.seconds]  # not when all came at once
         quiet = judge.in_quiet(begun, at.struck)
         if quiet.enough:
-            wrong += complaints
+            wrong += complaints + (judge.too_slow(honest, quiet) if plan.judge_latency else [])
         elif honest:
             print(
                 f"  abuse is not judged, this machine is too busy: {quiet.complaint('in quiet')}", flush=True
@@ -284,7 +285,10 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     figures = _figures(calls, at.struck) | consumers.figures() | _pace(plan, storm.diary, until)
     figures["memory_mib"] = held
     figures["honest"] = {kind: served.figures() for kind, served in honest.items()}
+    figures["heavy_requests"] = dict(at.heavy_requests)
+    figures["heavy_cancellations"] = at.heavy_cancellations
     figures["in_quiet"] = quiet.figures()
+    figures["latency_judged"] = plan.judge_latency and quiet.enough and judge.fast_enough(quiet)
     figures["returns"] = judge.returns(calls, at.returns)
     return Outcome(plan, began, ended, storm.diary, at.struck, sights, verdict, figures)
 
@@ -425,7 +429,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     seed = secrets.randbelow(1 << 31) if given.seed is None else given.seed
     plan = Plan(
         given.minutes * 60, given.nodes, chosen, seed, given.every, not given.one_at_a_time, given.people, given.rate,
-        network=given.network, settle_seconds=given.settle_minutes * 60,
+        network=given.network, settle_seconds=given.settle_minutes * 60, judge_latency=True,
     )  # fmt: skip
     print(
         f"seed {seed}: {plan.members} members, {given.minutes:g} minutes, network of {plan.network}, faults {', '.join(chosen)}",
@@ -452,6 +456,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     for violation in outcome.verdict.violations[:5]:
         print(violation)
     print(f"MiB before, at the end, and after a restart: {outcome.figures['memory_mib']}")
+    for kind, served in outcome.figures["honest"].items():
+        if kind in GROUPS["heavy"]:
+            quiet_ms = outcome.figures["in_quiet"]["p99_ms"]
+            print(
+                f"{kind}: others' p99 {served['p99_ms']} ms, target {judge.P99_TARGET_MS}; without faults {quiet_ms}"
+                + ("" if outcome.figures["latency_judged"] else "; not judged, this machine is too busy")
+            )
     print(f"report: {given.report / 'report.html'}")
     print(line(outcome))
     return 0 if outcome.verdict.ok else 1

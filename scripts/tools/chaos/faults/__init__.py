@@ -16,13 +16,14 @@ from scripts.tools.chaos.faults import (
     damage,
     descriptors,
     disks,
+    heavy,
     lost_disks,
     operators,
     processes,
     provider,
     wires,
 )
-from scripts.tools.chaos.faults.field import ABUSES, Field, Struck
+from scripts.tools.chaos.faults.field import ABUSES, HEAVY, Field, Struck
 from scripts.tools.chaos.faults.stage import (
     Stage,
     missing_clocks,
@@ -88,6 +89,8 @@ FAULTS: dict[str, Kind] = {
     "hash-flood": Kind(abuse.hash_flood, beside=False, network="proxies"),
     "key-flood": Kind(abuse.key_flood, beside=False, network="proxies"),
     "slow-readers": Kind(abuse.slow_readers, beside=False, network="proxies"),
+    "heavy-member": Kind(heavy.member, beside=False),
+    "heavy-administrator": Kind(heavy.administrator, beside=False),
 }
 GROUPS = {  # names for several
     "partition": ("isolate", "halves", "bridge", "one-way"),
@@ -99,6 +102,7 @@ GROUPS = {  # names for several
     "archive": ("damaged-archive", "damaged-index"),
     "descriptors": ("connections", "no-descriptors"),
     "abuse": ABUSES,
+    "heavy": HEAVY,
 }
 ONE_MEMBER = frozenset(name for name, kind in FAULTS.items() if kind.one_member)
 

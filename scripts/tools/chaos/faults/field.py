@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import random
 import time
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -21,12 +22,14 @@ from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 
 READY_SECONDS = 60.0
 ROOM_NOTICED_SECONDS = 5.0
+HEAVY = ("heavy-member", "heavy-administrator")
 # no fault of the cluster's: people who mean harm
 ABUSES = (
     "log-in-burst",
     "hash-flood",
     "key-flood",
     "slow-readers",
+    *HEAVY,
 )
 
 
@@ -67,6 +70,8 @@ class Field:
     # processes that were seen to end without a fault
     ended: set[tuple[str, int]] = field(default_factory=set)
     wrong: list[str] = field(default_factory=list)  # what a fault itself has seen go wrong, in words
+    heavy_requests: Counter[str] = field(default_factory=Counter)  # that were carried out, by method and path
+    heavy_cancellations: int = 0  # bookings that those requests cancelled
 
     def up(self, member: str) -> bool:
         """Whether clients may count on that member to be reached and to reach a majority."""
@@ -82,8 +87,11 @@ class Field:
         )
 
     def abused(self) -> bool:
-        """Whether somebody means harm now."""
-        return any(each.kind in ABUSES and not each.ended for each in reversed(self.struck))
+        """Whether somebody means harm now. Heavy faults do not count: their latency is compared with the usual mix of requests."""
+        return any(
+            each.kind in ABUSES and each.kind not in HEAVY and not each.ended
+            for each in reversed(self.struck)
+        )
 
     def victim(self, *, leader: bool | None = None) -> NodeProcess:
         """A member that is whole: any (one time in two whoever leads), the leader, or another."""

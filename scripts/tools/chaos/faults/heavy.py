@@ -1,0 +1,145 @@
+"""A member and an administrator whose requests are legitimate and as expensive as they can be made.
+
+They work in a space of their own. What counts is how long the storm's people wait meanwhile (`scripts.tools.chaos.judge.honest`).
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from deskraft.client._async_client import Client
+from deskraft.client.errors import DeskraftError, Refused
+from scripts.tools.chaos.faults.field import Field
+from scripts.tools.chaos.faults.operators import operator
+from scripts.tools.chaos.people import HEAVY_SPACE as SPACE
+from scripts.tools.cluster.raw import PASSWORD
+
+SEATS = 128
+WAITS, SERIES, SERIES_DAYS = 20, 8, 60
+OPENS, HOURS = 8, 14
+_SPACE_PATH = f"/api/v1/admin/spaces/{SPACE}"
+
+
+def _day(ahead: int) -> str:
+    return (datetime.now(UTC) + timedelta(days=ahead)).date().isoformat()
+
+
+def _hours(closes: int) -> dict[str, Any]:
+    day = {"opens": f"{OPENS:02}:00", "closes": f"{closes:02}:00"}
+    return {"hours": dict.fromkeys(("mon", "tue", "wed", "thu", "fri", "sat", "sun"), day)}
+
+
+async def _send(
+    at: Field, client: Client, path: str, body: dict[str, Any], method: str = "POST"
+) -> dict[str, Any]:
+    """Counts what was carried out. Other faults may get in the way; a request that could never succeed is a mistake of this module."""
+    try:
+        answer = await client.send(method, path, body, dict[str, Any])
+    except Refused as refused:
+        if refused.code in ("invalid-body", "forbidden"):
+            at.wrong.append(f"a heavy request was refused: {method} {path}: {refused}")
+        return {}
+    at.heavy_requests[f"{method} {path}"] += 1
+    cancelled = answer.get("cancelled", 0)
+    at.heavy_cancellations += cancelled if isinstance(cancelled, int) else len(cancelled)
+    return answer
+
+
+async def _make_space(at: Field, admin: Client) -> None:
+    space = {
+        "id": SPACE,
+        "name": "Heavy",
+        "timezone": "UTC",
+        "opens": f"{OPENS:02}:00",
+        "closes": f"{OPENS + HOURS}:00",
+        "slot_minutes": 60,
+        "seats": [{"id": f"H{number}", "label": f"H{number}"} for number in range(SEATS)],
+    }
+    await _send(at, admin, "/api/v1/admin/spaces", space)
+    rules = _hours(OPENS + HOURS) | {"policy": {"one_seat_at_a_time": True}}
+    await _send(at, admin, _SPACE_PATH, rules, "PATCH")
+
+
+@asynccontextmanager
+async def _waiting_member(at: Field) -> AsyncIterator[tuple[Client, str]]:
+    """A new account and its seat. It waits for any seat at times that its own bookings overlap, so each freed seat is tried in vain."""
+    login, seat = f"heavy-{at.rng.getrandbits(40):x}", f"H{at.rng.randrange(SEATS)}"
+    async with Client(at.cluster.urls, random=random.Random(at.rng.random())) as client:
+        await client.register(login, PASSWORD)
+        await client.login(login, PASSWORD)
+        for hour in range(OPENS, OPENS + HOURS, 2):
+            await _send(
+                at,
+                client,
+                "/api/v1/bookings",
+                {"space_id": SPACE, "seat_id": seat, "starts_at": f"{_day(2)}T{hour:02}:00:00Z"},
+            )
+        for number in range(WAITS):
+            wish = {
+                "space_id": SPACE,
+                "starts_at": f"{_day(2)}T{OPENS + number % 10:02}:00:00Z",
+                "slots": 2 + number // 10,
+            }
+            await _send(at, client, "/api/v1/waitlist", wish)
+        yield client, seat
+
+
+async def _book_series(at: Field, client: Client, seat: str) -> None:
+    for number in range(SERIES):
+        first = {
+            "space_id": SPACE,
+            "seat_id": seat,
+            "date": _day(3),
+            "time": f"{OPENS + HOURS - 1 - number:02}:00",
+        }
+        await _send(
+            at, client, "/api/v1/series", first | {"rrule": f"FREQ=DAILY;COUNT={SERIES_DAYS}", "mode": "free"}
+        )
+
+
+async def _cancel_all(at: Field, client: Client) -> None:
+    await _send(at, client, "/api/v1/bookings/cancel-days", {"first": _day(3), "last": _day(3 + SERIES_DAYS)})
+
+
+async def member(at: Field, seconds: float) -> None:
+    """One account books 480 times in series, and cancels them all with one request, again and again."""
+    with at.striking("heavy-member", down=False), suppress(DeskraftError):
+        until = time.monotonic() + seconds
+        async with operator(at) as admin:
+            await _make_space(at, admin)
+        async with _waiting_member(at) as (client, seat):
+            while True:
+                await _book_series(at, client, seat)
+                await _cancel_all(at, client)
+                if time.monotonic() > until:
+                    break
+
+
+async def administrator(at: Field, seconds: float) -> None:
+    """Closes a week and shortens the hours, cancelling the bookings of somebody who waits, and takes both back; again and again."""
+    week = {"first": _day(3), "last": _day(9)}
+    with at.striking("heavy-administrator", down=False), suppress(DeskraftError):
+        until = time.monotonic() + seconds
+        async with operator(at) as admin:
+            await _make_space(at, admin)
+            async with _waiting_member(at) as (client, seat):
+                while True:
+                    await _book_series(at, client, seat)
+                    await _cancelling(at, admin, f"{_SPACE_PATH}/days", week, "POST")
+                    await _cancelling(at, admin, _SPACE_PATH, _hours(OPENS + HOURS - SERIES), "PATCH")
+                    await _send(at, admin, _SPACE_PATH, _hours(OPENS + HOURS), "PATCH")
+                    await _send(at, admin, f"{_SPACE_PATH}/days", week | {"usual": True})
+                    if time.monotonic() > until:
+                        break
+
+
+async def _cancelling(at: Field, admin: Client, path: str, change: dict[str, Any], method: str) -> None:
+    """A dry run, then the change with consent to cancel what it affects."""
+    seen = await admin.send(method, path, change, dict[str, Any], query={"dry_run": "true"})
+    consent = {"if_affected": "cancel", "affected_token": seen.get("token", "")}
+    await _send(at, admin, path, change | consent, method)
