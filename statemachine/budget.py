@@ -10,6 +10,8 @@ that none of the three kinds of work can crowd out another:
 A command that has started is carried out whole. Only what follows from it, serving and refitting the waitlist, stops at ENTRY_WORK and
 goes on in later entries (`booking/rechecks.py`). A command that is not started gets `busy`, which is not remembered: the node that took
 the request sends it again. The first command of each kind in an entry always starts, as do those without a session.
+
+The one exception: while more sessions and tokens have expired than one entry deletes, every command gets `busy`, so no rule sees one.
 """
 
 from __future__ import annotations
@@ -37,13 +39,14 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import COMMAND_WORK, ENTRY_WORK
 from deskraft.statemachine.records.pictures import PutPicture
 from deskraft.statemachine.records.registration import DeleteAccount
+from deskraft.statemachine.records.sso import RemoveProvider
 
 BOUNDED_VERSION = 3  # the version since when an entry has a budget
 BYTES_PER_WORK = 8  # of an envelope: decoding and validating it
 
 BULK: frozenset[type] = frozenset((
     BookSeries, CancelSeries, ChangeGroup, CreateSpace, DeleteAccount, EndAllSessions, EraseAccount, GiveUpDays, ImportBookings,
-    ImportPeople, ImportSeats, MoveSeries, PutPicture, PutSeat, RemoveGroup, ReviseSpace,
+    ImportPeople, ImportSeats, MoveSeries, PutPicture, PutSeat, RemoveGroup, RemoveProvider, ReviseSpace,
 ))  # fmt: skip
 
 

@@ -10,11 +10,14 @@ follows a position.
 An event's **position** is (index, position): the entry of the log, and the event within it. Events hold records, not bytes: nothing is
 encoded while an entry is applied. Logins and the ids of sessions are left out of what is kept, and when an account is erased its id is
 taken out of everything that was kept before (`forget`): the positions remain, and identify nobody.
+
+Erasure costs the same however full the window is: it is noted, and applied to each event as it is read or written to a snapshot.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import OrderedDict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import get_args
@@ -45,13 +48,50 @@ _RECORDS_OF_USERS = ("booking", "before", "waiter", "session")
 BEGINNING: EventPosition = (0, 0)  # before every event: entries that change something have higher indexes
 
 
+class _Redactions:
+    """What is withheld from the events up to some position."""
+
+    __slots__ = ("cutoffs", "users")
+
+    def __init__(self) -> None:
+        self.users: OrderedDict[str, EventPosition] = OrderedDict()  # by position
+        self.cutoffs: dict[str, tuple[int, EventPosition]] = {}  # by space: a cell
+
+    def copy(self) -> _Redactions:
+        """One that later erasures leave as it is."""
+        copy = _Redactions()
+        copy.users, copy.cutoffs = self.users.copy(), self.cutoffs.copy()
+        return copy
+
+    def drop_through(self, place: EventPosition) -> None:
+        """The events up to here are evicted."""
+        while self.users and next(iter(self.users.values())) <= place:
+            self.users.popitem(last=False)
+
+    def applied(self, rows: list[LoggedEvent]) -> list[LoggedEvent]:
+        """The rows as readers may see them."""
+        return list(map(self._redacted, rows)) if self.users or self.cutoffs else rows
+
+    def _redacted(self, row: LoggedEvent) -> LoggedEvent:
+        index, position, event = row
+        for user_id in _USERS_OF[type(event)](event):
+            if user_id in self.users and (index, position) <= self.users[user_id]:
+                event = _anonymous(event, user_id)
+        if self.cutoffs and (booking := getattr(event, "booking", None)) is not None:
+            cell, through = self.cutoffs.get(booking.space_id, (0, BEGINNING))
+            if booking.end_cell < cell and (index, position) <= through and booking.user_id != ERASED:
+                event = _anonymous(event, booking.user_id)
+        return row if event is row[2] else (index, position, event)
+
+
 class EventLog:
     """Appended to by `apply` alone; read by everybody else, in between."""
 
-    __slots__ = ("_rows", "erasures", "last", "lost_through")
+    __slots__ = ("_redactions", "_rows", "erasures", "last", "lost_through")
 
     def __init__(self) -> None:
         self._rows: Pages[LoggedEvent] = Pages()
+        self._redactions = _Redactions()
         self.lost_through: EventPosition = BEGINNING
         self.last: EventPosition | None = None  # of the newest event that is kept
         # Calls of `forget` on this member: events cached elsewhere may still name erased users.
@@ -83,12 +123,13 @@ class EventLog:
         if (excess := len(self._rows) - FEED_EVENTS_KEPT) > 0:
             self.lost_through = self._rows.slice(excess - 1, 1)[0][:2]
             self._rows.drop(excess)
+            self._redactions.drop_through(self.lost_through)
 
     def after(self, place: EventPosition, limit: int) -> list[LoggedEvent]:
         """The events after a position, oldest first. `lost_through` shows whether any in between were evicted."""
         if self.last is None or place >= self.last:
             return []
-        return self._rows.slice(self._count_through(place), limit)
+        return self._redactions.applied(self._rows.slice(self._count_through(place), limit))
 
     def count_after(self, place: EventPosition) -> int:
         """How many of the kept events come after a place."""
@@ -106,36 +147,23 @@ class EventLog:
         return bisect_right(range(len(rows)), place, key=lambda at: rows.slice(at, 1)[0][:2])
 
     def forget(self, user_id: str) -> None:
-        """Remove a user from the retained events. A full scan is acceptable: erasure happens once and needs a password check."""
+        """Remove a user from the events that are kept now."""
         self.erasures += 1
-
-        def change(logged: LoggedEvent) -> LoggedEvent:
-            event = logged[2]
-            if user_id not in _USERS_OF[type(event)](event):
-                return logged
-            return logged[0], logged[1], _anonymous(event, user_id)
-
-        self._rows.rewrite(change)
+        if self.last is not None:
+            self._redactions.users[user_id] = self.last
+            self._redactions.users.move_to_end(user_id)
 
     def forget_before(self, cutoffs: Mapping[str, int]) -> None:
-        """Take their users out of the events about bookings that ended before the cutoff cell of their space."""
+        """Take their users out of the events about bookings that ended before the cutoff cell of their space. A cutoff only rises."""
         self.erasures += 1
-
-        def change(logged: LoggedEvent) -> LoggedEvent:
-            booking = getattr(logged[2], "booking", None)
-            if (
-                booking is None
-                or booking.end_cell >= cutoffs.get(booking.space_id, 0)
-                or booking.user_id == ERASED
-            ):
-                return logged
-            return logged[0], logged[1], _anonymous(logged[2], booking.user_id)
-
-        self._rows.rewrite(change)
+        if self.last is not None:
+            self._redactions.cutoffs.update(
+                {space_id: (cell, self.last) for space_id, cell in cutoffs.items()}
+            )
 
     def view(self) -> EventLogView:
         """The rows of a snapshot, as they are now."""
-        return EventLogView(self.lost_through, self._rows.view())
+        return EventLogView(self.lost_through, self._rows.view(), self._redactions.copy())
 
     def load(self, row: FeedRow) -> bool:
         """Add a row of a snapshot; whether it can stand here."""
@@ -202,9 +230,10 @@ def _anonymous(event: Event, user_id: str) -> Event:
 class EventLogView:
     """A frozen view of the event log; it can be iterated repeatedly."""
 
-    __slots__ = ("_lost_through", "_rows")
+    __slots__ = ("_lost_through", "_redactions", "_rows")
 
-    def __init__(self, lost_through: EventPosition, rows: View[LoggedEvent]) -> None:
+    def __init__(self, lost_through: EventPosition, rows: View[LoggedEvent], redactions: _Redactions) -> None:
+        self._redactions = redactions
         self._lost_through = lost_through
         self._rows = rows
 
@@ -216,4 +245,4 @@ class EventLogView:
         if self._lost_through != BEGINNING:
             yield [(*self._lost_through, None)]
         for run in self._rows.runs():
-            yield [*run]
+            yield [*self._redactions.applied(run)]

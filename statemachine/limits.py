@@ -99,6 +99,12 @@ COMMAND_WORK = 150  # of a command that is not a bulk one, before it counts agai
 MAX_REFITTED_AT_ONCE = (
     1_000  # waitlist entries of a changed space; a longer waitlist is refitted by later entries
 )
+EXPIRED_KEYS_PER_ENTRY = 3_000  # idempotency keys of each class; the rest are deleted by the next entries
+EXPIRED_SESSIONS_PER_ENTRY = 1_000  # and access tokens; commands wait until the rest are deleted
+ERASED_DEPUTIES_PER_ENTRY = (
+    1_000  # lists of deputies that an erased user leaves; the rest in the next entries
+)
+REPORTS_PER_ENTRY = 2_000  # subscribers to the monthly report; the leader sends another command for the rest
 MAX_GRACE_MINUTES = 24 * 60  # before a booking is released: invalid-body
 MAX_SERIES_BOOKINGS = 60  # of one series: invalid-body
 # Changes of one booking that its history keeps; cancelling is always possible: too-many-changes.

@@ -195,7 +195,7 @@ from deskraft.statemachine.records.sso import (
 )
 from deskraft.statemachine.snapshot import codec
 from deskraft.statemachine.snapshot.codec import FrozenState, SnapshotError
-from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP
+from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP, UNLINKING
 from deskraft.statemachine.store.occupancy import SeatDays
 from deskraft.statemachine.store.tables import (
     DIGEST_BYTES,
@@ -420,15 +420,7 @@ class State(Tables):
         else:
             context = ApplyContext(index, max(self.now_ms, batch.stamp_ms))
             steps.begin_entry(context, len(batch.envelopes))
-            if batch.stamp_ms > self.now_ms:
-                self.now_ms = batch.stamp_ms
-                if steps.upkeep(EXPIRY):
-                    self.expire()
-                    login_throttle.expire(self)
-                    address_consent.expire(self)
-            if self.accounts.erasing and steps.upkeep(ERASURE):
-                allow_upkeep(context, self.version)
-                administration.erase_bookings(self, context)
+            self._clean_up(context)
             allow_upkeep(context, self.version)
             timers.carry_out(self, context)
             if self.now_ms >= self.archive.mark.sweep_at_ms and steps.upkeep(SWEEP):
@@ -460,6 +452,25 @@ class State(Tables):
         steps.context = None
         return Applied(results, context.events, context.work)
 
+    def _clean_up(self, context: ApplyContext) -> None:
+        """Advance the clock, and take the next step of each deletion that is under way."""
+        steps, advanced = self.steps, context.now_ms > self.now_ms
+        self.now_ms = context.now_ms
+        self.discarded.free_some()
+        if (advanced or self.has_expired_rows()) and steps.upkeep(EXPIRY):
+            self.expire()
+            login_throttle.expire(self)
+            address_consent.expire(self)
+            context.expiring = self.version >= BOUNDED_VERSION and self.accounts.has_expired_access(
+                self.now_ms
+            )
+        if self.accounts.erasing and steps.upkeep(ERASURE):
+            allow_upkeep(context, self.version)
+            administration.erase_bookings(self, context)
+        if (provider_id := self.sso.removed) is not None and steps.upkeep(UNLINKING):
+            allow_upkeep(context, self.version)
+            sso_settings.delete_links(self, context, provider_id)
+
     def _refuse_skipped(self, envelope: Envelope, context: ApplyContext) -> Outcome:
         """The refusal is stored under the command's key: a retry would raise as the command did."""
         outcome = context.refuse("malformed")
@@ -486,6 +497,8 @@ class State(Tables):
         now_ms = self.now_ms
         if now_ms > envelope.deadline_ms:
             return context.refuse("deadline-passed")
+        if context.expiring:
+            return context.refuse("busy")
         command = envelope.command
         rule, needs_session = _RULES[type(command)]
         lasting, keep_ms = keep_class(envelope.keep_ms)
@@ -570,8 +583,12 @@ class State(Tables):
         will.
         """
         suspended = self.timers.suspended
-        if self.accounts.erasing and ERASURE not in suspended:
-            return self.now_ms  # the next entries finish erasing an account
+        if (
+            (self.accounts.erasing and ERASURE not in suspended)
+            or (self.sso.removed is not None and UNLINKING not in suspended)
+            or (EXPIRY not in suspended and self.has_expired_rows())
+        ):
+            return self.now_ms  # the next entries finish a deletion
         first = self.timers.first()
         mark = self.archive.mark
         if mark.timed and SWEEP not in suspended and (first is None or mark.sweep_at_ms < first[0]):
@@ -593,7 +610,7 @@ class State(Tables):
     def user_sessions(self, user_id: str) -> list[Session]:
         """The sessions of a user, oldest first."""
         accounts = self.accounts
-        return [accounts.sessions[session_id] for session_id in accounts.sessions_by_user.get(user_id, ())]
+        return list(filter(None, map(accounts.login, accounts.sessions_by_user.get(user_id, ()))))
 
     def outcome_of(self, scope: str, key: str) -> Outcome | None:
         """The remembered outcome under an idempotency key."""

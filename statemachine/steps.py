@@ -19,6 +19,7 @@ from deskraft.statemachine.store.timers import Timers
 # The subjects of upkeep. Those of timers contain a colon.
 EXPIRY = "expiry of sessions and keys"
 ERASURE = "erasure of accounts"
+UNLINKING = "deletion of a removed provider's links"
 SWEEP = "archive sweep"
 FEED_OVERFLOW = "count of events that sinks missed"
 

@@ -104,7 +104,8 @@ async def get_deputies(context: RequestContext, _: None) -> web.Response:
 def deputies_of(state: State, user_id: str) -> list[PersonView]:
     """The deputies who may book for a user."""
     chosen = state.accounts.choices.get(user_id)
-    return [_person(state, each) for each in (() if chosen is None else chosen.deputies)]
+    deputies = () if chosen is None else chosen.deputies
+    return [_person(state, each) for each in deputies if each not in state.accounts.erasing]
 
 
 def _person(state: State, user_id: str) -> PersonView:

@@ -303,7 +303,7 @@ async def _log_in(
 
 
 async def _link(context: RequestContext, flow: Flow, claims: Claims) -> None:
-    session = context.services.replica.state.accounts.sessions.get(flow.session_id)
+    session = context.services.replica.state.accounts.login(flow.session_id)
     if session is None:
         raise Refusal("unauthenticated")
     outcome = await context.execute(

@@ -63,7 +63,7 @@ PIECES: Final[Mapping[str, tuple[int, ...]]] = {
     ),
     "deskraft.statemachine.store.bookings.MAX_DAY_TUPLE": SIZES,
     "deskraft.statemachine.store.timers.STALE_DUES_KEPT": SIZES,
-    "deskraft.statemachine.store.accounts.STALE_ENDS_KEPT": SIZES,
+    "deskraft.statemachine.store.expiry_queue.STALE_ENDS_KEPT": SIZES,
 }
 
 

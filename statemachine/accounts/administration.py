@@ -24,6 +24,7 @@ from deskraft.statemachine.accounts import access_tokens, audit, users
 from deskraft.statemachine.archive.settling import erase_archived
 from deskraft.statemachine.booking.cancellation import cancel_and_free
 from deskraft.statemachine.booking.waitlist import forget_user, serve_again
+from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.commands import CloseSession, Envelope
 from deskraft.statemachine.commands.accounts import (
     ChangePassword,
@@ -49,7 +50,7 @@ from deskraft.statemachine.events.accounts import (
     UserBlocked,
     UserUnblocked,
 )
-from deskraft.statemachine.limits import MAX_TEXT_CHARS
+from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, ERASED, LIVE, AccountStatus, Booking, Role, User
 from deskraft.statemachine.records.calendar_feed import CalendarClosed
@@ -133,15 +134,12 @@ def log_everybody_out(
     accounts = tables.accounts
     if envelope.scope not in accounts.administrators:
         return context.refuse("forbidden")
-    sessions = [each for each in accounts.sessions.values() if each.id != envelope.session_id]
-    detail = f"sessions={len(sessions)} tokens={len(accounts.tokens) if command.tokens else 0}"
-    for session in sessions:
-        accounts.drop_session(session)
+    sessions = len(accounts.sessions) - (envelope.session_id in accounts.sessions)
+    tokens = len(accounts.tokens) if command.tokens else 0
+    detail = f"sessions={sessions} tokens={tokens}"
+    accounts.drop_sessions_except(envelope.session_id)
     if command.tokens:
-        for token_id in tuple(accounts.tokens):
-            accounts.drop_token(token_id)
-        for user_id in tuple(accounts.resets):
-            accounts.drop_reset(user_id)
+        accounts.drop_all_tokens()
     position = context.record(ActNoted("all-sessions-ended", context.now_ms))
     audit.record(tables, context.index, position, envelope.scope, "all-sessions-ended", "", detail)
     return Outcome("ok", context.index, position)
@@ -286,11 +284,11 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
     end_all_sessions(tables, context, user.id, "erased")
     tables.accounts.drop_standing(user.id)
     tables.accounts.put_own_limits(OwnLimits(user.id))
-    tables.accounts.drop_choices(user.id)
+    tables.accounts.drop_choices(user.id, 0 if tables.version >= BOUNDED_VERSION else None)
     tables.accounts.services.pop(user.id, None)
     tables.accounts.put_factors(UserFactors(user.id, (), ()))
     tables.accounts.drop_calendars(user.id)
-    for identity in tables.sso.identities_of(user.id):
+    for identity in list(tables.sso.by_user.get(user.id, {}).values()):
         tables.sso.drop_identity(identity)
     tables.notifications.drop_settings(user.id)
     tables.notifications.end_burst(burst_name("bookings", user.id))
@@ -298,7 +296,7 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
     erase_archived(tables, user.id)
     tables.bookings.forget_series(user.id)
     forget_user(tables, context, user.id)
-    tables.erase_from_events(user.id)
+    tables.erase_from_events(context, user.id)
     tables.security.forget_origins(user.id)
     tables.registration.note_use(user.id)
     _put(
@@ -311,7 +309,7 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
         role="user",
         created_at_ms=context.now_ms,
     )
-    if user.id in tables.bookings.by_user:
+    if user.id in tables.bookings.by_user or user.id in tables.accounts.represents:
         tables.accounts.erasing[user.id] = None
     position = context.record(AccountErased(user.id, context.now_ms))
     audit.record(tables, context.index, position, actor_id, what, user.id)
@@ -320,11 +318,15 @@ def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what
 
 
 def erase_bookings(tables: Tables, context: ApplyContext) -> None:
-    """Process the next bookings of erased accounts: cancel live ones, anonymise past ones."""
+    """Process the next bookings of erased accounts: cancel live ones, anonymise past ones. Lists of deputies come first."""
     left = ERASE_STEP
     while left and tables.accounts.erasing:
         user_id = next(iter(tables.accounts.erasing))
-        ids = tables.bookings.take(user_id, left)
+        if user_id in tables.accounts.represents:
+            tables.accounts.drop_choices(user_id, ERASED_DEPUTIES_PER_ENTRY)
+            if user_id in tables.accounts.represents:
+                return
+        ids = tables.bookings.take(user_id, left) if user_id in tables.bookings.by_user else []
         left -= len(ids)
         over = []
         for booking_id in ids:
@@ -341,7 +343,7 @@ def erase_bookings(tables: Tables, context: ApplyContext) -> None:
         if user_id not in tables.bookings.by_user:
             del tables.accounts.erasing[user_id]
             if tables.accounts.users[user_id].revision.split(".")[0] != str(context.index):
-                tables.erase_from_events(user_id)  # events emitted for the bookings meanwhile
+                tables.erase_from_events(context, user_id)  # events emitted for the bookings meanwhile
 
 
 def note_act(tables: Tables, context: ApplyContext, envelope: Envelope, command: NoteAct) -> Outcome:

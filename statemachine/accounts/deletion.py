@@ -22,7 +22,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 DAY_MS = 24 * 3600 * 1000
 SWEEP_STEP = 10  # users
-PAUSE_MS = 1_000  # after a warning, which is a mail, and after an erasure, which walks over the whole feed
+PAUSE_MS = 1_000  # after a warning, which is a mail, and after an erasure, which walks over the outbox
 
 
 def delete_account(

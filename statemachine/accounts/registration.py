@@ -303,5 +303,5 @@ def _is_new(tables: Tables, invitation_id: str, secret_hash: bytes) -> bool:
 
 
 def _acts_as_administrator(tables: Tables, envelope: Envelope) -> bool:
-    session = tables.accounts.sessions.get(envelope.session_id)
+    session = tables.accounts.login(envelope.session_id)
     return session is not None and is_administrator(tables, session.user_id)

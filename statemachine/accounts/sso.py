@@ -156,7 +156,7 @@ def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: U
         return Outcome("ok", context.index, len(context.events))
     user = tables.accounts.users[user_id]
     has_password = user.password_hash != NO_PASSWORD and users.why_no_password(tables, user) is None
-    if actor_id == user_id and len(tables.sso.by_user[user_id]) == 1 and not has_password:
+    if actor_id == user_id and len(tables.sso.identities_of(user_id)) == 1 and not has_password:
         return context.refuse("last-way-in")
     end_sessions_by(tables, context, identity)
     tables.sso.drop_identity(identity)

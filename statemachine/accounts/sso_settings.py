@@ -6,6 +6,8 @@ administrator who can do without it.
 
 from __future__ import annotations
 
+from itertools import islice
+
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts import administration, users
@@ -26,6 +28,9 @@ from deskraft.statemachine.records.sso import (
 )
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
+LINK_WORK = 5  # deleting one
+LINKS_LISTED = 1_000  # at a time
+
 
 def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutProvider) -> Outcome:
     """Add a provider, or change it."""
@@ -34,6 +39,8 @@ def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("forbidden")
     if not _is_sound(provider):
         return context.refuse("malformed")
+    if tables.sso.is_removed(provider.id):  # its old links must not come back
+        return context.refuse("busy")
     before = tables.sso.providers.get(provider.id)
     if before is None and len(tables.sso.providers) >= MAX_PROVIDERS:
         return context.refuse("too-many-providers")
@@ -70,15 +77,26 @@ def remove_provider(
     )
     if not somebody_gets_in or (sso.break_glass and len(sso.providers) == 1):
         return context.refuse("last-way-in")
-    for identity in [each for each in sso.identities.values() if each.provider_id == command.provider_id]:
-        end_sessions_by(tables, context, identity)
-        sso.drop_identity(identity)
+    delete_links(tables, context, command.provider_id)
     for applicant in [
         each for each in sso.applicants.values() if each.claims.provider_id == command.provider_id
     ]:
         sso.drop_applicant(applicant)
     del sso.providers[command.provider_id]
     return noted(tables, context, actor_id, "provider-removed", command.provider_id, "")
+
+
+def delete_links(tables: Tables, context: ApplyContext, provider_id: str) -> None:
+    """Delete a provider's links and end their sessions until the budget is spent. Later entries go on with the rest, which are void
+    meanwhile (`SsoStore.is_removed`).
+    """
+    while links := list(islice(tables.sso.by_provider.get(provider_id, {}).values(), LINKS_LISTED)):
+        for identity in links:
+            end_sessions_by(tables, context, identity)
+            tables.sso.drop_identity(identity)
+            context.work += LINK_WORK
+            if context.exhausted:
+                return
 
 
 def reseal_secret(

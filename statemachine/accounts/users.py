@@ -171,7 +171,7 @@ def rotate_session(
     """Exchange a refresh token for the next generation."""
     if not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
         return context.refuse("malformed")
-    before = tables.accounts.sessions.get(command.target_session_id)
+    before = tables.accounts.login(command.target_session_id)
     if before is None or command.generation > before.generation or command.generation < 0:
         return context.refuse("unauthenticated")
     if (

@@ -58,7 +58,14 @@ def _notify_followers(tables: Tables, context: ApplyContext, burst: Burst) -> No
 
 
 def _notify_staff(tables: Tables, context: ApplyContext, space_id: str) -> None:
-    waiting = sum(tables.bookings.by_id[each].space_id == space_id for each in tables.requests.open)
-    for user_id in tables.notifications.approvers if waiting else ():
+    by_id, approvers, accounts = tables.bookings.by_id, tables.notifications.approvers, tables.accounts
+    waiting = [by_id[each].space_id for each in tables.requests.open].count(space_id)
+    context.work += len(tables.requests.open) // 4
+    if not waiting:
+        return
+    context.work += len(approvers) // 4
+    for user_id in [
+        each for each in approvers if each in accounts.standings or each in accounts.administrators
+    ]:
         if is_staff(tables, user_id, space_id):
             context.record(RequestsWaiting(space_id, user_id, waiting, context.now_ms))

@@ -15,10 +15,13 @@ What happened before a user's settings were made or changed is not mailed: `addr
 
 from __future__ import annotations
 
+from itertools import islice
+
 from msgspec import structs
 
 from deskraft.statemachine.accounts import address_consent
 from deskraft.statemachine.booking.policies import is_staff, tends_some_desk
+from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.commands import Envelope
 from deskraft.statemachine.commands.delivery import AnnounceReports, ConfirmAddress, SetNotifications
 from deskraft.statemachine.delivery.bursts import may_see_bookings
@@ -47,6 +50,7 @@ from deskraft.statemachine.limits import (
     MAX_MONTH,
     MAX_NOTIFICATIONS,
     MAX_REMIND_MINUTES,
+    REPORTS_PER_ENTRY,
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records import CELL_MS, Device
@@ -154,12 +158,15 @@ def remind(tables: Tables, context: ApplyContext, booking_id: str) -> None:
 def announce_reports(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: AnnounceReports
 ) -> Outcome:
-    """Notify staff that a month has ended. Users who are no longer staff anywhere are skipped."""
+    """Notify staff that a month has ended. Users who are no longer staff anywhere are skipped.
+
+    From version 3 on it handles a bounded number; the leader repeats the command while any are left.
+    """
     if not 0 < command.month <= MAX_MONTH:
         return context.refuse("malformed")
     position = len(context.events)
-    due = [each for each in tables.notifications.settings.values() if 0 < each.report_month < command.month]
-    for settings in due:
+    due = (each for each in tables.notifications.settings.values() if 0 < each.report_month < command.month)
+    for settings in list(islice(due, REPORTS_PER_ENTRY if tables.version >= BOUNDED_VERSION else None)):
         tables.notifications.note_report(settings.user_id, command.month)
         if settings.confirmed and tends_some_desk(tables, settings.user_id):
             context.record(ReportDue(settings.user_id, command.month - 1, context.now_ms))

@@ -556,7 +556,6 @@ def _load_provider(tables: Tables, provider: Provider) -> None:
 @_table("identities", LinkedIdentity, lambda tables, _: listed(tables.sso.identities.values()))
 def _load_identity(tables: Tables, identity: LinkedIdentity) -> None:
     require((identity.provider_id, identity.subject) not in tables.sso.identities, "an identity twice")
-    require(identity.provider_id in tables.sso.providers, "an identity at no provider")
     require(identity.user_id in tables.accounts.users, "an identity of nobody")
     tables.sso.put_identity(identity)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import insort
 from collections import OrderedDict
-from heapq import heapify, heappop, heappush
+from itertools import islice
 
 from msgspec.structs import replace
 
@@ -15,12 +15,12 @@ from deskraft.statemachine.records.calendar_feed import CalendarFeed
 from deskraft.statemachine.records.factors import UserFactors
 from deskraft.statemachine.records.password_recovery import PendingReset
 from deskraft.statemachine.records.spaces import OwnLimits
+from deskraft.statemachine.store.discarded import Discarded
+from deskraft.statemachine.store.expiry_queue import ExpiryQueue
 from deskraft.statemachine.store.last_changes import SPACES, LastChanges
 from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.sso import SsoStore
-
-STALE_ENDS_KEPT = 1_000  # stale heap entries allowed beyond the number of active sessions
 
 
 class Sessions(dict[str, Session]):
@@ -30,16 +30,17 @@ class Sessions(dict[str, Session]):
 
     def __init__(self, tokens: dict[str, AccessToken]) -> None:
         super().__init__()
-        self._tokens = tokens
+        self.tokens = tokens
 
     def __missing__(self, session_id: str) -> Session:
-        return self._tokens[session_id].session
+        return self.tokens[session_id].session
 
 
 class AccountStore:
     """Users, groups, standings, sessions, failed log-ins and calendar feeds."""
 
-    def __init__(self, views: LivingViews, changes: LastChanges, sso: SsoStore) -> None:
+    def __init__(self, views: LivingViews, changes: LastChanges, sso: SsoStore, discarded: Discarded) -> None:
+        self._discarded = discarded
         self._sso = sso
         self._views = views
         self._changes = changes
@@ -72,13 +73,14 @@ class AccountStore:
         # When accounts were erased, and guests last forgotten, ascending: disks must forget them, too.
         self.erased_at_ms: list[int] = []
         self.sessions_by_user: dict[str, list[str]] = {}  # oldest first
-        self.session_ends: list[tuple[int, str]] = []  # heap; an entry is never later than the session's end
+        self.session_ends = ExpiryQueue(self.sessions)
         self.calendars_by_hash: dict[bytes, CalendarFeed] = {}
         self.resets_by_hash: dict[bytes, PendingReset] = {}
         self.tokens_by_hash: dict[bytes, AccessToken] = {}
         self.tokens_by_user: dict[str, dict[str, None]] = {}  # no empty inner dicts
-        self._first_token_end_ms = 0  # no token ends before it
-        self.erasing: dict[str, None] = {}  # erased, and still have bookings; by the order of the erasures
+        self.token_ends = ExpiryQueue(self.tokens)
+        # Erased, and still have bookings or are named as a deputy; by the order of the erasures.
+        self.erasing: dict[str, None] = {}
 
     def put_user(self, user: User) -> None:
         """Add a user, or replace the record under the same id and login."""
@@ -153,10 +155,10 @@ class AccountStore:
             for other_id in named:
                 others.setdefault(other_id, {})[user_id] = None
 
-    def drop_choices(self, user_id: str) -> None:
-        """Forget what a user has chosen, that they may book for others, and who wants to hear of them."""
+    def drop_choices(self, user_id: str, most: int | None = None) -> None:
+        """Forget what a user has chosen, who wants to hear of them, and that they may book for others, of whom `most` at a time."""
         self.put_choices(OwnChoices(user_id))
-        for other_id in (*self.represents.get(user_id, ()), *self.followers.get(user_id, ())):
+        for other_id in (*islice(self.represents.get(user_id, ()), most), *self.followers.get(user_id, ())):
             choices = self.choices.get(other_id)
             if choices is not None:
                 deputies = tuple(each for each in choices.deputies if each != user_id)
@@ -193,28 +195,42 @@ class AccountStore:
         self._keep_sessions(session.user_id)
         self.sessions[session.id] = session
         self.sessions_by_user.setdefault(session.user_id, []).append(session.id)
-        heappush(self.session_ends, (session.expires_at_ms, session.id))
+        self.session_ends.note(session.id, session)
 
     def replace_session(self, session: Session) -> None:
         """Replace a session's record."""
         self._keep_sessions(session.user_id)
         before = self.sessions[session.id]
         self.sessions[session.id] = session
-        if session.expires_at_ms < before.expires_at_ms:  # a later end is found when the earlier one comes up
-            heappush(self.session_ends, (session.expires_at_ms, session.id))
+        self.session_ends.note(session.id, session, before)
 
     def drop_session(self, session: Session) -> None:
         """Delete a session. Its heap entry is removed lazily: skipped when popped, or in a bulk sweep."""
         self._keep_sessions(session.user_id)
         del self.sessions[session.id]
         self._sso.drop_session(session.id)
-        if len(self.session_ends) > 2 * len(self.sessions) + STALE_ENDS_KEPT:
-            self.session_ends = [(live.expires_at_ms, live.id) for live in self.sessions.values()]
-            heapify(self.session_ends)
+        self.session_ends.compact()
         of_user = self.sessions_by_user[session.user_id]
         of_user.remove(session.id)
         if not of_user:
             del self.sessions_by_user[session.user_id]
+
+    def drop_sessions_except(self, session_id: str) -> None:
+        """Delete every other session."""
+        if self._views.all():
+            for user_id in self.sessions_by_user:
+                self._keep_sessions(user_id)
+        kept, origin = self.sessions.get(session_id), self._sso.sessions.get(session_id)
+        sso = self._sso
+        self._discarded.add(
+            self.sessions, self.sessions_by_user, sso.sessions, sso.by_sid, *self.session_ends.heaps()
+        )
+        self.sessions, self.sessions_by_user, sso.sessions, sso.by_sid = Sessions(self.tokens), {}, {}, {}
+        self.session_ends = ExpiryQueue(self.sessions)
+        if kept is not None:
+            self.add_session(kept)
+        if origin is not None:
+            self._sso.add_session(origin)
 
     def _keep_sessions(self, user_id: str) -> None:
         for view in self._views.all():
@@ -225,12 +241,18 @@ class AccountStore:
     def session(self, session_id: str) -> Session | None:
         """A log-in or a token, as rules see it."""
         token = self.tokens.get(session_id)
-        return self.sessions.get(session_id) if token is None else token.session
+        return self.login(session_id) if token is None else token.session
+
+    def login(self, session_id: str) -> Session | None:
+        """A log-in, unless it came by an identity provider that has been removed and only waits to be deleted."""
+        origin = self._sso.sessions.get(session_id)
+        if origin is not None and self._sso.is_removed(origin.provider_id):
+            return None
+        return self.sessions.get(session_id)
 
     def put_token(self, token: AccessToken) -> None:
         """Add an access token, or replace the record under the same id."""
-        if not self.tokens or token.expires_at_ms < self._first_token_end_ms:
-            self._first_token_end_ms = token.expires_at_ms
+        self.token_ends.note(token.id, token, self.tokens.get(token.id))
         self.tokens[token.id] = self.tokens_by_hash[token.secret_hash] = token
         self.tokens_by_user.setdefault(token.user_id, {})[token.id] = None
 
@@ -241,14 +263,15 @@ class AccountStore:
         del self.tokens_by_user[token.user_id][token_id]
         if not self.tokens_by_user[token.user_id]:
             del self.tokens_by_user[token.user_id]
+        self.token_ends.compact()
 
-    def expire_tokens(self, now_ms: int) -> None:
-        """Forget the access tokens whose time is over by log time."""
-        if not self.tokens or now_ms < self._first_token_end_ms:
-            return
-        for token_id in [each.id for each in self.tokens.values() if each.expires_at_ms <= now_ms]:
-            self.drop_token(token_id)
-        self._first_token_end_ms = min((each.expires_at_ms for each in self.tokens.values()), default=0)
+    def drop_all_tokens(self) -> None:
+        """Forget every access token and every password reset link."""
+        self._discarded.add(self.tokens, self.tokens_by_hash, self.tokens_by_user, *self.token_ends.heaps())
+        self._discarded.add(self.resets, self.resets_by_hash)
+        self.tokens, self.tokens_by_hash, self.tokens_by_user = {}, {}, {}
+        self.resets, self.resets_by_hash = {}, {}
+        self.sessions.tokens, self.token_ends = self.tokens, ExpiryQueue(self.tokens)
 
     def put_reset(self, pending: PendingReset) -> None:
         """A link for a forgotten password was mailed; the one before is good no longer."""
@@ -287,14 +310,19 @@ class AccountStore:
         for feed in self.calendars.pop(user_id, {}).values():
             del self.calendars_by_hash[feed.secret_hash]
 
-    def expire_sessions(self, now_ms: int) -> None:
-        """Forget the sessions whose time is over by log time."""
-        while self.session_ends and self.session_ends[0][0] <= now_ms:
-            _, session_id = heappop(self.session_ends)
-            session = self.sessions.get(session_id)
-            if session is None:
-                continue  # ended before its time
-            if session.expires_at_ms <= now_ms:
+    def expire_access(self, now_ms: int, most: int) -> None:
+        """Forget up to `most` of the sessions and access tokens whose time is over by log time."""
+        for _ in range(most):
+            if (session := self.session_ends.first_expired(now_ms)) is not None:
                 self.drop_session(session)
+            elif (token := self.token_ends.first_expired(now_ms)) is not None:
+                self.drop_token(token.id)
             else:
-                heappush(self.session_ends, (session.expires_at_ms, session_id))  # rotated meanwhile
+                return
+
+    def has_expired_access(self, now_ms: int) -> bool:
+        """Whether `expire_access` has something to forget."""
+        return (
+            self.session_ends.first_expired(now_ms) is not None
+            or self.token_ends.first_expired(now_ms) is not None
+        )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from deskraft.statemachine.keys import key_name
 from deskraft.statemachine.limits import KEY_SHARE, MAX_CLIENT_KEYS, MAX_KEYS_PER_SCOPE
@@ -58,19 +58,29 @@ class IdempotencyStore:
             for name in self.keys_by_scope.pop(scope, ()):
                 self.client_keys.forget(self.outcomes.pop(name))
 
-    def expire(self, now_ms: int) -> None:
-        """Forget the keys whose time is over by log time."""
-        node_keys = self.node_keys
-        while (oldest := node_keys.first()) is not None and oldest.expires_at_ms <= now_ms:
-            node_keys.drop_first()
-            del self.outcomes[key_name(oldest.scope, oldest.key)]
-        client_keys = self.client_keys
-        while (oldest := client_keys.first()) is not None and oldest.expires_at_ms <= now_ms:
-            client_keys.drop_first()
-            scope = oldest.scope
-            del self.outcomes[key_name(scope, oldest.key)]
-            names = self.keys_by_scope[scope]
-            if len(names) > 1:
-                del names[0]
-            else:
+    def expire(self, now_ms: int, most: int) -> None:
+        """Forget the keys whose time is over by log time, up to `most` of each class."""
+        for remembered in _take_expired(self.node_keys, now_ms, most):
+            del self.outcomes[key_name(remembered.scope, remembered.key)]
+        counts: dict[str, int] = {}
+        for remembered in _take_expired(self.client_keys, now_ms, most):
+            del self.outcomes[key_name(remembered.scope, remembered.key)]
+            counts[remembered.scope] = counts.get(remembered.scope, 0) + 1
+        for scope, count in counts.items():
+            del self.keys_by_scope[scope][:count]
+            if not self.keys_by_scope[scope]:
                 del self.keys_by_scope[scope]
+
+    def has_expired(self, now_ms: int) -> bool:
+        """Whether `expire` has something to forget."""
+        node, client = self.node_keys.first(), self.client_keys.first()
+        return (node is not None and node.expires_at_ms <= now_ms) or (
+            client is not None and client.expires_at_ms <= now_ms
+        )
+
+
+def _take_expired(keys: Pages[Remembered], now_ms: int, most: int) -> Iterator[Remembered]:
+    while most and (oldest := keys.first()) is not None and oldest.expires_at_ms <= now_ms:
+        keys.drop_first()
+        most -= 1
+        yield oldest

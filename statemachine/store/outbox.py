@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from msgspec.structs import replace
 
 from deskraft.statemachine.event_log import without_user
+from deskraft.statemachine.events import Event
 from deskraft.statemachine.records.delivery import DeadLetter, EventPosition, PendingRetry, Sink
 
 
@@ -44,11 +47,17 @@ class OutboxStore:
         """Forget what could not be delivered."""
         del self.dead_letters[sink_id][place]
 
-    def forget_user(self, user_id: str) -> None:
-        """Take a user out of what is still to be delivered, or was not."""
-        for held_rows in self.held.values():
-            for place, held in held_rows.items():
-                held_rows[place] = replace(held, event=without_user(held.event, user_id))
-        for letters in self.dead_letters.values():
-            for place, letter in letters.items():
-                letters[place] = replace(letter, event=without_user(letter.event, user_id))
+    def forget_user(self, user_id: str) -> int:
+        """Take a user out of what is still to be delivered, or was not. Returns how many rows it examined."""
+        tables: list[dict[EventPosition, Any]] = [*self.held.values(), *self.dead_letters.values()]
+        redacted: dict[int, Event] = {}  # by identity: sinks mostly hold the same events
+        originals = []  # alive, so that no identity is used twice
+        for rows in tables:
+            for place, row in rows.items():
+                event = redacted.get(id(row.event))
+                if event is None:
+                    event = redacted[id(row.event)] = without_user(row.event, user_id)
+                    originals.append(row.event)
+                if event is not row.event:
+                    rows[place] = replace(row, event=event)
+        return sum(map(len, tables))

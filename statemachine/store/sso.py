@@ -27,6 +27,7 @@ class SsoStore:
         self.used: OrderedDict[str, UsedFlow] = OrderedDict()  # oldest first
         # Derived from here on; no empty inner dicts.
         self.by_user: dict[str, dict[str, LinkedIdentity]] = {}  # and provider
+        self.by_provider: dict[str, dict[str, LinkedIdentity]] = {}  # and subject
         self.by_sid: dict[tuple[str, str], dict[str, None]] = {}  # ids of sessions, by provider and sid
 
     @property
@@ -39,9 +40,20 @@ class SsoStore:
         self.settings = self.settings or [SsoSettings()]
         self.providers[provider.id] = provider
 
+    def is_removed(self, provider_id: str) -> bool:
+        """Whether a provider is gone while some of its links are not deleted yet. They and their sessions count for nothing."""
+        return provider_id not in self.providers and provider_id in self.by_provider
+
+    @property
+    def removed(self) -> str | None:
+        """The first such provider."""
+        if self.by_provider.keys() <= self.providers.keys():
+            return None
+        return min(self.by_provider.keys() - self.providers.keys())
+
     def identities_of(self, user_id: str) -> list[LinkedIdentity]:
-        """The links of a user, oldest first."""
-        return list(self.by_user.get(user_id, {}).values())
+        """The links of a user to the providers that there are, oldest first."""
+        return [each for each in self.by_user.get(user_id, {}).values() if each.provider_id in self.providers]
 
     def put_identity(self, identity: LinkedIdentity) -> None:
         """Add a link, or replace its record. Its subject waits no longer."""
@@ -49,6 +61,7 @@ class SsoStore:
         self.applicants.pop(key, None)
         self.identities[key] = identity
         self.by_user.setdefault(identity.user_id, {})[identity.provider_id] = identity
+        self.by_provider.setdefault(identity.provider_id, {})[identity.subject] = identity
 
     def drop_identity(self, identity: LinkedIdentity) -> None:
         """Forget a link."""
@@ -56,6 +69,9 @@ class SsoStore:
         del self.by_user[identity.user_id][identity.provider_id]
         if not self.by_user[identity.user_id]:
             del self.by_user[identity.user_id]
+        del self.by_provider[identity.provider_id][identity.subject]
+        if not self.by_provider[identity.provider_id]:
+            del self.by_provider[identity.provider_id]
 
     def add_applicant(self, applicant: Applicant) -> None:
         """Add an applicant unless already present, so that what an administrator reviews never changes. Evicts the oldest when full."""

@@ -10,11 +10,15 @@ views before a change.
 
 from __future__ import annotations
 
+from sys import maxsize
+
 from deskraft.statemachine.archive.store import ArchiveStore, Positions
 from deskraft.statemachine.booking.alternatives import Finder
+from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.keys import day_name, keep_class, key_name
+from deskraft.statemachine.limits import EXPIRED_KEYS_PER_ENTRY, EXPIRED_SESSIONS_PER_ENTRY
 from deskraft.statemachine.records import Space
 from deskraft.statemachine.records.backups import BackupSchedule
 from deskraft.statemachine.records.key_ring import DataKey, SigningKey
@@ -24,6 +28,7 @@ from deskraft.statemachine.store.accounts import AccountStore
 from deskraft.statemachine.store.audit_log import AuditLog
 from deskraft.statemachine.store.bookings import BookingStore
 from deskraft.statemachine.store.check_ins import CheckInStore
+from deskraft.statemachine.store.discarded import Discarded
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.notifications import NotificationStore
@@ -57,10 +62,11 @@ class Tables:
         self.digest = bytes(DIGEST_BYTES)
         self.views = LivingViews()  # no part of the state either
         self.changes = LastChanges()  # nor this
+        self.discarded = Discarded()  # nor this
         self.timers = Timers()
         self.steps = Steps(self.timers)  # no part of the state
         self.sso = SsoStore()
-        self.accounts = AccountStore(self.views, self.changes, self.sso)
+        self.accounts = AccountStore(self.views, self.changes, self.sso, self.discarded)
         self.registration = RegistrationStore(self.timers)
         self.spaces = SpaceStore(self.changes)
         self.occupancy = Occupancy()
@@ -98,23 +104,30 @@ class Tables:
         self.spaces.put_details(details)
         self.occupancy.put_outages(details.space_id, details.seat_id, details.outages)
 
-    def erase_from_events(self, user_id: str) -> None:
+    def erase_from_events(self, context: ApplyContext, user_id: str) -> None:
         """Take a user out of the events that are kept: in the feed, held back, as dead letters."""
         self.feed.forget(user_id)
-        self.outbox.forget_user(user_id)
+        context.work += self.outbox.forget_user(user_id) // 2
 
     def find_erasing(self) -> None:
-        """Derive the erasures in progress from the erased users who still have bookings, in erasure order."""
+        """Derive the erasures in progress from the erased users who still have bookings or are named as a deputy, in erasure order."""
         users = self.accounts.users
-        erased = [user for user_id in self.bookings.by_user if not (user := users[user_id]).login_key]
+        named = {**self.bookings.by_user, **self.accounts.represents}
+        erased = [user for user_id in named if not (user := users[user_id]).login_key]
         for user in sorted(erased, key=lambda user: [int(part) for part in user.revision.split(".")]):
             self.accounts.erasing[user.id] = None
 
+    def has_expired_rows(self) -> bool:
+        """Whether `expire` has left keys, sessions or tokens for the next entry."""
+        return self.version >= BOUNDED_VERSION and (
+            self.idempotency.has_expired(self.now_ms) or self.accounts.has_expired_access(self.now_ms)
+        )
+
     def expire(self) -> None:
-        """Forget the keys, sessions, tokens and invitations whose time is over by log time. Work grows with what is forgotten."""
-        self.idempotency.expire(self.now_ms)
-        self.accounts.expire_sessions(self.now_ms)
-        self.accounts.expire_tokens(self.now_ms)
+        """Forget the keys, sessions, tokens and invitations whose time is over by log time; from version 3 on, a bounded number."""
+        bounded = self.version >= BOUNDED_VERSION
+        self.idempotency.expire(self.now_ms, EXPIRED_KEYS_PER_ENTRY if bounded else maxsize)
+        self.accounts.expire_access(self.now_ms, EXPIRED_SESSIONS_PER_ENTRY if bounded else maxsize)
         self.accounts.expire_resets(self.now_ms)
         self.registration.expire(self.now_ms)
         if self.sso.settings:

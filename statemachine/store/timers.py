@@ -35,13 +35,17 @@ class Timers:
             return
         self.due_ms[subject] = at_ms
         heappush(self._heap, (at_ms, subject))
+        self._compact()
+
+    def _compact(self) -> None:
         if len(self._heap) > 2 * len(self.due_ms) + STALE_DUES_KEPT:
             self._heap = [(due_ms, each) for each, due_ms in self.due_ms.items()]
             heapify(self._heap)
 
     def cancel(self, subject: str) -> None:
         """Cancel the subject's timer."""
-        self.due_ms.pop(subject, None)
+        if self.due_ms.pop(subject, None) is not None:
+            self._compact()
 
     def suspend(self, subject: str) -> None:
         """Cancel the subject's timer, and ignore `set` for it from now on."""

@@ -281,4 +281,4 @@ def test_ended_sessions_do_not_pile_up() -> None:
             world.envelope(CloseSession(), scope="ann", session=f"s{number}"),
         )
     assert len(world.state.accounts.sessions) == 3
-    assert len(world.state.accounts.session_ends) < 1_100
+    assert sum(map(len, world.state.accounts.session_ends.heaps())) < 1_100

@@ -7,16 +7,19 @@ table is as well; those that may differ are named here with the reason.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
+from itertools import chain
 from operator import attrgetter
 from typing import Any
 
 from deskraft.statemachine.records import CELL_MS
 from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.store.expiry_queue import ExpiryQueue
 
 LEFT_OUT = {
     "views": "frozen views of this very process",
     "changes": "when it was last changed what nodes have kept answers about: no rule looks there",
+    "discarded": "memory that waits to be freed",
     "steps": "how far `apply` has come within an entry",
     "alternatives": "the last answer, found again when it is asked for",
 }
@@ -50,7 +53,7 @@ def _queues(state: State) -> object:
 
 def _feed(state: State) -> object:
     feed = state.feed
-    return list(feed._rows), feed.lost_through, feed.last
+    return feed.after(feed.lost_through, len(feed)), feed.lost_through, feed.last
 
 
 def _live_by_user(state: State) -> object:
@@ -64,16 +67,18 @@ def _live_by_user(state: State) -> object:
 
 
 def _session_ends(state: State) -> object:
-    """Places of ended sessions are passed over, and one that is too early is put right when it comes up."""
-    ends = {
-        session_id for at_ms, session_id in state.accounts.session_ends if _ends_by(state, session_id, at_ms)
-    }
-    return sorted(ends)
+    return _queued(state.accounts.session_ends, state.accounts.sessions)
 
 
-def _ends_by(state: State, session_id: str, at_ms: int) -> bool:
-    session = state.accounts.sessions.get(session_id)
-    return session is not None and at_ms <= session.expires_at_ms
+def _token_ends(state: State) -> object:
+    return _queued(state.accounts.token_ends, state.accounts.tokens)
+
+
+def _queued(queue: ExpiryQueue[Any], rows: Mapping[str, Any]) -> list[str]:
+    """Entries of dropped rows are skipped, and one that is too early is corrected when it comes up."""
+    return sorted(
+        {key for at_ms, key in chain(*queue.heaps()) if key in rows and at_ms <= rows[key].expires_at_ms}
+    )
 
 
 _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
@@ -84,6 +89,7 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "bookings.live_by_seat": _live_by_seat,
     "bookings.live_by_user": _live_by_user,
     "accounts.session_ends": _session_ends,
+    "accounts.token_ends": _token_ends,
     "waitlist.queues": _queues,
 }
 

@@ -212,9 +212,9 @@ def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None
     if not guarded:
         forget = Tables.erase_from_events
 
-        def only_at_first(tables: Tables, user_id: str) -> None:
+        def only_at_first(tables: Tables, context: ApplyContext, user_id: str) -> None:
             if tables.accounts.users[user_id].login_key:
-                forget(tables, user_id)
+                forget(tables, context, user_id)
 
         patch.setattr(Tables, "erase_from_events", only_at_first)
     world = World()

@@ -108,7 +108,6 @@ def _archive(office: Office) -> None:
         office.state.waitlist.drop(waiter)
     office.now_ms = office.state.now_ms = cell(1) * CELL_MS + limits.ARCHIVE_AFTER_MS
     office.state.archive.mark = replace(office.state.archive.mark, timed=True)
-    for _ in range(len(office.people)):  # what expires meanwhile is another case
+    office.state.expire()
+    while office.state.has_expired_rows():  # what expires meanwhile is another case
         office.state.expire()
-        if not office.state.accounts.tokens:
-            break

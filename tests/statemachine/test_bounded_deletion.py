@@ -1,0 +1,164 @@
+"""Large deletions take several entries from version 3 on, alike on every member, and revoked or expired access ends at once."""
+
+import random
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.statemachine import commands as c
+from deskraft.statemachine import event_log, limits
+from deskraft.statemachine.accounts import administration
+from deskraft.statemachine.commands.accounts import EndAllSessions, EraseAccount
+from deskraft.statemachine.commands.delivery import AnnounceReports
+from deskraft.statemachine.delivery import notifications
+from deskraft.statemachine.event_log import BEGINNING, EventLog
+from deskraft.statemachine.events import BookingCancelled
+from deskraft.statemachine.records import ERASED, Booking, Session
+from deskraft.statemachine.records.sso import PutProvider, RemoveProvider
+from deskraft.statemachine.state import restore
+from deskraft.statemachine.store import discarded, expiry_queue, tables
+from scripts.tools.benchmarks.worst import accounts
+from scripts.tools.benchmarks.worst.accounts import MONTH, PROVIDER
+from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER, Office
+from scripts.tools.benchmarks.worst.sizes import Size
+from scripts.tools.model.builders import DAY_MS, HOUR_MS
+from scripts.tools.model.derived import differences
+
+
+def crowded(people=60, version=3):
+    office = accounts.fill(Office(Size(8, 100, 20, people, 0.001, 0.02)))
+    office.state.version = version
+    return office
+
+
+def send(office, command, by=ADMIN):
+    return office.batch(office.envelope_of(command, by))[0].code
+
+
+def finish(office):
+    """Apply the entries that the state asks for, also to a member that is restored now; returns how many."""
+    state, count = office.state, 0
+    assert differences(state) == []
+    restored = restore(state.freeze().chunks())
+    while state.due_ms is not None and state.due_ms <= office.now_ms:
+        assert restored.due_ms == state.due_ms
+        payload = c.encode_batch(office.now_ms, [])
+        assert restored.apply(state.index + 1, payload) == state.apply(state.index + 1, payload)
+        count += 1
+        assert count < 100
+    assert restored.checksum() == state.checksum()
+    return count
+
+
+def test_sessions_of_a_removed_provider_are_void_before_they_are_deleted():
+    office = crowded(1_300)
+    state, last = office.state, office.people[-1]
+    assert send(office, RemoveProvider(PROVIDER.id)) == "ok"
+    assert state.session(f"s-{last}", office.now_ms) is None
+    assert state.user_sessions(last) == state.sso.identities_of(last) == []
+    assert send(office, c.CloseSession(), last) == "unauthenticated"
+    assert send(office, c.RotateSession(f"s-{last}", 0, DAY_MS)) == "unauthenticated"
+    assert send(office, PutProvider(PROVIDER)) == "busy"
+    assert f"s-{last}" in state.accounts.sessions
+    assert finish(office) > 0
+    assert state.sso.identities == state.sso.sessions == {}
+    assert send(office, PutProvider(PROVIDER)) == "ok"
+    assert state.session(f"s-{last}", office.now_ms) is None
+
+
+def test_no_command_runs_while_expired_sessions_are_left(monkeypatch):
+    monkeypatch.setattr(tables, "EXPIRED_SESSIONS_PER_ENTRY", 30)
+    monkeypatch.setattr(tables, "EXPIRED_KEYS_PER_ENTRY", 2)
+    office = crowded()
+    state, last = office.state, office.people[-1]
+    for person in office.people[
+        :40:2
+    ]:  # their entries in the queue are too early, and not so after a restore
+        session = state.accounts.sessions[f"s-{person}"]
+        state.accounts.replace_session(replace(session, expires_at_ms=session.expires_at_ms + 5))
+    office.now_ms += 3 * HOUR_MS
+    assert send(office, c.RotateSession(f"s-{last}", 0, DAY_MS)) == "busy"
+    assert finish(office) > 3
+    assert not state.accounts.tokens
+    assert all(each.expires_at_ms > state.now_ms for each in state.idempotency.outcomes.values())
+    assert send(office, c.RotateSession(f"s-{last}", 0, DAY_MS)) == "unauthenticated"
+
+
+def test_an_erased_deputy_leaves_every_list_in_steps(monkeypatch):
+    monkeypatch.setattr(administration, "ERASED_DEPUTIES_PER_ENTRY", 7)
+    office = crowded()
+    assert send(office, EraseAccount(f"hash-{MEMBER}"), MEMBER) == "ok"
+    assert MEMBER in office.state.accounts.represents
+    assert finish(office) > 3
+    assert not any(each.deputies for each in office.state.accounts.choices.values())
+    assert MEMBER not in office.state.bookings.by_user
+    assert not office.state.accounts.erasing
+
+
+def test_a_snapshot_in_progress_keeps_the_sessions_that_all_end(monkeypatch):
+    monkeypatch.setattr(discarded, "FREED_AT_ONCE", 5)
+    office = crowded()
+    state = office.state
+    before, frozen = state.checksum(), state.freeze()
+    assert send(office, EndAllSessions(tokens=True)) == "ok"
+    for _ in range(100):
+        office.batch()
+    assert (list(state.accounts.sessions), state.accounts.tokens) == ([f"s-{ADMIN}"], {})
+    assert restore(frozen.chunks()).checksum() == before
+    assert differences(state) == []
+
+
+@pytest.mark.parametrize(("version", "commands"), [(2, 1), (3, 3)])
+def test_reports_are_announced_in_steps(monkeypatch, version, commands):
+    monkeypatch.setattr(notifications, "REPORTS_PER_ENTRY", 20)
+    office = crowded(version=version)
+    settings = office.state.notifications.settings
+    for _ in range(commands):
+        assert any(each.report_month == MONTH for each in settings.values())
+        assert office.batch(office.envelope(AnnounceReports(MONTH + 1)))[0].ok
+    assert {each.report_month for each in settings.values()} == {MONTH + 1}
+
+
+def test_erasure_affects_earlier_events_and_later_views_only(monkeypatch):
+    monkeypatch.setattr(event_log, "FEED_EVENTS_KEPT", 3)
+    feed = EventLog()
+
+    def add(index, user_id):
+        booking = Booking("b", "hq", "s", user_id, 0, 12, "cancelled", 0, 1, "1.0")
+        feed.extend(index, [(0, BookingCancelled(booking, user_id, 0, "ill"))])
+
+    def shown(rows):
+        return [(event.booking.user_id, event.reason) for *_, event in rows if event is not None]
+
+    add(1, "ann")
+    add(2, "bob")
+    earlier = feed.view()
+    feed.forget("ann")
+    add(3, "ann")
+    assert shown(feed.after(BEGINNING, 9)) == [(ERASED, ""), ("bob", "ill"), ("ann", "ill")]
+    assert shown(next(earlier.runs())) == [("ann", "ill"), ("bob", "ill")]
+    feed.forget_before({"hq": limits.MAX_CELL})
+    add(4, "eve")
+    assert shown(row for run in feed.view().runs() for row in run) == [
+        (ERASED, ""),
+        (ERASED, ""),
+        ("eve", "ill"),
+    ]
+
+
+def test_the_expiry_queue_answers_as_a_scan_would(monkeypatch):
+    monkeypatch.setattr(expiry_queue, "STALE_ENDS_KEPT", 0)
+    monkeypatch.setattr(expiry_queue, "COMPACTED_AT_ONCE", 2)
+    dice, rows = random.Random(1), {}
+    queue = expiry_queue.ExpiryQueue(rows)
+    for now_ms in range(3_000):
+        key = str(dice.randrange(30))
+        before = rows.pop(key, None)
+        if dice.random() < 0.6:
+            rows[key] = Session(key, "ann", 0, 0, 0, now_ms + dice.randrange(200), "1.0")
+            queue.note(key, rows[key], before)
+        queue.compact()
+        over = [each for each in rows.values() if each.expires_at_ms <= now_ms]
+        assert queue.first_expired(now_ms) == min(
+            over, key=lambda row: (row.expires_at_ms, row.id), default=None
+        )
