@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.node.storage.new_cluster import _renew
+from deskraft.node.storage.new_cluster import _end_sessions
 from deskraft.statemachine.commands import BookFor, Command, OpenSession, RegisterUser
 from deskraft.statemachine.commands.accounts import EndSessions, SetBlocked, SetStaff
 from deskraft.statemachine.records.access_tokens import MakeToken
@@ -128,6 +128,6 @@ def test_a_booking_between_two_sweeps_is_use(world: World) -> None:
 
 def test_a_restore_voids_a_warning(world: World) -> None:
     assert after(world, 16) == ["ann"]
-    _renew(world.state, "founding")
+    _end_sessions(world.state)
     after(world, 15)
     assert "ann" in logins(world)
