@@ -9,6 +9,7 @@ JUDGED_BY_NODE = frozenset({
     "GET /api/v1/admin/audit/export",
     "GET /api/v1/admin/security-log/export",
     "POST /api/v1/cluster/reload",
+    "POST /api/v1/cluster/archive/give-up",  # before it asks other members; the log checks again
     "POST /api/v1/cluster/members",
     "POST /api/v1/cluster/members/{id}/promote",
     "POST /api/v1/cluster/members/{id}/replace",
@@ -31,7 +32,6 @@ JUDGED_BY_LOG = frozenset({
     "POST /api/v1/admin/service-accounts/{user_id}/tokens",
     "PUT /api/v1/admin/factor-policy",
     "POST /api/v1/admin/end-sessions",
-    "POST /api/v1/cluster/archive/give-up",
     "PATCH /api/v1/admin/settings",
     "POST /api/v1/admin/invitations",
     "DELETE /api/v1/admin/users/{user_id}",
