@@ -78,12 +78,15 @@ def test_staff_does_things_for_others_while_it_is_taken_from_the_desk() -> None:
     )
     world = World(21, settings)
     world.run()
-    alone = Alone(21, front_desk=True)
-    alone.run(30.0)
-    assert alone.product.complaints(alone.state) == []
     assert world.product is not None
+    acts = list(world.product.acts)
+    for seed in (21, 23):
+        alone = Alone(seed, front_desk=True)
+        alone.run(30.0)
+        assert alone.product.complaints(alone.state) == []
+        acts += alone.product.acts
     done: Counter[str] = Counter()
-    for act in (*world.product.acts, *alone.product.acts):
+    for act in acts:
         outcome = act.operation.outcome
         if outcome is not None:
             done[act.operation.kind if outcome.ok else outcome.code] += 1
