@@ -10,7 +10,7 @@ import asyncio
 import re
 from collections.abc import Callable, Sequence
 from datetime import datetime
-from typing import NamedTuple, get_args
+from typing import NamedTuple, cast, get_args
 
 import msgspec
 from aiohttp import web
@@ -24,6 +24,7 @@ from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, cell_of_instant
 from deskraft.api.booking.resolve import carried_out, refusal_of
 from deskraft.api.booking.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import KINDS, Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
@@ -52,6 +53,7 @@ from deskraft.wire.problems import LineView
 from deskraft.wire.tables import ImportView
 
 MAX_LINES_SHOWN = 100
+BOOKINGS_A_TURN = 100  # rows of an import that are resolved in one turn of the event loop
 MAX_IMPORT_BYTES = 512 * 1024  # of a body: 200,000 characters, most of them of two bytes
 _ENVELOPE_BYTES = 1024  # overhead of a command's envelope
 _SEAT_ID = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,31}")
@@ -72,6 +74,9 @@ class Made(NamedTuple):
     as_guests: int = 0
 
 
+Find = Callable[[State, slice], Made]  # what these rows of a table come to in a state
+
+
 async def import_table(context: RequestContext, body: ImportBody) -> web.Response:
     """`POST /api/v1/admin/import`."""
     await administrated(context)
@@ -82,10 +87,11 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         if dry_run:
             return json_answer(ImportView(True, 0, 0, 0, 0, 0, 0, [_error_view(error)]), context.index)
         raise _refused([_error_view(error)]) from None
+    prepared = [await _in_turns(context, body, find, rows)]
     last: list[Made] = []
 
     def work(state: State) -> Work:
-        last[:] = [find(state)]
+        last[:] = [prepared.pop() if prepared else find(state, slice(None))]
         if last[0].wrong:
             raise _refused(last[0].wrong)
         if len(msgspec.msgpack.encode(last[0].command)) > MAX_COMMAND_BYTES - _ENVELOPE_BYTES:
@@ -93,8 +99,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         return last[0].command
 
     if dry_run:
-        made = find(context.services.replica.state)
-        return json_answer(_judged(context, made, rows), context.index)
+        return json_answer(_judged(context, prepared[0], rows), context.index)
     outcome = await carried_out(context, body, work, "not-found")
     found = outcome.result
     if outcome.code == "import-refused" and isinstance(found, Imported):
@@ -105,6 +110,24 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         False, rows, found.added, found.changed, found.unchanged, last[0].skipped, last[0].as_guests, []
     )  # fmt: skip
     return json_answer(view, outcome.index)
+
+
+async def _in_turns(context: RequestContext, body: ImportBody, find: Find, rows: int) -> Made:
+    """The command of the whole table. Bookings are costly to resolve and independent of each other, so they share the event loop."""
+    replica = context.services.replica
+    if body.what != "bookings":
+        return find(replica.state, slice(None))
+    parts = [
+        find(replica.state, slice(first, first + BOOKINGS_A_TURN))
+        async for first in paced(range(0, rows, BOOKINGS_A_TURN), 1 if rows > BOOKINGS_A_TURN else 0)
+    ]
+    return Made(
+        ImportBookings(tuple(item for part in parts for item in cast("ImportBookings", part.command).items)),
+        [line for part in parts for line in part.lines],
+        [error for part in parts for error in part.wrong],
+        sum(part.skipped for part in parts),
+        sum(part.as_guests for part in parts),
+    )
 
 
 def _judged(context: RequestContext, made: Made, rows: int) -> ImportView:
@@ -137,18 +160,18 @@ def _refused(lines: Sequence[LineView]) -> Refusal:
 # --- from rows to commands --------------------------------------------------------------------------------------
 
 
-def _maker(body: ImportBody, now_ms: int) -> tuple[Callable[[State], Made], int]:
+def _maker(body: ImportBody, now_ms: int) -> tuple[Find, int]:
     """How to find in a state what a table comes to, and how many rows it has. Takes some tenths of a second. Raises LineError."""
     rows = read_table(body.csv, body.what)
     if body.what == "people":
-        return (lambda state: _people(state, rows, now_ms)), len(rows)
+        return (lambda state, part: _people(state, rows[part], now_ms)), len(rows)
     if body.what == "seats":
-        return (lambda state: _seats(state, rows, body.space_id)), len(rows)
+        return (lambda state, part: _seats(state, rows[part], body.space_id)), len(rows)
     times = [
         (moment_of(row.get("starts"), row.get("created")), moment_of(row.get("ends"), row.get("created")))
         for row in rows
     ]
-    return (lambda state: _bookings(state, rows, times, body.space_id, now_ms)), len(rows)
+    return (lambda state, part: _bookings(state, rows[part], times[part], body.space_id, now_ms)), len(rows)
 
 
 def _people(state: State, rows: list[Row], now_ms: int) -> Made:
