@@ -309,3 +309,13 @@ async def test_seats_keep_their_floor_and_fields_in_a_table(node: Node) -> None:
     wrong = 'seat_id,turn,fields\nA1,360,\nA2,,screen>=27\nA3,,sofa\nB1,,"screen=1,screen=2"\n'
     view = await imported(node, "seats", wrong, dry=True, space_id="hq")
     assert [each["line"] for each in view["lines"]] == [2, 3, 4, 5]
+
+
+async def test_bookings_resolved_in_several_turns_keep_their_lines(node: Node, monkeypatch) -> None:
+    monkeypatch.setattr("deskraft.api.admin.tables.imports.BOOKINGS_A_TURN", 1)
+    table = "seat,guest,starts_at,ends_at\n" + "".join(
+        f"{seat},Vera,2026-12-01 10:00,2026-12-01 11:00\n" for seat in ("A1", "nowhere", "A2", "A1")
+    ).replace("Vera", "Nina", 1)
+    view = await imported(node, "bookings", table, dry=True, space_id="hq")
+    assert [each["line"] for each in view["lines"]] == [3, 5]
+    assert counts(await imported(node, "bookings", LIBRE_RESERVATIONS, space_id="hq")) == (2, 0, 0, 1, 2)

@@ -28,12 +28,11 @@ from deskraft.node.transport import handshake
 from deskraft.statemachine import state
 from deskraft.statemachine.booking.alternatives import Finder
 from deskraft.statemachine.commands import Envelope, decode_envelope, encode_envelope
-from deskraft.statemachine.event_log import BEGINNING, EventLog, EventLogView
+from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.snapshot import codec
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import SeatDays, day_masks
-from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.tables import ApplyContext as AppliedEntry
 from deskraft.statemachine.versions import VERSIONS
 from scripts.tools.simulator.member import SimNode
@@ -437,7 +436,8 @@ def stamps_by_own_clock(node: SimNode) -> None:
 
 def feed_left_out(patch: pytest.MonkeyPatch) -> None:
     """Snapshots and checksums hold nothing of the feed."""
-    patch.setattr(EventLog, "view", lambda _feed: EventLogView(BEGINNING, Pages().view()))
+    empty = EventLog().view()
+    patch.setattr(EventLog, "view", lambda _feed: empty)
 
 
 # Upgrades.
