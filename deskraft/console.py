@@ -45,7 +45,7 @@ class _Console(click.Group):
 
             return migrate
         from deskraft import offline
-        from deskraft.client.cli.commands.admin.cluster import cluster
+        from deskraft.client.cli.commands.cluster.members import cluster
         from deskraft.client.cli.main import COMMANDS
 
         for command in offline.CLUSTER_COMMANDS:  # they read members' files, which the client cannot

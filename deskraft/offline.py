@@ -20,7 +20,7 @@ import click
 
 from deskraft.certs import certs
 from deskraft.client.cli import context, terminal
-from deskraft.client.cli.commands.admin.backup import verify_members
+from deskraft.client.cli.commands.cluster.backups import verify_members
 from deskraft.client.cli.context import AnyCommand
 
 if TYPE_CHECKING:

@@ -233,6 +233,3 @@ def completion(shell: str) -> None:
     kind = get_completion_class(shell)
     assert kind is not None  # the choices are those that click has
     terminal.echo(kind(root, {}, "deskraft", "_DESKRAFT_COMPLETE").source())
-
-
-COMMANDS: dict[str, click.Command] = {"completion": completion}

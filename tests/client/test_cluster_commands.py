@@ -10,8 +10,8 @@ import pytest
 from click.testing import CliRunner
 
 from deskraft.client._async_client import Client
-from deskraft.client.cli.commands.admin import archive
-from deskraft.client.cli.commands.admin import cluster as operating
+from deskraft.client.cli.commands.cluster import indexing
+from deskraft.client.cli.commands.cluster import members as operating
 from deskraft.console import main
 from tests.client.fake import FakeNode, cluster, free_url, ok, problem
 from tests.client.test_cli import Shell, shell
@@ -121,7 +121,7 @@ def test_a_member_is_taken_away_only_when_the_others_have_indexed(deskraft, node
         return SimpleNamespace(is_indexing=states.pop(0), archive_indexed_rows=5, archive_rows=9)
 
     monkeypatch.setattr(Client, "diagnosis", diagnosis)
-    monkeypatch.setattr(archive, "ASK_AGAIN_SECONDS", 0.0)
+    monkeypatch.setattr(indexing, "ASK_AGAIN_SECONDS", 0.0)
     call = f"DELETE {MEMBERS}/n2" if command == "remove" else f"POST {MEMBERS}/n2/replace"
     node.on(
         "GET /api/v1/cluster",

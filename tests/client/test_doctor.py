@@ -15,7 +15,7 @@ import pytest
 
 from deskraft.client import cluster as calls
 from deskraft.client._async_client import Client
-from deskraft.client.cli.commands.admin.doctor import without_secrets
+from deskraft.client.cli.commands.cluster.doctor import without_secrets
 from deskraft.client.cli.render import NodeView, warnings
 from deskraft.client.doctor import Examined, Finding, Node, findings
 from deskraft.client.errors import NoNodeAnswers

@@ -1,1 +1,1 @@
-"""One module for each group of commands."""
+"""The commands, in five areas with one module for each feature."""

@@ -1,0 +1,1 @@
+"""Commands for accounts, logging in and rights."""

@@ -1,0 +1,60 @@
+"""Deleting an account: `deskraft erase` and `deskraft user delete`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@click.option("--sso", is_flag=True, help="No password: you have just run deskraft login --sso.")
+@context.writing
+def erase(yes: bool, sso: bool) -> None:
+    """Delete your account. This cannot be undone.
+
+    Your current bookings are cancelled, and everything that says who you are is deleted. Asks for your password,
+    or takes it from DESKRAFT_PASSWORD.
+
+    \b
+    Example:
+      deskraft erase
+    """
+    if not yes:
+        click.confirm("Delete your account for good?", abort=True, err=True)
+    secret = "" if sso else context.password(confirm=False)
+
+    async def work(client: Client) -> str:
+        login = client.session.login if client.session is not None else ""
+        await client.people.erase(secret)
+        return login
+
+    context.forget_device(context.run(work))
+    context.show({"erased": True}, "Your account is deleted.")
+
+
+@click.command()
+@click.argument("who", type=completion.USER)
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.writing
+def delete(who: str, yes: bool) -> None:
+    """Delete the account of WHO for good.
+
+    \b
+    Example:
+      deskraft user delete annie
+    """
+    if not yes:
+        click.confirm(f"Delete {who} and cancel their bookings?", abort=True, err=True)
+
+    async def work(client: Client) -> None:
+        await client.people.delete(await client.people.find(who))
+
+    context.run(work, explain=hints.advise)
+    context.show({"user": who, "done": "delete"}, f"{who} is deleted.")

@@ -1,0 +1,159 @@
+"""`deskraft factor …`: second factors, and who has to have one."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, hints, render, terminal
+from deskraft.client.errors import Refused
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+TRIES = 3  # for the first code, so that a slip does not cost a new secret
+_KEEP = (
+    "Keep these recovery codes in a safe place. Each works once, instead of a code. They are not shown again."
+)
+
+
+@click.group()
+@context.everywhere
+def factor() -> None:
+    """Protect your account with a second factor.
+
+    Commands ask for a code when they need one, or take it from DESKRAFT_CODE. Passkeys are added and used on the page.
+
+    \b
+    Examples:
+      deskraft factor add Phone
+      deskraft factor policy admins
+    """
+
+
+@factor.command("list")
+@context.everywhere
+def list_factors() -> None:
+    """Show your second factors.
+
+    \b
+    Example:
+      deskraft factor list
+    """
+    found = context.run(lambda client: client.factors())
+    table = render.table("Id", "Name", "Kind", "Last used (UTC)", whole="Id")
+    for each in found.items:
+        table.add_row(each.id, each.name, each.kind, render.utc(each.used_at) if each.used_at else "never")
+    if found.items:
+        context.show(found, table, f"Recovery codes left: {found.recovery_codes_left}")
+    else:
+        context.show(
+            found, f"No second factors. Add one with: deskraft factor add Phone{context.server_option()}"
+        )
+
+
+@factor.command()
+@click.argument("name")
+@context.everywhere
+def add(name: str) -> None:
+    """Add an authenticator app.
+
+    Your first factor ends your other sessions and your access tokens.
+
+    \b
+    Example:
+      deskraft factor add Phone
+    """
+    needed = context.run(lambda client: client.factors(), explain=hints.advise).password_needed
+    password = context.password(confirm=False) if needed else ""
+
+    async def work(client: Client) -> list[str]:
+        setup = await client.begin_totp(password)
+        if setup.qr is not None and sys.stderr.isatty():
+            import segno
+
+            segno.make_qr(setup.qr.link).terminal(sys.stderr, compact=True)
+        terminal.echo(f"Key for your authenticator app: {setup.secret}", err=True)
+        tries = TRIES if sys.stdin.isatty() else 1
+        while True:
+            try:
+                return await client.add_totp(setup.ticket, name, context.typed("Code from the new app"))
+            except Refused as refused:
+                tries -= 1
+                if refused.code != "wrong-factor" or not tries:
+                    raise
+                terminal.echo(str(refused), err=True)
+
+    codes = context.run(work)
+    context.show({"recovery_codes": codes}, f"Added: {name}", *codes, hint=_KEEP if codes else "")
+
+
+@factor.command()
+@click.argument("factor_id", metavar="ID")
+@context.writing
+def remove(factor_id: str) -> None:
+    """Remove an authenticator app or a passkey.
+
+    \b
+    Example:
+      deskraft factor remove 6f1c0e9a7b3d2c4e6f8012345a6b7c8d
+    """
+    context.run(lambda client: client.remove_factor(factor_id), explain=hints.advise)
+    context.show({"removed": factor_id}, f"Removed: {factor_id}")
+
+
+@factor.command("codes")
+@context.writing
+def renew_codes() -> None:
+    """Replace your recovery codes.
+
+    \b
+    Example:
+      deskraft factor codes
+    """
+    codes = context.run(lambda client: client.renew_recovery_codes())
+    context.show({"recovery_codes": codes}, *codes, hint=_KEEP)
+
+
+@factor.command()
+@click.argument("who", type=click.Choice(["nobody", "admins", "staff", "everybody"]), required=False)
+@context.writing
+def policy(who: str | None) -> None:
+    """Show or set who needs a second factor.
+
+    For administrators; "staff" includes them. Whoever lacks a factor can log in, and has to add one first.
+
+    \b
+    Example:
+      deskraft factor policy admins
+    """
+
+    async def work(client: Client) -> str:
+        if who is not None:
+            await client.require_factors(who)
+        return await client.factor_policy()
+
+    now = context.run(work, explain=hints.advise)
+    context.show({"required_of": now}, f"A second factor is required of: {now}")
+
+
+@factor.command()
+@click.argument("login")
+@context.writing
+def reset(login: str) -> None:
+    """Remove all factors of somebody else.
+
+    For administrators. Make sure who is asking: afterwards the password alone opens the account.
+
+    \b
+    Example:
+      deskraft factor reset ada
+    """
+
+    async def work(client: Client) -> None:
+        await client.reset_factors(await client.people.find(login))
+
+    context.run(work, explain=hints.advise)
+    context.show({"reset": login}, f"{login} has no second factors now.")

@@ -1,0 +1,125 @@
+"""`deskraft group …`: group administration. `deskraft space zone` assigns zones to groups."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.group()
+@context.everywhere
+def group() -> None:
+    """Make groups, and say who is in them. WHO is a login or an id.
+
+    For administrators: deskraft login admin.
+
+    \b
+    Examples:
+      deskraft group create founders "Founders"
+      deskraft group add founders ann bob
+      deskraft space zone hq attic --group founders --release-minutes 1440
+    """
+
+
+@group.command("list")
+@context.everywhere
+def list_groups() -> None:
+    """List the groups.
+
+    \b
+    Example:
+      deskraft group list
+    """
+    found = context.run(lambda client: client.groups.all(), hints.advise)
+    table = render.table("Group", "Name", "People")
+    for each in found:
+        table.add_row(each.id, each.name, str(each.count))
+    context.show({"items": found}, table if found else "There are no groups.")
+
+
+@group.command()
+@click.argument("group_id", metavar="GROUP", type=completion.GROUP)
+@context.everywhere
+def show(group_id: str) -> None:
+    """Show who is in GROUP.
+
+    \b
+    Example:
+      deskraft group show founders
+    """
+    found = context.run(lambda client: client.groups.get(group_id), hints.advise)
+    table = render.table("Login", "Id", whole="Id")
+    for each in found.members:
+        table.add_row(each.login, each.id)
+    context.show(found, f"{found.name} ({found.id})", table if found.members else "Nobody is in it.")
+
+
+@group.command()
+@click.argument("group_id", metavar="GROUP")
+@click.argument("name")
+@context.writing
+def create(group_id: str, name: str) -> None:
+    """Make a group. GROUP is its permanent ID, NAME its display name.
+
+    \b
+    Example:
+      deskraft group create founders "Founders"
+    """
+    made = context.run(lambda client: client.groups.create(group_id, name), hints.advise)
+    context.show(made, f"Made the group {name}.")
+
+
+@group.command()
+@click.argument("group_id", metavar="GROUP", type=completion.GROUP)
+@click.argument("name")
+@context.writing
+def rename(group_id: str, name: str) -> None:
+    """Give GROUP another name.
+
+    \b
+    Example:
+      deskraft group rename founders "Founders of 2019"
+    """
+    context.run(lambda client: client.groups.rename(group_id, name), hints.advise)
+    context.show({"id": group_id, "name": name}, f"{group_id} is called {name} now.")
+
+
+@group.command()
+@click.argument("group_id", metavar="GROUP", type=completion.GROUP)
+@context.writing
+def remove(group_id: str) -> None:
+    """Remove GROUP and its memberships.
+
+    \b
+    Example:
+      deskraft group remove founders
+    """
+    context.run(lambda client: client.groups.remove(group_id), hints.advise)
+    context.show({"removed": group_id}, f"Removed the group {group_id}.")
+
+
+def _change(name: str, message: str, explanation: str) -> None:
+    async def work(client: Client, group_id: str, logins: tuple[str, ...]) -> None:
+        ids = [await client.people.find(each) for each in logins]
+        add, remove = (ids, []) if name == "add" else ([], ids)
+        await client.groups.change(group_id, add=add, remove=remove)
+
+    @click.argument("group_id", metavar="GROUP", type=completion.GROUP)
+    @click.argument("logins", nargs=-1, required=True, metavar="WHO…", type=completion.USER)
+    @context.writing
+    def change(group_id: str, logins: tuple[str, ...]) -> None:
+        context.run(lambda client: work(client, group_id, logins), hints.advise)
+        context.show({"group": group_id, name: logins}, message.format(", ".join(logins), group_id))
+
+    change.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft group {name} founders ann bob"
+    group.command(name)(change)
+
+
+_change("add", "{}: now in {}.", "Add WHO to GROUP.")
+_change("drop", "{}: no longer in {}.", "Take WHO out of GROUP; their bookings stay.")

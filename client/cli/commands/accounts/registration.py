@@ -1,0 +1,211 @@
+"""`deskraft register`, and who may register: `deskraft registration` and `deskraft invitation …`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, hints, render
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.client.accounts import Invitation
+    from deskraft.client.models import AuthOptions, Settings
+
+_WHO = {
+    "open": "Everybody can register.",
+    "invitation": "Only people with an invitation can register.",
+    "domain": "Only people with a certain mail address can register.",
+    "closed": "Nobody can register.",
+}
+
+
+@click.command()
+@click.argument("who", type=click.Choice(list(_WHO)), required=False)
+@click.option(
+    "--domain", "domains", multiple=True, metavar="NAME", help="Whose people can register, as example.org."
+)
+@click.option(
+    "--confirm-by-mail/--no-confirm-by-mail",
+    default=None,
+    help="With open: people confirm their mail address first.",
+)
+@click.option("--per-network", type=int, metavar="N", help="Accounts a day from one network; 0: any.")
+@click.option("--proof-bits", type=int, metavar="N", help="Proof of work, such as 18; 0: none.")
+@click.option("--lapse-days", type=int, metavar="N", help="Delete accounts unused so long; 0: never.")
+@context.writing
+def registration(
+    who: str | None,
+    domains: tuple[str, ...],
+    confirm_by_mail: bool | None,
+    per_network: int | None,
+    proof_bits: int | None,
+    lapse_days: int | None,
+) -> None:
+    """Show or set who can register.
+
+    Administrators set it: open (everybody), invitation, domain (who reads mail there), closed (nobody).
+
+    \b
+    Examples:
+      deskraft registration
+      deskraft registration invitation
+      deskraft registration domain --domain example.org
+      deskraft registration open --confirm-by-mail
+    """  # fmt: skip
+    if not domains and {who, confirm_by_mail, per_network, proof_bits, lapse_days} == {None}:
+        found: AuthOptions = context.run(lambda client: client.auth_options())
+        confirmed = " They confirm their mail address first." if found.invitation_by_mail else ""
+        context.show(found, _WHO.get(found.registration, found.registration) + confirmed)
+        return
+
+    async def work(client: Client) -> Settings:
+        return await client.set_registration(
+            who,
+            mail_domains=domains or None,
+            confirm_by_mail=confirm_by_mail,
+            registrations_per_network=per_network,
+            proof_of_work_bits=proof_bits,
+            lapse_days=lapse_days,
+        )
+
+    settings = context.run(work, explain=hints.advise)
+    named = f" Domains: {', '.join(settings.mail_domains)}." if settings.registration == "domain" else ""
+    numbers = {
+        " {} accounts a day from one network.": settings.registrations_per_network,
+        " Proof of work: {} bits.": settings.proof_of_work_bits,
+        " Unused accounts are deleted after {} days.": settings.lapse_days,
+    }
+    named += "".join(text.format(value) for text, value in numbers.items() if value)
+    context.show(settings, _WHO.get(settings.registration, settings.registration) + named)
+
+
+@click.group()
+@context.everywhere
+def invitation() -> None:
+    """Invite people to register.
+
+    \b
+    Examples:
+      deskraft invitation add --days 7
+      deskraft invitation add --mail ada@example.com --group founders
+    """
+
+
+@invitation.command()
+@click.option("--days", type=click.IntRange(1, 90), default=7, show_default=True, help="How long it works.")
+@click.option(
+    "--uses", type=click.IntRange(1, 1000), default=1, show_default=True, help="For how many people."
+)
+@click.option("--group", "groups", multiple=True, metavar="ID", help="A group that they are in then.")
+@click.option("--admin", is_flag=True, help="Invite an administrator.")
+@click.option("--mail", "address", metavar="ADDRESS", default="", help="Mail it there.")
+@click.option(
+    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="Of the mail."
+)
+@context.writing
+def add(days: int, uses: int, groups: tuple[str, ...], admin: bool, address: str, language: str) -> None:
+    """Invite somebody. Pass the printed link on, or have it mailed.
+
+    \b
+    Examples:
+      deskraft invitation add
+      deskraft invitation add --uses 20 --days 30 --group founders
+      deskraft invitation add --mail ada@example.com --language ru
+    """
+    made: Invitation = context.run(
+        lambda client: client.people.invite(
+            role="admin" if admin else "user",
+            groups=groups,
+            uses=uses,
+            expires_in_days=days,
+            address=address,
+            language=language,
+        ),
+        explain=hints.advise,
+    )
+    message = f"Invited {made.address} by mail." if made.address else f"Pass this link on: {made.url}"
+    context.show(made, message, f"It works until {render.utc(made.expires_at)} UTC.")
+
+
+@invitation.command("list")
+@context.everywhere
+def list_invitations() -> None:
+    """Show the valid invitations.
+
+    \b
+    Example:
+      deskraft invitation list
+    """
+    found = context.run(lambda client: client.people.invitations(), explain=hints.advise)
+    table = render.table("Id", "Until (UTC)", "Uses left", "For", "By", "Link or address", whole="Id")
+    for each in found:
+        whom = ", ".join([each.role, *(group.name for group in each.groups)])
+        where = each.address or each.url or "no longer known"
+        table.add_row(each.id, render.utc(each.expires_at), str(each.uses_left), whom, each.by, where)
+    context.show({"items": found}, table if found else "No invitations.")
+
+
+@invitation.command()
+@click.argument("invitation_id", metavar="ID")
+@context.writing
+def withdraw(invitation_id: str) -> None:
+    """Withdraw an invitation.
+
+    \b
+    Example:
+      deskraft invitation withdraw 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    context.run(lambda client: client.people.withdraw_invitation(invitation_id), explain=hints.advise)
+    context.show({"withdrawn": invitation_id}, f"Withdrawn: {invitation_id}")
+
+
+@invitation.command()
+@click.argument("address")
+@click.option(
+    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="Of the mail."
+)
+@context.writing
+def ask(address: str, language: str) -> None:
+    """Have an invitation mailed to your ADDRESS.
+
+    Where people confirm their mail address before they register.
+
+    \b
+    Examples:
+      deskraft invitation ask ada@example.com
+      deskraft register ada --invitation CODE
+    """
+    context.run(lambda client: client.ask_for_invitation(address, language), explain=hints.advise)
+    context.show(
+        {"asked": address},
+        f"If {address} can be invited, a mail is on its way. The link in it works for an hour.",
+    )
+
+
+@click.command()
+@click.argument("login")
+@click.option(
+    "--invitation", metavar="CODE", default="", help="The code of your invitation, where one is needed."
+)
+@context.writing
+def register(login: str, invitation: str) -> None:
+    """Create an account with this LOGIN.
+
+    Asks for a password, or takes it from DESKRAFT_PASSWORD.
+
+    \b
+    Example:
+      deskraft register ada
+      deskraft register ada --invitation NgOBUy2AbRAPos
+      deskraft login ada
+    """
+    secret = context.password(confirm=True)
+    user = context.run(
+        lambda client: client.register(login, secret, invitation=invitation),
+        explain=lambda refused: hints.advise(refused, login=login),
+    )
+    context.show(
+        user, f"Registered {user.login}. Log in with: deskraft login {user.login}{context.server_option()}"
+    )

@@ -1,0 +1,100 @@
+"""`deskraft service …`: service accounts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, hints, render
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.wire.accounts import ServiceAccountView
+
+
+async def find_service(client: Client, who: str) -> ServiceAccountView:
+    """The service account with that login or id."""
+    for each in await client.service_accounts():
+        if who.casefold() in (each.id, each.login.casefold()):
+            return each
+    raise click.UsageError(f"there is no service account {who}: see deskraft service list")
+
+
+@click.group()
+@context.everywhere
+def service() -> None:
+    """Give programs accounts of their own.
+
+    Nobody can log in as a service account, and its tokens do not end when a person leaves.
+
+    \b
+    Examples:
+      deskraft service add lobby
+      deskraft token create Display --service lobby --scope bookings:read
+    """
+
+
+@service.command()
+@click.argument("login")
+@click.option("--description", default="", help="What it is for.")
+@click.option("--admin", is_flag=True, help="Needed for tokens with admin: scopes.")
+@context.writing
+def add(login: str, description: str, admin: bool) -> None:
+    """Add a service account.
+
+    \b
+    Example:
+      deskraft service add lobby --description "The display in the hall"
+    """
+    role = "admin" if admin else "user"
+    made = context.run(
+        lambda client: client.add_service_account(login, description=description, role=role),
+        explain=hints.advise,
+    )
+    context.show(
+        made,
+        f"Added: {made.login}",
+        hint=f"Next: deskraft token create NAME --service {made.login} --scope bookings:read",
+    )
+
+
+@service.command("list")
+@context.everywhere
+def list_services() -> None:
+    """Show the service accounts.
+
+    \b
+    Example:
+      deskraft service list
+    """
+    found = context.run(lambda client: client.service_accounts(), explain=hints.advise)
+    table = render.table("Login", "Role", "Tokens", "Last used", "Description", whole="Login")
+    for each in found:
+        used = max((render.utc(token.used_at)[:10] for token in each.tokens if token.used_at), default="-")
+        table.add_row(
+            each.login,
+            "blocked" if each.blocked else each.role,
+            str(len(each.tokens)),
+            used,
+            each.description,
+        )
+    context.show({"items": found}, table if found else "No service accounts.")
+
+
+@service.command()
+@click.argument("login")
+@context.writing
+def remove(login: str) -> None:
+    """Remove a service account. Its tokens end, and its own bookings are cancelled.
+
+    \b
+    Example:
+      deskraft service remove lobby
+    """
+
+    async def work(client: Client) -> None:
+        await client.remove_service_account((await find_service(client, login)).id)
+
+    context.run(work, explain=hints.advise)
+    context.show({"removed": login}, f"Removed: {login}")

@@ -1,0 +1,125 @@
+"""`deskraft login`, `whoami`, `logout` and `sessions`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.models import Me
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.argument("login", required=False)
+@click.option("--sso", is_flag=True, help="By single sign-on, in a browser on this machine.")
+@click.option("--provider", metavar="ID", default="", help="With --sso, where there are several.")
+@context.everywhere
+def login(login: str | None, sso: bool, provider: str) -> None:
+    """Log in as LOGIN.
+
+    Asks for the password, or takes it from DESKRAFT_PASSWORD. The session is kept in your configuration
+    folder, where only you can read it, and works on every node. With a second factor it asks for a code too,
+    or takes it from DESKRAFT_CODE.
+
+    \b
+    Examples:
+      deskraft login ada
+      deskraft login --sso
+      DESKRAFT_PASSWORD=… deskraft login ada --server http://desk.example:8001
+    """
+    if sso == (login is not None) or (provider and not sso):
+        raise click.UsageError("give a LOGIN, or --sso")
+    secret = "" if sso else context.password(confirm=False)
+
+    async def work(client: Client) -> str:
+        await client.cluster()  # so that the session is kept for every node and not only for the one asked
+        if login is None:
+            return (await client.login_sso(_open_browser, provider)).login
+        return (await client.login(login, secret)).login
+
+    name = context.run(work)
+    message = f"Logged in as {name}. See the free seats with: deskraft seats{context.server_option()}"
+    context.show({"login": name}, message)
+
+
+def _open_browser(url: str) -> None:
+    import threading
+    import webbrowser
+
+    terminal.echo(f"Log in in your browser. If none opens, go to:\n{url}", err=True)
+    threading.Thread(target=webbrowser.open, args=(url,), daemon=True).start()  # some browsers block
+
+
+@click.command()
+@context.everywhere
+def whoami() -> None:
+    """Show who is logged in.
+
+    \b
+    Example:
+      deskraft whoami
+    """
+    user: Me = context.run(lambda client: client.me())
+    role = "an administrator" if user.role == "admin" else "a user"
+    desks = f", staff of {', '.join(user.staff_of)}" if user.staff_of else ""
+    context.show(user, f"{user.login}, {role}{desks}  {user.id}")
+
+
+@click.command()
+@context.everywhere
+def logout() -> None:
+    """End the session, here and on every node.
+
+    A device token stays in your configuration folder. It gives no access; it only makes sure that strangers who
+    guess at your password cannot delay your next log-in.
+
+    \b
+    Example:
+      deskraft logout
+    """
+
+    async def work(client: Client) -> bool:
+        there_was_one = client.session is not None
+        await client.logout()
+        return there_was_one
+
+    there_was_one = context.run(work)
+    message = "Logged out." if there_was_one else "Nobody was logged in."
+    context.show({"logged_out": there_was_one}, message)
+
+
+@click.command()
+@click.option("--end", "session_id", metavar="ID", type=completion.SESSION, help="End this one.")
+@click.option("--end-all", is_flag=True, help="End all of them, this one too.")
+@context.writing
+def sessions(session_id: str | None, end_all: bool) -> None:
+    """Show where you are logged in, or end sessions.
+
+    \b
+    Examples:
+      deskraft sessions
+      deskraft sessions --end 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+      deskraft sessions --end-all
+    """
+    if session_id and end_all:
+        raise click.UsageError("--end and --end-all do not go together")
+    if end_all:
+        context.run(lambda client: client.people.log_out_everywhere())
+        context.show({"ended": "all"}, "Logged out everywhere.")
+        return
+    if session_id:
+        context.run(lambda client: client.people.end_session(session_id), explain=hints.advise)
+        context.show({"ended": session_id}, f"Ended {session_id}.")
+        return
+    found = context.run(lambda client: client.people.sessions())
+    table = render.table("Session", "Since (UTC)", "Last used", "From", "", whole="Session")
+    for each in found:
+        since, used = render.utc(each.created_at), render.utc(each.refreshed_at)
+        table.add_row(
+            each.id, since, used, f"{each.address} {each.device}", "this one" if each.current else ""
+        )
+    context.show({"items": found}, table)

@@ -1,0 +1,94 @@
+"""`deskraft sso …`: applicants, and links between accounts and identity providers."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, render
+from deskraft.client.cli.commands.accounts import sso_settings
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.group()
+@context.everywhere
+def sso() -> None:
+    """Set up single sign-on by OpenID Connect.
+
+    \b
+    Examples:
+      deskraft sso show
+      deskraft login --sso
+    """
+
+
+@sso.command()
+@click.argument("applicant")
+@click.argument("login")
+@click.option("--existing", is_flag=True, help="Hand over the account that has this login.")
+@context.writing
+def approve(applicant: str, login: str, existing: bool) -> None:
+    """Let an APPLICANT in as LOGIN.
+
+    \b
+    Example:
+      deskraft sso approve 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d ada
+    """
+    context.run(lambda client: client.approve_applicant(applicant, login, existing=existing))
+    context.show({"approved": applicant}, f"They can log in as {login} now.")
+
+
+@sso.command()
+@click.argument("applicant")
+@context.writing
+def decline(applicant: str) -> None:
+    """Take an APPLICANT off the list.
+
+    \b
+    Example:
+      deskraft sso decline 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    context.run(lambda client: client.decline_applicant(applicant))
+    context.show({"declined": applicant}, f"Declined: {applicant}")
+
+
+@sso.command()
+@context.everywhere
+def links() -> None:
+    """Show the providers that your account is linked to.
+
+    \b
+    Example:
+      deskraft sso links
+    """
+    found = context.run(lambda client: client.identities())
+    table = render.table("Provider", "Subject", "Since (UTC)")
+    for each in found.items:
+        table.add_row(each.provider, each.subject, render.utc(each.linked_at))
+    context.show(found, table if found.items else "No links. Make one on the page, under Account.")
+
+
+@sso.command()
+@click.argument("provider")
+@click.option("--user", "who", metavar="WHO", help="Somebody else's account. For administrators.")
+@context.writing
+def unlink(provider: str, who: str | None) -> None:
+    """Unlink an account from a PROVIDER.
+
+    \b
+    Example:
+      deskraft sso unlink corp
+    """
+
+    async def work(client: Client) -> None:
+        await client.unlink(provider, await client.people.find(who) if who else "")
+
+    context.run(work)
+    context.show({"unlinked": provider}, f"Not linked to {provider} any more.")
+
+
+for _command in (sso_settings.show, sso_settings.set_provider, sso_settings.remove, sso_settings.passwords):
+    sso.add_command(_command)

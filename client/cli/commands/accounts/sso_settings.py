@@ -1,0 +1,139 @@
+"""Identity providers: `deskraft sso show | set | remove | passwords`."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any
+
+import click
+import msgspec
+
+from deskraft.client.cli import context, render
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.wire.sso import ProviderView
+
+
+_NO_SETTINGS = ("id", "secret", "redirect_uri", "backchannel_logout_uri", "frontchannel_logout_uri")
+
+
+@click.command()
+@context.everywhere
+def show() -> None:
+    """Show the providers, and who waits for approval.
+
+    \b
+    Example:
+      deskraft sso show
+    """
+    found = context.run(lambda client: client.sso_settings())
+    providers = render.table("Id", "Name", "Issuer", "Secret", "First log-in", whole="Id")
+    for it in found.providers:
+        providers.add_row(it.id, it.name, it.issuer, it.secret, it.first_login)
+    waiting = render.table("Applicant", "Provider", "Subject", "Login", "Verified address", whole="Applicant")
+    for each in found.applicants:
+        waiting.add_row(each.id, each.provider, each.subject, each.login, each.address or "")
+    context.show(
+        found,
+        providers if found.providers else "No identity providers.",
+        f"Passwords work for: {', '.join(found.break_glass) or 'everybody'}",
+        waiting if found.applicants else "Nobody waits for approval.",
+    )
+
+
+@click.command("set")
+@click.argument("provider")
+@click.option("--name", help="On its button.")
+@click.option("--issuer", metavar="URL", help="Exactly as in its discovery document.")
+@click.option("--client-id", help="From the provider.")
+@click.option("--secret-env", metavar="VARIABLE", help="The environment variable with the client secret.")
+@click.option("--scope", "scopes", multiple=True, help="Instead of openid, profile and email.")
+@click.option("--login-claim", help="Instead of preferred_username.")
+@click.option("--mail-claim", help="Instead of email.")
+@click.option("--groups-claim", help="Instead of groups.")
+@click.option("--admin-group", help="Its members are administrators, and others are not.")
+@click.option("--required-group", help="Whoever is not in it is deactivated.")
+@click.option(
+    "--group",
+    "groups",
+    multiple=True,
+    metavar="ID=NAME",
+    help="A group here follows one there; ID= ends that.",
+)
+@click.option(
+    "--first-login",
+    type=click.Choice(["by-registration", "create", "approve"]),
+    help="Who gets an account at once.",
+)
+@click.option("--session-hours", type=click.IntRange(1, 720), help="Then people log in again.")
+@context.writing
+def set_provider(provider: str, secret_env: str | None, groups: tuple[str, ...], **options: Any) -> None:
+    """Add a PROVIDER, or change some of its settings.
+
+    \b
+    Example:
+      deskraft sso set corp --issuer https://id.example.org --client-id desks --secret-env SECRET
+    """
+    given = {name: value for name, value in options.items() if value not in (None, ())}
+    if secret_env is not None:
+        if secret_env not in os.environ:
+            raise click.UsageError("--secret-env names a variable that is not set")
+        given["client_secret"] = os.environ[secret_env]
+    if not all("=" in each for each in groups):
+        raise click.UsageError("--group takes ID=NAME")
+
+    async def work(client: Client) -> ProviderView:
+        known = {each.id: msgspec.structs.asdict(each) for each in (await client.sso_settings()).providers}
+        before = known.get(provider, {"name": provider, "groups": {}})
+        settings = {name: value for name, value in before.items() if name not in _NO_SETTINGS} | given
+        if not {"issuer", "client_id"} <= settings.keys():
+            raise click.UsageError("a new provider needs --issuer and --client-id")
+        mapped = settings["groups"] | dict(each.split("=", 1) for each in groups)
+        settings["groups"] = {group_id: name for group_id, name in mapped.items() if name}
+        return await client.put_provider(provider, **settings)
+
+    made = context.run(work)
+    context.show(
+        made,
+        f"Saved {made.id}. Enter at the provider:",
+        f"  redirect URI           {made.redirect_uri}",
+        f"  back-channel log-out   {made.backchannel_logout_uri}",
+        f"  front-channel log-out  {made.frontchannel_logout_uri}",
+    )
+
+
+@click.command()
+@click.argument("provider")
+@click.confirmation_option(prompt="Remove it, and unlink all accounts from it?")
+@context.writing
+def remove(provider: str) -> None:
+    """Remove a PROVIDER with its links and sessions.
+
+    \b
+    Example:
+      deskraft sso remove corp
+    """
+    context.run(lambda client: client.remove_provider(provider))
+    context.show({"removed": provider}, f"Removed: {provider}")
+
+
+@click.command()
+@click.argument("switch", type=click.Choice(["on", "off"]))
+@click.option(
+    "--except", "logins", multiple=True, metavar="LOGIN", help="An administrator who keeps the password."
+)
+@context.writing
+def passwords(switch: str, logins: tuple[str, ...]) -> None:
+    """Switch log-in by password on or off.
+
+    \b
+    Example:
+      deskraft sso passwords off --except admin
+    """
+    if (switch == "off") != bool(logins):
+        raise click.UsageError(
+            "say on, or off with --except LOGIN: somebody has to get in when the provider is down"
+        )
+    context.run(lambda client: client.set_break_glass(logins))
+    context.show({"break_glass": logins}, f"Passwords work for: {', '.join(logins) or 'everybody'}")

@@ -1,0 +1,90 @@
+"""Limits for one person: `deskraft user limit` and `deskraft user bar`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+import click
+from msgspec.structs import replace
+
+from deskraft.client.accounts import Barred, OwnLimits, OwnPolicy
+from deskraft.client.cli import completion, context, hints
+from deskraft.client.cli.commands.spaces.policy_options import NO_LIMITS, limit_options
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.argument("who", type=completion.USER)
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.option("--as-others", is_flag=True, help="WHO has no limits of their own there any more.")
+@limit_options
+@context.writing
+def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None) -> None:
+    """Give WHO limits of their own in SPACE.
+
+    They count instead of those that others have there.
+
+    \b
+    Examples:
+      deskraft user limit annie hq --weekly-minutes 2400
+      deskraft user limit annie hq --as-others
+    """
+    given = {name: value for name, value in limits.items() if value is not None}
+    if bool(given) == as_others:
+        raise click.UsageError("name a limit, such as --weekly-minutes 2400, or --as-others")
+
+    def change(before: OwnLimits) -> OwnLimits:
+        known = next((each.policy for each in before.policies if each.space_id == space_id), NO_LIMITS)
+        others = [each for each in before.policies if each.space_id != space_id]
+        fresh = [] if as_others else [OwnPolicy(space_id, replace(known, **given))]
+        return replace(before, policies=[*others, *fresh])
+
+    message = "the limits of others" if as_others else "limits of their own"
+    _limit(who, change, f"{who} has {message} in {space_id}.")
+
+
+@click.command()
+@click.argument("who", type=completion.USER)
+@click.option("--from", "begins", metavar="TIME", help="Such as 2026-12-01T09:00+03:00.")
+@click.option("--until", "ends", metavar="TIME", help="The same.")
+@click.option("--lift", is_flag=True, help="WHO can have a seat at any time again.")
+@context.writing
+def bar(who: str, begins: str | None, ends: str | None, lift: bool) -> None:
+    """Bar WHO from having a seat for a time.
+
+    It counts in all spaces. Bookings that they have stay.
+
+    \b
+    Examples:
+      deskraft user bar annie --from 2026-12-01T00:00+03:00 --until 2026-12-15T00:00+03:00
+      deskraft user bar annie --lift
+    """
+    if lift == bool(begins and ends) or (lift and (begins or ends)):
+        raise click.UsageError("give --from and --until, or --lift")
+    barred = None if lift else Barred(_instant(begins), _instant(ends))
+    message = "can have a seat at any time" if lift else f"has no seat from {begins} until {ends}"
+    _limit(who, lambda before: replace(before, barred=barred), f"{who} {message}.")
+
+
+def _limit(who: str, change: Callable[[OwnLimits], OwnLimits], message: str) -> None:
+    async def work(client: Client) -> OwnLimits:
+        user_id = await client.people.find(who)
+        limits = change((await client.people.user(user_id)).limits)
+        await client.people.set_limits(user_id, limits)
+        return limits
+
+    context.show(context.run(work, explain=hints.advise), message)
+
+
+def _instant(text: str | None) -> datetime:
+    try:
+        instant = datetime.fromisoformat(text or "")
+    except ValueError:
+        instant = datetime.min
+    if instant.tzinfo is None:
+        raise click.UsageError(f"{text} is no time with an offset, such as 2026-12-01T09:00+03:00")
+    return instant

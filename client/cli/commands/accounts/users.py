@@ -1,0 +1,251 @@
+"""`deskraft password`, and `deskraft user …` for administrators."""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.accounts import Profile
+from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.accounts import deletion, user_limits
+from deskraft.client.cli.commands.spaces.policy_options import format_policy
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.client.models import Booking, Space
+
+NEW_PASSWORD_ENV = "DESKRAFT_NEW_PASSWORD"  # noqa: S105 - the name of a variable
+MAX_USERS_SHOWN = 1_000
+MAX_BOOKINGS_SHOWN = 1_000
+
+
+def new_password() -> str:
+    if given := os.environ.get(NEW_PASSWORD_ENV):
+        return given
+    if sys.stdin.isatty():
+        typed: str = click.prompt("New password", hide_input=True, confirmation_prompt=True, err=True)
+        return typed
+    line = sys.stdin.readline().rstrip("\r\n")
+    if not line:
+        raise click.UsageError(f"no new password: type it, pipe it in, or set {NEW_PASSWORD_ENV}")
+    return line
+
+
+@click.command()
+@context.writing
+def password() -> None:
+    """Change your password; you are logged out everywhere else.
+
+    Asks for the old and the new one, or takes them from DESKRAFT_PASSWORD and DESKRAFT_NEW_PASSWORD.
+
+    \b
+    Example:
+      deskraft password
+    """
+    old, new = context.password(confirm=False), new_password()
+    context.run(lambda client: client.people.change_password(old, new))
+    context.show(
+        {"changed": True},
+        "Password changed. You are logged out on your other devices. Your access tokens are revoked.",
+    )
+
+
+@click.group()
+@context.everywhere
+def user() -> None:
+    """Manage users. WHO is a login or an ID.
+
+    For administrators: deskraft login admin.
+
+    \b
+    Examples:
+      deskraft user list ann
+      deskraft user reset annie
+    """
+
+
+@user.command("list")
+@click.argument("search", required=False, default="")
+@click.option("--role", type=click.Choice(["user", "admin"]), help="Only these.")
+@click.option("--blocked/--not-blocked", default=None, help="Only these.")
+@context.everywhere
+def list_users(search: str, role: str | None, blocked: bool | None) -> None:
+    """List users whose login contains SEARCH, or all of them.
+
+    In the order in which they registered.
+
+    \b
+    Examples:
+      deskraft user list
+      deskraft user list ann --role admin
+    """
+    wanted = "" if blocked is None else "yes" if blocked else "no"
+
+    async def work(client: Client) -> tuple[list[Profile], bool]:
+        found: list[Profile] = []
+        async for each in client.people.users(search=search, role=role or "", blocked=wanted):
+            if len(found) == MAX_USERS_SHOWN:
+                return found, True
+            found.append(each)
+        return found, False
+
+    found, more = context.run(work, explain=hints.advise)
+    table = render.table("Login", "Role", "State", "Registered (UTC)", "Id", whole="Id")
+    for each in found:
+        table.add_row(each.login, each.role, _state(each), render.utc(each.created_at), each.id)
+    hint = f"There are more than {MAX_USERS_SHOWN}: search for a part of the login." if more else ""
+    context.show({"items": found, "more": more}, table, hint=hint)
+
+
+def _state(profile: Profile) -> str:
+    states = ["blocked"] if profile.blocked_at else []
+    states += ["has to change the password"] if profile.password_change_needed else []
+    states += [f"staff of {', '.join(profile.staff_of)}"] if profile.staff_of else []
+    states += [f"in {', '.join(each.name for each in profile.groups)}"] if profile.groups else []
+    states += [f"{format_policy(each.policy)} in {each.space_id}" for each in profile.limits.policies]
+    if profile.limits.barred:
+        states.append(f"no seat until {profile.limits.barred.ends_at:%Y-%m-%d %H:%M} UTC")
+    return ", ".join(states)
+
+
+@user.command("show")
+@click.argument("who", type=completion.USER)
+@context.everywhere
+def show_user(who: str) -> None:
+    """Show WHO: role, state, sessions.
+
+    \b
+    Example:
+      deskraft user show annie
+    """
+
+    async def work(client: Client) -> Profile:
+        return await client.people.user(await client.people.find(who))
+
+    found: Profile = context.run(work, explain=hints.advise)
+    state = f", {_state(found)}" if _state(found) else ""
+    sessions = f"{found.sessions} session{'' if found.sessions == 1 else 's'}"
+    context.show(
+        found,
+        f"{found.login}  {found.role}{state}  {found.id}",
+        f"registered {render.utc(found.created_at)} UTC, {sessions}",
+    )
+
+
+@user.command("bookings")
+@click.argument("who", type=completion.USER)
+@click.option("--when", type=click.Choice(["upcoming", "past"]), default="upcoming", show_default=True)
+@context.everywhere
+def list_bookings(who: str, when: str) -> None:
+    """Show the bookings of WHO.
+
+    \b
+    Example:
+      deskraft user bookings annie --when past
+    """
+
+    async def work(client: Client) -> tuple[list[Booking], dict[str, Space]]:
+        user_id = await client.people.find(who)
+        found: list[Booking] = []
+        async for each in client.people.bookings(user_id, when=when):
+            if len(found) == MAX_BOOKINGS_SHOWN:
+                break
+            found.append(each)
+        return found, {space.id: space for space in await client.spaces()}
+
+    found, spaces = context.run(work, explain=hints.advise)
+    context.show({"items": found}, render.bookings_table(found, spaces))
+
+
+def _act(name: str, message: str, explanation: str) -> None:
+    async def work(client: Client, who: str) -> None:
+        await getattr(client.people, name.replace("-", "_"))(await client.people.find(who))
+
+    @click.argument("who", type=completion.USER)
+    @context.writing
+    def act(who: str) -> None:
+        context.run(lambda client: work(client, who), explain=hints.advise)
+        context.show({"user": who, "done": name}, message.format(who))
+
+    act.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft user {name} annie"
+    user.command(name)(act)
+
+
+_act("block", "{} is blocked; all sessions have ended.", "Log WHO out everywhere and keep them out.")
+_act("unblock", "{} can log in again.", "Unblock WHO.")
+_act("end-sessions", "{} is logged out everywhere.", "Log WHO out everywhere; they can log in again.")
+_act("promote", "{} is an administrator.", "Make WHO an administrator.")
+_act(
+    "demote",
+    "{} is no longer an administrator.",
+    "Remove WHO as administrator; the last one stays.",
+)
+
+
+@user.command()
+@click.argument("who", type=completion.USER)
+@click.argument("space_ids", nargs=-1, metavar="[SPACE]…", type=completion.SPACE)
+@context.writing
+def staff(who: str, space_ids: tuple[str, ...]) -> None:
+    """Set the front desks that WHO works at.
+
+    Staff see who sits where, and can book, move, cancel and check in for others. Without SPACE, WHO is no longer
+    staff.
+
+    \b
+    Examples:
+      deskraft user staff annie hq
+      deskraft user staff annie
+    """
+
+    async def work(client: Client) -> None:
+        await client.people.set_staff(await client.people.find(who), space_ids)
+
+    context.run(work, explain=hints.advise)
+    desks = f"works at the front desk of {', '.join(space_ids)}" if space_ids else "is no longer staff"
+    context.show({"user": who, "staff_of": space_ids}, f"{who} {desks}.")
+
+
+@user.command()
+@click.argument("who", type=completion.USER)
+@context.writing
+def reset(who: str) -> None:
+    """Give WHO a one-time password.
+
+    It is printed, and WHO is logged out everywhere.
+
+    \b
+    Example:
+      deskraft user reset annie
+    """
+
+    async def work(client: Client) -> str:
+        return await client.people.reset_password(await client.people.find(who))
+
+    secret = context.run(work, explain=hints.advise)
+    context.show({"user": who, "one_time_password": secret}, f"One-time password of {who}: {secret}")
+
+
+@user.command("logout-all")
+@click.option("--tokens", is_flag=True, help="Revoke all access tokens too.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.writing
+def logout_all(tokens: bool, yes: bool) -> None:
+    """End everybody's sessions, except this one.
+
+    \b
+    Example:
+      deskraft user logout-all --tokens
+    """
+    what = "all other sessions" + (" and all access tokens" if tokens else "")
+    if not yes:
+        click.confirm(f"End {what}?", abort=True, err=True)
+    context.run(lambda client: client.people.end_all_sessions(tokens=tokens), explain=hints.advise)
+    context.show({"ended": "all", "tokens": tokens}, f"Ended {what}.")
+
+
+for _command in (user_limits.limit, user_limits.bar, deletion.delete):
+    user.add_command(_command)

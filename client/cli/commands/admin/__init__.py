@@ -1,1 +1,0 @@
-"""Commands for administrators and operators."""

@@ -1,0 +1,1 @@
+"""Commands that find, book and change seats."""

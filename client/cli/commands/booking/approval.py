@@ -1,0 +1,58 @@
+"""Bookings that need approval: `deskraft space requests | approve | decline`."""
+
+from __future__ import annotations
+
+import click
+
+from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.commands.spaces.consent import explain
+
+
+@click.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@context.everywhere
+def requests(space_id: str) -> None:
+    """Show the bookings in SPACE that wait for approval.
+
+    For its staff and administrators.
+
+    \b
+    Example:
+      deskraft space requests hq
+    """
+    found = context.run(lambda client: client.requests(space_id), explain)
+    table = render.table("Seat", "When", "Who", "Note", "Lapses", "Booking", whole="Booking")
+    for each in found:
+        when = render.span(each.starts_at, each.ends_at, None)
+        who = each.user.login if each.user else "–"
+        table.add_row(each.seat_id, when, who, each.note or "", f"{each.lapses_at:%Y-%m-%d %H:%M}", each.id)
+    context.show({"items": found}, table if found else f"Nothing waits for approval in {space_id}.")
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING")
+@context.writing
+def approve(booking_id: str) -> None:
+    """Approve BOOKING.
+
+    \b
+    Example:
+      deskraft space approve 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    booking = context.run(lambda client: client.approve(booking_id), explain)
+    context.show(booking, f"Approved {booking.seat_id} in {booking.space_id}: {booking.id}")
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING")
+@click.option("--reason", default="", help="Shown to the person.")
+@context.writing
+def decline(booking_id: str, reason: str) -> None:
+    """Decline BOOKING, so that others can have the seat.
+
+    \b
+    Example:
+      deskraft space decline 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --reason "a workshop"
+    """
+    booking = context.run(lambda client: client.decline(booking_id, reason=reason), explain)
+    context.show(booking, f"Declined {booking.seat_id} in {booking.space_id}: {booking.id}")

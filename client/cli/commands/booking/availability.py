@@ -1,0 +1,90 @@
+"""`deskraft seats`: the free slots of a day as a table, and the plan of the space at one time."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render, render_floor_plan, terminal
+from deskraft.client.models import Availability, Space
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.option(
+    "--space",
+    "space_id",
+    metavar="ID",
+    type=completion.SPACE,
+    help="Only this space. [default: all of them]",
+)
+@click.option(
+    "--date",
+    type=completion.DATE,
+    metavar="YYYY-MM-DD",
+    help="The space's local day. [default: today there]",
+)
+@click.option("--map", "as_map", is_flag=True, help="Draw the plan of the space at one time.")
+@click.option(
+    "--time",
+    "clock",
+    type=completion.TIME,
+    metavar="HH:MM",
+    help="With --map: the time to show. [default: now, or the first slot of the day]",
+)
+@click.option(
+    "--with",
+    "having",
+    multiple=True,
+    type=completion.HAVING,
+    metavar="WHAT",
+    help="Only seats that have this, such as monitor or 'screen>=27'.",
+)
+@context.everywhere
+def seats(
+    space_id: str | None, date: str | None, as_map: bool, clock: str | None, having: tuple[str, ...]
+) -> None:
+    """Show the seats and their free slots. No log-in needed; with one, your own bookings show as ★.
+
+    \b
+    Examples:
+      deskraft seats
+      deskraft seats --space hq --date 2026-12-01
+      deskraft seats --space hq --with monitor --with 'screen>=27'
+      deskraft seats --map --space hq --date 2026-12-01 --time 10:00
+    """
+    if clock is not None and not as_map:
+        raise click.UsageError("--time goes with --map")
+
+    attributes, fields = completion.parted(having)
+
+    async def work(client: Client) -> list[tuple[Space, Availability]]:
+        chosen = await client.spaces() if space_id is None else [await client.space(space_id)]
+        shown = []
+        for space in chosen:
+            today = render.local(datetime.now(UTC), space.timezone).date().isoformat()
+            day = await client.availability(space.id, date or today, attributes=attributes, fields=fields)
+            shown.append((space, day))
+        return shown
+
+    shown = context.run(work, explain=hints.advise)
+    nothing = "There are no spaces yet. An administrator creates one with: deskraft space create --help"
+    context.show([day for _, day in shown], (lambda: _draw(shown, as_map, clock)) if shown else nothing)
+
+
+def _draw(shown: list[tuple[Space, Availability]], as_map: bool, clock: str | None) -> None:
+    out = terminal.console()
+    for number, (space, day) in enumerate(shown):
+        if number:
+            out.print()
+        slot = render_floor_plan.slot_at(day, clock, datetime.now(UTC)) if as_map else None
+        if slot is not None:
+            render_floor_plan.draw_plan(out, space, day, slot)
+        elif as_map and day.slots:
+            out.print(f"{space.name} ({space.id}): no slot at {clock} on {day.date}, {day.timezone}")
+        else:
+            render.draw_seats(out, space, day)

@@ -1,0 +1,354 @@
+"""`deskraft book`, `cancel`, `history` and `steps`, and the helpers that other booking commands share."""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+from typing import TYPE_CHECKING, Any
+
+import click
+import msgspec
+
+from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.errors import NoNodeAnswers, Refused
+from deskraft.client.models import (
+    Alternative,
+    Booking,
+    Moved,
+    Occurrence,
+    Placed,
+    Space,
+    Step,
+    Wish,
+)
+
+if TYPE_CHECKING:
+    from rich.console import RenderableType
+
+    from deskraft.client._async_client import Client
+
+
+def wish_of(
+    spaces: dict[str, Space], space_id: str | None, seat: str, date: str, time: str, slots: int
+) -> Wish:
+    """A booking request in the named space, or in the only one that has the seat."""
+    having = [space.id for space in spaces.values() if any(each.id == seat for each in space.seats)]
+    chosen = space_id or (having[0] if len(having) == 1 else None)
+    if chosen is None:
+        message = (
+            f"several spaces have the seat {seat}: choose one with --space"
+            if having
+            else f"no space has a seat {seat}"
+        )
+        raise click.UsageError(message)
+    return Wish(chosen, seat, date=date, time=time, slots=slots)
+
+
+def print_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> None:
+    """The result that each item would have had, with free alternatives."""
+    for name, item in zip(asked, refused.problem.items, strict=False):
+        terminal.echo(f"  {name}: {'free' if item.code == 'ok' else format_refusal(item)}", err=True)
+        for place in item.alternatives:
+            space = spaces.get(place.space_id)
+            when = render.span(place.starts_at, place.ends_at, space.timezone if space else None)
+            terminal.echo(f"    free instead: {place.seat_id}  {when}", err=True)
+
+
+def format_refusal(item: Placed | Occurrence | Moved) -> str:
+    said = [
+        f"{name} {value}" for name, value in (("limit", item.limit), ("left", item.left)) if value is not None
+    ]
+    for name, at in (("try again from", item.until), ("allowed for starts from", item.next_start)):
+        if at is not None:
+            said.append(f"{name} {at:%Y-%m-%d %H:%M %Z}")
+    return f"{item.code} ({', '.join(said)})" if said else item.code
+
+
+def describe_booking(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
+    space = spaces.get(booking.space_id)
+    when = render.span(booking.starts_at, booking.ends_at, space.timezone if space else None)
+    return f"{what} {booking.seat_id} in {space.name if space else booking.space_id}: {when}  {booking.id}"
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@context.everywhere
+def steps(booking_id: str) -> None:
+    """Show what happened to BOOKING, when and why.
+
+    \b
+    Example:
+      deskraft steps 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+
+    async def work(client: Client) -> tuple[list[Step], dict[str, Space]]:
+        items = await client.steps(booking_id)
+        return items, {} if context.wants_json() else {space.id: space for space in await client.spaces()}
+
+    items, spaces = context.run(work, explain=hints.advise)
+    table = render.table("At", "What", "Seat", "When", "Why")
+    for step in items:
+        space = spaces.get(step.space_id)
+        when = render.span(step.starts_at, step.ends_at, space.timezone if space else None)
+        at = f"{step.at:%Y-%m-%d %H:%M}"
+        table.add_row(at, step.kind, step.seat_id, when, step.reason or "")
+    context.show({"items": items}, table)
+
+
+ANY = "any"  # instead of a seat
+DEFAULT_HISTORY_ITEMS = 50
+MAX_HISTORY_ITEMS = 10_000
+PAGE_ITEMS = 100
+SPACES_SECONDS = 2.0  # timeout for fetching space names once a command has done its work
+
+
+async def _spaces(client: Client) -> dict[str, Space]:
+    return {space.id: space for space in await client.spaces()}
+
+
+@click.command()
+@click.argument("seat", type=completion.SEAT)
+@click.argument("date", type=completion.DATE, metavar="DATE")
+@click.argument("time", type=completion.TIME, metavar="TIME", required=False)
+@click.option(
+    "--space",
+    "space_id",
+    metavar="ID",
+    type=completion.SPACE,
+    help="Needed if several spaces have that seat.",
+)
+@click.option(
+    "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
+)
+@click.option("--part", metavar="NAME", help="Instead of TIME: 'day', or a part of it as the space calls it.")
+@click.option(
+    "--with",
+    "having",
+    multiple=True,
+    type=completion.HAVING,
+    metavar="WHAT",
+    help="With 'any': only seats that have this, such as monitor or 'screen>=27'.",
+)
+@click.option(
+    "--near", metavar="LOGIN", help="With 'any': close to this person, if they let you see where they sit."
+)
+@click.option(
+    "--for",
+    "login",
+    metavar="LOGIN",
+    help="Book for this person. For staff, administrators and who may book for them.",
+)
+@click.option(
+    "--guest", metavar="NAME", help="Book for somebody without an account. For staff and administrators."
+)
+@click.option("--note", metavar="TEXT", default="", help="Seen by the person and by staff.")
+@click.option("--subject", metavar="TEXT", default="", help="What it is for. Nobody else sees it.")
+@click.option(
+    "--here", is_flag=True, help="You are at the seat: TIME can be the slot that has already started."
+)
+@context.writing
+def book(
+    seat: str,
+    date: str,
+    time: str | None,
+    space_id: str | None,
+    slots: int,
+    part: str | None,
+    having: tuple[str, ...],
+    near: str | None,
+    login: str | None,
+    guest: str | None,
+    note: str,
+    subject: str,
+    here: bool,
+) -> None:
+    """Book SEAT, or "any", on DATE at TIME.
+
+    Dates and times are local to the space. If the seat is taken, you see what is free instead, with the command that books it.
+    "any" is the best free seat: the one that you usually have, then your favourites.
+
+    \b
+    Examples:
+      deskraft book A1 2026-12-01 10:00
+      deskraft book A1 2026-12-01 10:00 --space hq --slots 2
+      deskraft book A1 2026-12-01 --part day
+      deskraft book any 2026-12-01 10:00 --space hq --with monitor --with 'screen>=27'
+      deskraft book any 2026-12-01 10:00 --near bob
+      deskraft book A1 2026-12-01 10:00 --for annie
+      deskraft book A1 2026-12-01 10:00 --guest "Vera Orlova" --note "pays in cash"
+      deskraft book A1 2026-12-01 10:00 --here
+    """
+    if login is not None and guest is not None:
+        raise click.UsageError("--for and --guest do not go together")
+    if (time is None) == (part is None):
+        raise click.UsageError("give a TIME, or --part day")
+    if (having or near) and seat != ANY:
+        raise click.UsageError(f"--{'with' if having else 'near'} goes with 'any' instead of a seat")
+    attributes, fields = completion.parted(having)
+    spaces: dict[str, Space] = {}
+    given = {"--for": login, "--guest": guest, "--note": note, "--subject": subject}
+    whom = "".join(f" {name} {shlex.quote(value)}" for name, value in given.items() if value)
+
+    async def work(client: Client) -> Booking:
+        user_id = None if login is None else await _whom(client, login)
+        places = [(space_id, seat)]
+        if seat == ANY:
+            wanted = None if part else slots
+            found = await client.suggestions(
+                date, time, part=part, slots=wanted, space_id=space_id, attributes=attributes, fields=fields, near=near
+            )  # fmt: skip
+            places = [(each.space_id, each.seat_id) for each in found]
+        if not places:
+            raise click.ClickException(
+                "no such seat is free then; wait for one with: deskraft waitlist join any …"
+            )
+        for number, (where, which) in enumerate(places, 1):
+            try:
+                booking = await client.book_local(
+                    which, date, time, space=where, slots=slots, part=part,
+                    user_id=user_id, guest=guest, note=note, subject=subject, here=here,
+                )  # fmt: skip
+                break
+            except Refused as refused:
+                if refused.code == "seat-taken" and number < len(places):
+                    continue  # taken meanwhile: try the next best
+                spaces.update(await _spaces_if_any(client))
+                raise
+        if not context.wants_json():
+            spaces.update(await _spaces_if_any(client))
+        return booking
+
+    booking = context.run(
+        work,
+        explain=lambda refused: _explain(refused, spaces, space_id, seat, date, time or "", slots, whom),
+    )
+    space = spaces.get(booking.space_id)
+    when = render.span(booking.starts_at, booking.ends_at, space.timezone if space else None)
+    context.show(
+        booking,
+        f"{render.booked(booking)} {booking.seat_id} in {space.name if space else booking.space_id}: {when}",
+        f"Cancel it with: deskraft cancel {booking.id}{context.server_option()}",
+    )
+
+
+async def _whom(client: Client, login: str) -> str:
+    """The id of the user to book for: any user for staff, otherwise one who has made the caller a deputy."""
+    try:
+        return (await client.person(login)).id
+    except Refused as refused:
+        if refused.code != "forbidden":
+            raise
+        for each in (await client.people.deputies()).represents:
+            if each.login.casefold() == login.casefold():
+                return each.id
+        raise
+
+
+async def _spaces_if_any(client: Client) -> dict[str, Space]:
+    """The spaces, to name times in their own zone; their absence must not hide what became of the booking."""
+    try:
+        async with asyncio.timeout(SPACES_SECONDS):
+            return await _spaces(client)
+    except (Refused, NoNodeAnswers, TimeoutError):
+        return {}
+
+
+def _explain(
+    refused: Refused,
+    spaces: dict[str, Space],
+    chosen: str | None,
+    seat: str,
+    date: str,
+    time: str,
+    slots: int,
+    whom: str,
+) -> None:
+    """Suggest commands to book the free alternatives and, for a taken seat, to join the waitlist."""
+    having = [space.id for space in spaces.values() if any(each.id == seat for each in space.seats)]
+    space_id = refused.alternatives[0].space_id if refused.alternatives else chosen or "".join(having[:1])
+    here = f" --space {space_id}" if space_id else ""
+
+    def command(place: Alternative) -> str:
+        line = f"deskraft book {place.seat_id} {place.starts_at:%Y-%m-%d %H:%M} --space {place.space_id}"
+        return line + hints.slots_option(slots) + whom
+
+    if refused.alternatives:
+        terminal.echo("Free instead:", err=True)
+        hints.offer(refused.alternatives, spaces, command)
+    else:
+        hints.advise(refused, date=date, space=here)
+    if refused.code == "seat-taken" and not whom and time:
+        line = f"deskraft waitlist join {seat} {date} {time}{here}"
+        terminal.echo(f"Or wait for it: {line}{hints.slots_option(slots)}{context.server_option()}", err=True)
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@click.option("--reason", default="", help="Shown in the history.")
+@context.writing
+def cancel(booking_id: str, reason: str) -> None:
+    """Cancel a booking. The seat is free again at once.
+
+    \b
+    Example:
+      deskraft cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    booking = context.run(
+        lambda client: client.cancel(booking_id, reason=reason),
+        explain=lambda refused: hints.advise(refused, booking=booking_id),
+    )
+    context.show(booking, f"Cancelled {booking.seat_id} in {booking.space_id}: {booking.id}")
+
+
+@click.command()
+@click.option("--when", type=click.Choice(["upcoming", "past"]), help="Only these. [default: both]")
+@click.option(
+    "--status",
+    type=click.Choice(["confirmed", "cancelled", "completed", "released", "requested", "declined"]),
+    help="Only these.",
+)
+@click.option(
+    "--limit",
+    type=click.IntRange(1, MAX_HISTORY_ITEMS),
+    default=DEFAULT_HISTORY_ITEMS,
+    show_default=True,
+    help="How many at most.",
+)
+@click.option("--all", "everything", is_flag=True, help="All of them.")
+@click.option("--of", "login", metavar="LOGIN", help="Of this person, who lets you book for them.")
+@context.everywhere
+def history(when: str | None, status: str | None, limit: int, everything: bool, login: str | None) -> None:
+    """Show your bookings, newest first.
+
+    \b
+    Examples:
+      deskraft history
+      deskraft history --when upcoming --json
+      deskraft history --all
+    """
+    query = {name: value for name, value in (("when", when), ("status", status)) if value is not None}
+    path = "/api/v1/bookings" if query or login else "/history"
+
+    async def work(client: Client) -> tuple[list[dict[str, Any]], str | None, dict[str, Space]]:
+        if login is not None:
+            query["user_id"] = await _whom(client, login)
+        items: list[dict[str, Any]] = []  # in the API's format, for JSON output
+        cursor: str | None = None
+        while everything or len(items) < limit:
+            size = PAGE_ITEMS if everything else min(PAGE_ITEMS, limit - len(items))
+            asked = query | {"limit": str(size)} | ({"cursor": cursor} if cursor else {})
+            page = await client.send("GET", path, None, dict[str, Any], query=asked)
+            items += page["items"]
+            cursor = page["next"]
+            if cursor is None:
+                break
+        return items, cursor, {} if context.wants_json() else await _spaces(client)
+
+    items, cursor, spaces = context.run(work, explain=hints.advise)
+
+    def table() -> RenderableType:
+        return render.bookings_table(msgspec.convert(items, list[Booking]), spaces)
+
+    nothing = f"No bookings. See the free seats with: deskraft seats{context.server_option()}"
+    more = f"There are more than these {len(items)}: --limit N, or --all" if items and cursor else ""
+    context.show({"items": items, "next": cursor}, table if items else nothing, hint=more)

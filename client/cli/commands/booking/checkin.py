@@ -1,0 +1,59 @@
+"""`deskraft checkin`, and the no-show grace period: `deskraft grace`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints
+from deskraft.client.models import CheckInRule
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@context.writing
+def checkin(booking_id: str) -> None:
+    """Check in when you arrive.
+
+    If the space asks for check-in and you are late, your booking is released.
+
+    \b
+    Example:
+      deskraft checkin 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    booking = context.run(lambda client: client.check_in(booking_id), explain=hints.advise)
+    context.show(booking, f"Checked in: {booking.seat_id} in {booking.space_id}")
+
+
+@click.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("minutes", type=click.IntRange(0, 1440), required=False)
+@context.writing
+def grace(space_id: str, minutes: int | None) -> None:
+    """Show or set how long seats are kept without check-in.
+
+    MINUTES count from the start; 0 means that no check-in is needed. Only administrators can set it.
+
+    \b
+    Examples:
+      deskraft grace hq
+      deskraft grace hq 15
+    """
+
+    async def work(client: Client) -> CheckInRule:
+        if minutes is None:
+            return await client.check_in_rule(space_id)
+        return await client.set_grace(space_id, minutes)
+
+    rule = context.run(work, explain=hints.advise)
+    which = "Bookings" if minutes is None else "New bookings"
+    context.show(
+        rule,
+        f"{which} in {rule.space_id} are released {rule.grace_minutes} minutes after the start without check-in."
+        if rule.grace_minutes
+        else f"No check-in is needed in {rule.space_id}.",
+    )

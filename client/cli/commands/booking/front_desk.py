@@ -1,0 +1,28 @@
+"""`deskraft note`: the note and the subject of a booking."""
+
+from __future__ import annotations
+
+import click
+
+from deskraft.client.cli import completion, context, hints
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@click.argument("text", default="")
+@click.option("--subject", is_flag=True, help="Write what it is for instead: nobody else sees it.")
+@context.writing
+def note(booking_id: str, text: str, subject: bool) -> None:
+    """Change the note on a booking, or its subject.
+
+    Whose booking it is and the staff of the space see the note. Without TEXT it is removed.
+
+    \b
+    Examples:
+      deskraft note 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d "comes at noon"
+      deskraft note 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --subject "Interview"
+      deskraft note 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    what = "subject" if subject else "note"
+    booking = context.run(lambda client: client.write_note(booking_id, **{what: text}), explain=hints.advise)
+    context.show(booking, f"{what.capitalize()}: {text}" if text else f"The {what} is removed.")

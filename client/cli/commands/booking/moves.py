@@ -1,0 +1,64 @@
+"""`deskraft move`: another seat or time for a booking."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints, terminal
+from deskraft.client.cli.commands.booking.bookings import describe_booking
+from deskraft.client.errors import Refused
+from deskraft.client.models import Alternative, Booking, Space
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@click.option("--seat", type=completion.SEAT, help="Another seat in the same space.")
+@click.option(
+    "--date",
+    metavar="YYYY-MM-DD",
+    type=completion.DATE,
+    help="With --time: the new start, local to the space.",
+)
+@click.option("--time", metavar="HH:MM", type=completion.TIME, help="With --date.")
+@click.option("--slots", type=click.IntRange(min=1), help="How many slots in a row.")
+@context.writing
+def move(booking_id: str, seat: str | None, date: str | None, time: str | None, slots: int | None) -> None:
+    """Move BOOKING to another seat or time. If that fails, you keep what you have.
+
+    \b
+    Examples:
+      deskraft move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --seat A2
+      deskraft move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --date 2026-12-01 --time 12:00
+    """
+    if (date is None) != (time is None):
+        raise click.UsageError("--date and --time go together")
+    if seat is None and date is None and slots is None:
+        raise click.UsageError("nothing to change: give --seat, --date and --time, or --slots")
+    spaces: dict[str, Space] = {}
+
+    async def work(client: Client) -> Booking:
+        spaces.update({space.id: space for space in await client.spaces()})
+        return await client.move(booking_id, seat_id=seat, date=date, clock=time, slots=slots)
+
+    def command(place: Alternative) -> str:
+        begin = place.starts_at
+        line = (
+            f"deskraft move {booking_id} --seat {place.seat_id} --date {begin:%Y-%m-%d} --time {begin:%H:%M}"
+        )
+        return line + (hints.slots_option(slots) if slots else "")
+
+    def explain(refused: Refused) -> None:
+        if refused.alternatives:
+            terminal.echo("You keep what you have. Free instead:", err=True)
+            hints.offer(refused.alternatives, spaces, command)
+        else:
+            hints.advise(refused, booking=booking_id, **({"date": date} if date else {}))
+
+    booking = context.run(work, explain=explain)
+    waits = ["It waits for approval there."] if booking.status == "requested" else []
+    context.show(booking, describe_booking("Moved to", booking, spaces), *waits)

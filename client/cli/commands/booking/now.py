@@ -1,0 +1,31 @@
+"""`deskraft space now`: the seats that are free at this moment."""
+
+from __future__ import annotations
+
+import click
+
+from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.commands.spaces.consent import explain
+from deskraft.client.models import NextBooking
+
+
+@click.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@context.everywhere
+def now(space_id: str) -> None:
+    """Show which seats of SPACE are free right now, and until when. No log-in needed.
+
+    \b
+    Example:
+      deskraft space now hq
+    """
+    found = context.run(lambda client: client.now(space_id), explain)
+    table = render.table("Seat", "Now", "Until", "Then taken")
+    for each in found.seats:
+        until = f"{each.until:%Y-%m-%d %H:%M}" if each.until else ""
+        table.add_row(each.label, each.state, until, _describe(each.next))
+    context.show(found, table)
+
+
+def _describe(booking: NextBooking | None) -> str:
+    return "" if booking is None else f"{booking.starts_at:%Y-%m-%d %H:%M}–{booking.ends_at:%H:%M}"

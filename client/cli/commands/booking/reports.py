@@ -1,0 +1,151 @@
+"""`deskraft report`: how seats were used, as a table, a picture of the week, JSON or CSV."""
+
+from __future__ import annotations
+
+from datetime import UTC, date, datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+from rich.console import RenderableType
+
+from deskraft.client.cli import completion, context, render, terminal
+from deskraft.client.models import BookingReport, Occupancy
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+DEFAULT_DAYS = 30
+WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+SHADES = " ░▒▓█"
+BY = ("day", "hour", "seat", "zone", "group", "space", "weekday-hour")
+BOOKINGS_BY = ("day", "seat", "zone", "group", "space", "lead")
+LEADS = {
+    "hour": "less than an hour", "day": "less than a day", "three-days": "less than 3 days", "week": "less than a week",
+    "month": "less than 30 days", "later": "more",
+}  # fmt: skip
+
+
+@click.command()
+@click.argument("space_id", metavar="[SPACE]", required=False, type=completion.SPACE)
+@click.option(
+    "--from",
+    "first",
+    type=completion.DATE,
+    metavar="YYYY-MM-DD",
+    help="First day. [default: 29 days before the last]",
+)
+@click.option(
+    "--to",
+    "last",
+    type=completion.DATE,
+    metavar="YYYY-MM-DD",
+    help="Last day, included. [default: yesterday]",
+)
+@click.option(
+    "--bookings", is_flag=True, help="Count bookings, people, no-shows and how far ahead they booked."
+)
+@click.option(
+    "--by",
+    type=click.Choice(tuple(dict.fromkeys(BY + BOOKINGS_BY))),
+    help="What a row is. [default: day; without SPACE: space]",
+)
+@click.option("--csv", "path", type=click.Path(path_type=Path), help="Write the rows to this file instead.")
+@context.everywhere
+def report(
+    space_id: str | None,
+    first: str | None,
+    last: str | None,
+    bookings: bool,
+    by: str | None,
+    path: Path | None,
+) -> None:
+    """Show how full the spaces were, or how many booked and came.
+
+    For administrators. In the picture of the week the darker an hour, the fuller it was.
+
+    \b
+    Examples:
+      deskraft report
+      deskraft report hq --by weekday-hour
+      deskraft report hq --bookings --by group
+      deskraft report hq --from 2026-11-01 --to 2026-11-30 --by seat --csv november.csv
+    """
+    until = last or (datetime.now(UTC).date() - timedelta(days=1)).isoformat()
+    since = first or (date.fromisoformat(until) - timedelta(days=DEFAULT_DAYS - 1)).isoformat()
+    kind = by or ("day" if space_id else "space")
+    if kind not in (BOOKINGS_BY if bookings else BY):
+        raise click.UsageError(f"--by {kind} goes {'without' if bookings else 'with'} --bookings")
+
+    async def work(client: Client) -> Occupancy | BookingReport | bytes:
+        if bookings:
+            asked = client.booking_report if path is None else client.booking_report_csv
+            return await asked(space_id, since, until, kind)
+        if path is not None:
+            return await client.occupancy_csv(space_id, since, until, kind)
+        return await client.occupancy(space_id, since, until, kind)
+
+    answer = context.run(work)
+    if isinstance(answer, bytes):
+        assert path is not None
+        try:
+            path.write_bytes(answer)
+        except OSError as error:
+            context.fail(f"{path}: {error.strerror}")
+        terminal.echo(f"Wrote {path}.")
+    elif isinstance(answer, BookingReport):
+        context.show(answer, *_bookings(answer))
+    else:
+        context.show(answer, *(_heat(answer) if kind == "weekday-hour" else _rows(answer)))
+
+
+def _rows(answer: Occupancy) -> list[RenderableType]:
+    table = render.table(answer.by.capitalize(), "Taken", "Open", "Share", "")
+    for row in answer.rows:
+        if answer.by == "hour" and not row.open_minutes and not row.taken_minutes:
+            continue
+        bar = "█" * round(20 * min(1.0, row.share or 0.0))
+        table.add_row(
+            row.label or "–", _hours(row.taken_minutes), _hours(row.open_minutes), _percent(row.share), bar
+        )
+    share = answer.taken_minutes / answer.open_minutes if answer.open_minutes else None
+    total = f"{_percent(share)} of {_hours(answer.open_minutes)} taken"
+    return [table, f"{answer.first_date} to {answer.last_date}: {total}"]
+
+
+def _bookings(answer: BookingReport) -> list[RenderableType]:
+    table = render.table(
+        answer.by.capitalize(), "Bookings", "People", "Time", "No-shows", "Cancelled", "Ahead"
+    )
+    for row in [*answer.rows, answer.total]:
+        name = "In all" if row is answer.total else LEADS.get(row.label, row.label) or "–"
+        numbers = (row.bookings, row.people, _hours(row.minutes), row.no_shows, row.cancelled)
+        table.add_row(name, *map(str, numbers), "–" if row.lead_hours is None else f"{row.lead_hours} h")
+    return [
+        table,
+        f"{answer.first_date} to {answer.last_date}. Ahead: half of them booked earlier than that.",
+    ]
+
+
+def _heat(answer: Occupancy) -> list[str]:
+    share = {(row.weekday, row.hour): row.share for row in answer.rows}
+    lines = ["     " + "".join(f"{hour:<3}" for hour in range(24))]
+    for weekday, name in enumerate(WEEKDAYS, 1):
+        shades = [_shade(share.get((weekday, hour))) for hour in range(24)]
+        lines.append(f"{name}  " + "".join(shade * 2 + " " for shade in shades))
+    legend = f"· closed, {SHADES[1:]} up to 25, 50, 75, 100 %"
+    return [*lines, f"{answer.first_date} to {answer.last_date}, {answer.timezone}; {legend}"]
+
+
+def _shade(share: float | None) -> str:
+    if share is None:
+        return "·"
+    return SHADES[min(4, -int(-share * 4 // 1))]
+
+
+def _hours(minutes: int) -> str:
+    return f"{minutes / 60:.1f} h"
+
+
+def _percent(share: float | None) -> str:
+    return "–" if share is None else f"{share:.1%}"

@@ -1,0 +1,232 @@
+"""Recurring bookings: `deskraft series …`, and days off: `deskraft away`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.cli.commands.booking.bookings import (
+    describe_booking,
+    format_refusal,
+    print_each,
+    wish_of,
+)
+from deskraft.client.errors import Refused
+from deskraft.client.models import Moved, Planned, Series, SeriesRecord, Space
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.argument("first", metavar="DATE", type=completion.DATE)
+@click.argument("last", metavar="[LAST]", required=False, type=completion.DATE)
+@click.option("--reason", default="", help="Shown in the history.")
+@context.writing
+def away(first: str, last: str | None, reason: str) -> None:
+    """Cancel everything that you have from DATE to LAST.
+
+    You also leave the waitlists for those days.
+
+    \b
+    Examples:
+      deskraft away 2026-12-24
+      deskraft away 2026-12-28 2027-01-08 --reason holiday
+    """
+    done = context.run(lambda client: client.cancel_days(first, last, reason=reason))
+    kept = f", {len(done.kept)} kept: too late to cancel" if done.kept else ""
+    context.show(done, f"Cancelled {len(done.cancelled)} bookings{kept}.")
+
+
+@click.group()
+@context.everywhere
+def series() -> None:
+    """Book the same seat again and again.
+
+    \b
+    Examples:
+      deskraft series book A1 2026-12-01 10:00 --rule "FREQ=WEEKLY;COUNT=8"
+      deskraft series book A1 2026-12-01 10:00 --rule "FREQ=MONTHLY;BYDAY=1TU;COUNT=6"
+      deskraft series move SERIES --seat A2
+      deskraft series list
+      deskraft series show SERIES
+      deskraft series cancel SERIES --from BOOKING
+    """
+
+
+@series.command("book")
+@click.argument("seat", type=completion.SEAT)
+@click.argument("date", metavar="FIRST-DATE", type=completion.DATE)
+@click.argument("time", type=completion.TIME, metavar="TIME")
+@click.option(
+    "--rule",
+    required=True,
+    help="RFC 5545: daily, weekly or monthly, as FREQ=WEEKLY;BYDAY=TU,TH;COUNT=10 or …;UNTIL=20261231",
+)
+@click.option("--free", is_flag=True, help="Skip the days that are taken. [default: all or none]")
+@click.option(
+    "--space",
+    "space_id",
+    metavar="ID",
+    type=completion.SPACE,
+    help="Needed if several spaces have that seat.",
+)
+@click.option(
+    "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
+)
+@context.writing
+def series_book(
+    seat: str, date: str, time: str, rule: str, free: bool, space_id: str | None, slots: int
+) -> None:
+    """Book SEAT on each day of a rule, from FIRST-DATE on.
+
+    Dates and TIME are local to the space.
+
+    \b
+    Example:
+      deskraft series book A1 2026-12-01 10:00 --rule "FREQ=WEEKLY;COUNT=8" --free
+    """
+    spaces: dict[str, Space] = {}
+
+    async def work(client: Client) -> Planned:
+        spaces.update({space.id: space for space in await client.spaces()})
+        return await client.plan(wish_of(spaces, space_id, seat, date, time, slots), rule, whole=not free)
+
+    def explain(refused: Refused) -> None:
+        print_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
+        if not refused.problem.items:
+            hints.advise(refused, date=date)
+        elif not free:
+            terminal.echo("Nothing was booked. To book the days that are free, add --free.", err=True)
+
+    planned = context.run(work, explain=explain)
+    lines = [
+        f"Not {item.starts_at:%Y-%m-%d %H:%M}: {format_refusal(item)}"
+        if item.booking is None
+        else describe_booking(render.booked(item.booking), item.booking, spaces)
+        for item in planned.items
+    ]
+    lines += [f"Not {day}: the clocks skip that time" for day in planned.passed_over]
+    rest = f"Cancel the rest with: deskraft series cancel {planned.id}{context.server_option()}"
+    context.show(planned, *lines, rest)
+
+
+@series.command("list")
+@click.option("--all", "past_too", is_flag=True, help="Also those that are over.")
+@context.everywhere
+def series_list(past_too: bool) -> None:
+    """List your series, newest first.
+
+    \b
+    Example:
+      deskraft series list
+    """
+
+    async def work(client: Client) -> list[SeriesRecord]:
+        items: list[SeriesRecord] = []
+        cursor: str | None = None
+        while True:
+            page = await client.series_page(when=None if past_too else "upcoming", cursor=cursor)
+            items += page.items
+            cursor = page.next
+            if cursor is None:
+                return items
+
+    items = context.run(work)
+    lines = [f"{each.id}  {each.rrule}  {len(each.booking_ids)} bookings" for each in items]
+    context.show({"items": items}, *(lines or ["No series."]))
+
+
+@series.command("show")
+@click.argument("series_id", metavar="SERIES")
+@context.everywhere
+def series_show(series_id: str) -> None:
+    """Show the bookings of SERIES.
+
+    \b
+    Example:
+      deskraft series show 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+
+    async def work(client: Client) -> tuple[Series, dict[str, Space]]:
+        return await client.series(series_id), {space.id: space for space in await client.spaces()}
+
+    found, spaces = context.run(work)
+    context.show(found, found.rrule, render.bookings_table(found.items, spaces))
+
+
+@series.command("cancel")
+@click.argument("series_id", metavar="SERIES")
+@click.option(
+    "--from",
+    "from_booking_id",
+    metavar="BOOKING",
+    type=completion.BOOKING,
+    help="Only this booking and the later ones.",
+)
+@click.option("--reason", default="", help="Shown in the history.")
+@context.writing
+def series_cancel(series_id: str, from_booking_id: str | None, reason: str) -> None:
+    """Cancel what is left of SERIES.
+
+    \b
+    Examples:
+      deskraft series cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+      deskraft series cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --from BOOKING --reason "a new job"
+    """
+    done = context.run(
+        lambda client: client.cancel_series(series_id, from_booking_id=from_booking_id, reason=reason)
+    )
+    kept = f", {len(done.kept)} kept: too late to cancel" if done.kept else ""
+    context.show(done, f"Cancelled {len(done.cancelled)} bookings{kept}.")
+
+
+@series.command("move")
+@click.argument("series_id", metavar="SERIES")
+@click.option("--seat", type=completion.SEAT, help="Another seat in the same space.")
+@click.option("--time", metavar="HH:MM", type=completion.TIME, help="Another time on the same days.")
+@click.option("--slots", type=click.IntRange(min=1), help="How many slots in a row.")
+@click.option(
+    "--from",
+    "from_booking_id",
+    metavar="BOOKING",
+    type=completion.BOOKING,
+    help="Only this booking and the later ones.",
+)
+@context.writing
+def series_move(
+    series_id: str, seat: str | None, time: str | None, slots: int | None, from_booking_id: str | None
+) -> None:
+    """Give what is left of SERIES another seat or time. What cannot move stays.
+
+    \b
+    Examples:
+      deskraft series move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --seat A2
+      deskraft series move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --time 11:00 --from BOOKING
+    """
+    if seat is None and time is None and slots is None:
+        raise click.UsageError("nothing to change: give --seat, --time or --slots")
+    spaces: dict[str, Space] = {}
+
+    async def work(client: Client) -> list[Moved]:
+        spaces.update({space.id: space for space in await client.spaces()})
+        return await client.move_series(
+            series_id, from_booking_id=from_booking_id, seat_id=seat, clock=time, slots=slots
+        )
+
+    def explain(refused: Refused) -> None:
+        terminal.echo("You keep what you have.", err=True)
+        print_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
+
+    items = context.run(work, explain=explain)
+    lines = [
+        describe_booking(
+            "Moved to" if each.code == "ok" else f"Stays ({format_refusal(each)}):",
+            each.booking,
+            spaces,
+        )
+        for each in items
+    ]
+    context.show({"items": items}, *lines)

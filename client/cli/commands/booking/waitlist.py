@@ -1,0 +1,143 @@
+"""`deskraft waitlist …`: waiting for a seat that is taken."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.booking.bookings import wish_of
+from deskraft.client.models import Space, Waiting
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.group()
+@context.everywhere
+def waitlist() -> None:
+    """Wait for a seat that is taken.
+
+    The first on the waitlist gets it as soon as it is free.
+
+    \b
+    Examples:
+      deskraft waitlist join A1 2026-12-01 10:00
+      deskraft waitlist show
+    """
+
+
+@waitlist.command("join")
+@click.argument("seat", type=completion.SEAT)
+@click.argument("date", type=completion.DATE, metavar="DATE")
+@click.argument("time", type=completion.TIME, metavar="TIME")
+@click.option(
+    "--space",
+    "space_id",
+    metavar="ID",
+    type=completion.SPACE,
+    help="Needed if several spaces have that seat, and for 'any'.",
+)
+@click.option(
+    "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
+)
+@click.option(
+    "--with",
+    "having",
+    multiple=True,
+    type=completion.HAVING,
+    metavar="WHAT",
+    help="With 'any': only seats that have this, such as monitor or 'screen>=27'.",
+)
+@context.writing
+def waitlist_join(
+    seat: str, date: str, time: str, space_id: str | None, slots: int, having: tuple[str, ...]
+) -> None:
+    """Wait for SEAT (or "any") on DATE at TIME.
+
+    In the local time of the space.
+
+    \b
+    Examples:
+      deskraft waitlist join A1 2026-12-01 10:00
+      deskraft waitlist join any 2026-12-01 10:00 --space hq
+      deskraft waitlist join any 2026-12-01 10:00 --space hq --with monitor
+    """
+    if having and seat != "any":
+        raise click.UsageError("--with goes with 'any' instead of a seat")
+    attributes, fields = completion.parted(having)
+
+    async def work(client: Client) -> Waiting:
+        spaces = {space.id: space for space in await client.spaces()}
+        if seat == "any":
+            chosen = space_id or (next(iter(spaces)) if len(spaces) == 1 else None)
+            if chosen is None:
+                raise click.UsageError("choose the space with --space")
+            return await client.wait_for(
+                chosen, date=date, clock=time, slots=slots, attributes=attributes, fields=fields
+            )
+        wish = wish_of(spaces, space_id, seat, date, time, slots)
+        return await client.wait_for(wish.space_id, seat, date=date, clock=time, slots=slots)
+
+    waiting = context.run(work, explain=lambda refused: hints.advise(refused, date=date))
+    leave = f"deskraft waitlist leave {waiting.id}{context.server_option()}"
+    context.show(
+        waiting,
+        f"It was free: booked as {waiting.booking_id}"
+        if waiting.booking_id
+        else f"You are number {waiting.position} on the waitlist. Leave it with: {leave}",
+    )
+
+
+@waitlist.command("show")
+@click.argument("waiting_id", metavar="[WAITING]", required=False, type=completion.WAITING)
+@context.everywhere
+def waitlist_show(waiting_id: str | None) -> None:
+    """Show your waitlists and what became of them.
+
+    With WAITING, only that one, even if it is over.
+
+    \b
+    Examples (both names mean the same):
+      deskraft waitlist show
+      deskraft waitlist list
+    """
+
+    async def work(client: Client) -> tuple[list[Waiting], dict[str, Space]]:
+        items = await client.waitings() if waiting_id is None else [await client.waiting(waiting_id)]
+        return items, {} if context.wants_json() else {space.id: space for space in await client.spaces()}
+
+    items, spaces = context.run(work, explain=hints.advise)
+    table = render.table("When", "Space", "Seat", "State", "Waiting", whole="Waiting")
+    for item in items:
+        space = spaces.get(item.space_id)
+        when = render.span(item.starts_at, item.ends_at, space.timezone if space else None)
+        state = {"waiting": f"number {item.position}", "promoted": f"booked as {item.booking_id}"}.get(
+            item.status, item.status
+        )
+        table.add_row(when, item.space_id, item.seat_id or _any(item), state, item.id)
+    nothing = "You are on no waitlist. Join one with: deskraft waitlist join --help"
+    context.show({"items": items}, table if items else nothing)
+
+
+def _any(item: Waiting) -> str:
+    wanted = ", ".join((*item.attributes, *item.fields))
+    return f"any with {wanted}" if wanted else "any"
+
+
+waitlist.add_command(waitlist_show, "list")  # as of everything else that there may be several of
+
+
+@waitlist.command("leave")
+@click.argument("waiting_id", metavar="WAITING", type=completion.WAITING)
+@context.writing
+def waitlist_leave(waiting_id: str) -> None:
+    """Leave the waitlist. A seat that you got from it stays yours.
+
+    \b
+    Example:
+      deskraft waitlist leave 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    context.run(lambda client: client.leave_waitlist(waiting_id), explain=hints.advise)
+    context.show({"left": waiting_id}, "You have left the waitlist.")

@@ -1,0 +1,235 @@
+"""`deskraft cluster backup` and `receipt`, `deskraft taken`, and the output of `verify`.
+
+`verify` and `restore` also read files of members, which the client cannot: they are commands of `offline`.
+"""
+
+from __future__ import annotations
+
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.backups import Backup, fetch
+from deskraft.client.cli import completion, context, render, terminal
+from deskraft.client.errors import DeskraftError
+from deskraft.client.models import BackupSchedule, SeatHistory, Settings, Sightings
+from deskraft.client.receipts import Compared, compare
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+DEFAULT_KEPT = 28
+NO_RECOVERY_KEY = (
+    "This cluster has no recovery key, so a backup opens only with the secret file that it was made under. "
+    "Keep a copy of that file away from the members, also after you change the secret, or run deskraft init."
+)
+_UNIT_MINUTES = {"m": 1, "h": 60, "d": 24 * 60}
+
+
+@click.command()
+@click.argument("path", metavar="FILE", type=click.Path(path_type=Path, dir_okay=False, allow_dash=True))
+@click.option("--force", is_flag=True, help="Replace FILE if it exists.")
+@context.everywhere
+def backup(path: Path, force: bool) -> None:
+    """Back up everything while the cluster keeps running.
+
+    Users, spaces, bookings, outcomes. The file is checked as it comes, and there is none unless it is whole. It
+    is encrypted: only the recovery key that deskraft init showed opens it, and proves that the cluster made it.
+    Without a recovery key it is encrypted under the cluster's secret: keep a copy of the secret file.
+    With - it goes to standard output, also when whole.
+
+    \b
+    Examples:
+      deskraft cluster backup monday.backup
+      deskraft cluster verify monday.backup --identity recovery.key
+    """
+    if str(path) == "-":
+        _backup_to_output()
+        return
+    if path.exists() and not force:
+        context.fail(f"{path} already exists; choose another name, or use --force")
+    if not path.absolute().parent.is_dir():
+        context.fail(f"there is no folder {path.absolute().parent}")
+    try:
+        taken, under_secret = context.run(lambda client: _fetch(client, path))
+    except OSError as error:
+        context.fail(f"{path}: {error.strerror or error}")
+    context.show(
+        taken,
+        f"{taken.path}: everything up to entry {taken.index}, {taken.size_bytes} bytes, from {taken.server}",
+        f"Prove it where cluster.yml and the secret file are: deskraft cluster verify {taken.path}"
+        if under_secret
+        else f"Prove it where the recovery key is: deskraft cluster verify {taken.path} --identity KEYFILE",
+        hint=NO_RECOVERY_KEY if under_secret else "",
+    )
+
+
+def _backup_to_output() -> None:
+    with tempfile.TemporaryDirectory(prefix="deskraft-") as folder:
+        path = Path(folder) / "backup"
+        taken, under_secret = context.run(lambda client: _fetch(client, path))
+        with path.open("rb") as file:
+            shutil.copyfileobj(file, sys.stdout.buffer)
+    terminal.echo(
+        f"everything up to entry {taken.index}, {taken.size_bytes} bytes, from {taken.server}", err=True
+    )
+    if under_secret:
+        terminal.echo(NO_RECOVERY_KEY, err=True)
+
+
+async def _fetch(client: Client, path: Path) -> tuple[Backup, bool]:
+    taken = await fetch(client, path)
+    return taken, await lacks_recovery_key(client, taken.server)
+
+
+async def lacks_recovery_key(client: Client, server: str) -> bool:
+    """Whether that node encrypts backups under the cluster secret; False when it does not say, as to a token for backups only."""
+    try:
+        return not (await client.diagnosis(server)).backup_keys
+    except DeskraftError:
+        return False
+
+
+@click.command()
+@click.option("--every", metavar="TIME", help="Time between two, as 30m, 6h or 1d.")
+@click.option("--keep", type=click.IntRange(1, 10_000), help="How many are kept there. [default: 28]")
+@click.option("--to", "folder", metavar="DIR", help="A folder that every node sees, or s3://BUCKET/PREFIX.")
+@click.option("--off", is_flag=True, help="Make none by themselves any more.")
+@context.writing
+def backups(every: str | None, keep: int | None, folder: str | None, off: bool) -> None:
+    """Show or set the backup schedule.
+
+    Whichever node leads writes them into that folder of its machine, encrypted for the recovery key, reads each of them
+    back, and removes the oldest. A folder that all nodes see, such as a network disk, keeps them together.
+
+    \b
+    Examples:
+      deskraft cluster backups
+      deskraft cluster backups --every 6h --keep 28 --to /var/backups/deskraft
+      deskraft cluster backups --every 1h --to s3://backups/deskraft
+      deskraft cluster backups --off
+    """
+    if off and (every or keep or folder):
+        raise click.UsageError("--off goes alone")
+    if bool(every) != bool(folder) or (keep and not every):
+        raise click.UsageError("a schedule needs --every and --to")
+    wanted = None
+    if every is not None and folder is not None:
+        wanted = BackupSchedule(_minutes(every), keep or DEFAULT_KEPT, folder)
+
+    async def work(client: Client) -> Settings:
+        return await (client.schedule_backups(wanted) if off or wanted else client.settings())
+
+    settings: Settings = context.run(work)
+    schedule = settings.backups
+    if schedule is None:
+        context.show(settings, "No backups are made by themselves.")
+        return
+    hours, minutes = divmod(schedule.every_minutes, 60)
+    time = " ".join([*([f"{hours} h"] if hours else []), *([f"{minutes} min"] if minutes else [])])
+    context.show(
+        settings,
+        f"A backup every {time} into {schedule.folder}, by whichever node leads. The newest {schedule.keep} are kept.",
+        hint="Do they come? deskraft cluster doctor",
+    )
+
+
+def _minutes(text: str) -> int:
+    number, unit = text[:-1], text[-1:]
+    if not (number.isascii() and number.isdigit()) or unit not in _UNIT_MINUTES:
+        raise click.UsageError(f"--every: {text} is no time: 30m, 6h or 1d is one")
+    return int(number) * _UNIT_MINUTES[unit]
+
+
+@click.command()
+@click.argument("index", type=click.IntRange(min=0))
+@click.argument("digest", required=False)
+@context.everywhere
+def receipt(index: int, digest: str | None) -> None:
+    """Have every member confirm the state at log entry INDEX.
+
+    With DIGEST, that it is this one. Both stand in every answer of a node, as Deskraft-Index and Deskraft-
+    Digest. Members remember the last 65,536 entries.
+
+    \b
+    Example:
+      deskraft cluster receipt 4711 7b69dc8e1725c2c5dcf7e895fabfb4a1
+    """
+    end_with(context.run(lambda client: compare(client, index, digest)))
+
+
+@click.command()
+@context.everywhere
+def sightings() -> None:
+    """Show what has just happened to the cluster.
+
+    Newest first: who came to lead, fell silent, was heard again. The first node that answers reports what it has
+    seen since it started; others may have seen other things.
+
+    \b
+    Examples:
+      deskraft cluster sightings
+      deskraft --server http://127.0.0.1:8002 cluster sightings
+    """
+    seen: Sightings = context.run(lambda client: client.sightings())
+    lines = [f"as seen by {seen.node_id}:"]
+    for each in seen.items:
+        who = f"{each.member_id} " if each.member_id else ""
+        words = f"leads term {each.term}" if each.kind == "leads" else each.kind.replace("-", " ")
+        lines.append(f"{each.at:%Y-%m-%d %H:%M:%S} UTC  {who}{words}")
+    context.show(seen, *lines)
+
+
+def verify_members() -> None:
+    """`deskraft cluster verify` without a file."""
+    end_with(context.run(compare))
+
+
+def end_with(compared: Compared) -> None:
+    """Show the verdict; exit status 1 unless it is proved."""
+    lines = [
+        f"{member_id}: {digest} at entry {compared.index}" for member_id, digest in compared.digests.items()
+    ]
+    faults = [*compared.faults]
+    if compared.proved:
+        lines.append(f"PROVED: all {len(lines)} members have one history up to entry {compared.index}.")
+    else:
+        faults.append("NOT PROVED.")
+    answer = {"proved": compared.proved, **_fields(compared)}
+    context.show(answer, *lines, hint="\n".join(faults))
+    if not compared.proved:
+        sys.exit(context.EXIT_REFUSED)
+
+
+def _fields(compared: Compared) -> dict[str, object]:
+    return {name: getattr(compared, name) for name in compared.__struct_fields__}
+
+
+@click.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@click.argument("date", metavar="YYYY-MM-DD", type=completion.DATE)
+@click.option(
+    "--as-of", "as_of", type=click.IntRange(min=0), help="As it was at this log entry. [default: now]"
+)
+@context.everywhere
+def taken(space_id: str, seat_id: str, date: str, as_of: int | None) -> None:
+    """Show when a seat is taken on a day, now or as of a log entry.
+
+    \b
+    Examples:
+      deskraft taken hq A1 2026-12-01
+      deskraft taken hq A1 2026-12-01 --as-of 4711
+    """
+    seen: SeatHistory = context.run(lambda client: client.seat_day(space_id, seat_id, date, as_of))
+    lines = [render.span(slot.starts_at, slot.ends_at, seen.timezone) for slot in seen.taken]
+    lines = lines or [f"Free all day ({seen.timezone})."]
+    lines.append(f"as of entry {seen.as_of}" + (f", digest {seen.digest}" if seen.digest else ""))
+    context.show(seen, *lines)
+
+
+CLUSTER_COMMANDS = (backup, backups, receipt, sightings)

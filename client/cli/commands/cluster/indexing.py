@@ -1,0 +1,42 @@
+"""Waiting for the members to index their archives before a membership change."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import terminal
+from deskraft.client.errors import NoNodeAnswers, Refused
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+ASK_AGAIN_SECONDS = 2.0
+no_wait_option = click.option(
+    "--no-wait", is_flag=True, help="Do not wait while another member is indexing its archive."
+)
+
+
+async def until_indexed(client: Client, *, except_id: str) -> None:
+    """Wait while a member other than `except_id` is indexing: taking one away meanwhile could leave none that serves history."""
+    seen = await client.cluster()
+    urls = client.member_urls(seen)
+    for member in seen.members:
+        if member.id != except_id and member.reachable:
+            while progress := await _indexing(client, urls[member.id]):
+                terminal.echo(
+                    f"Waiting: {member.id} has indexed {progress} archived rows (--no-wait goes on)", err=True
+                )
+                await asyncio.sleep(ASK_AGAIN_SECONDS)
+
+
+async def _indexing(client: Client, url: str) -> str:
+    """Its progress; "" when it is done or does not say. The change itself reports a missing quorum or permission."""
+    try:
+        found = await client.diagnosis(url)
+    except (NoNodeAnswers, Refused):
+        return ""
+    return f"{found.archive_indexed_rows} of {found.archive_rows}" if found.is_indexing else ""

@@ -1,0 +1,73 @@
+"""`deskraft key …`: the keys that sign access tokens, and the data keys."""
+
+from __future__ import annotations
+
+import click
+
+from deskraft.client.cli import context, hints, render
+
+
+@click.group()
+@context.everywhere
+def key() -> None:
+    """See and rotate the cluster's keys.
+
+    \b
+    Examples:
+      deskraft key rotate
+      deskraft key list
+    """
+
+
+@key.command("list")
+@context.everywhere
+def list_keys() -> None:
+    """Show the signing keys and the data keys.
+
+    \b
+    Example:
+      deskraft key list
+    """
+    found = context.run(lambda client: client.cluster_keys(), explain=hints.advise)
+    table = render.table("Id", "Kind", "Status", "Note", whole="Id")
+    for each in found.signing_keys:
+        age = f", for {each.max_age_days} days" if each.max_age_days else ""
+        table.add_row(each.id, each.algorithm, each.status, f"from {render.utc(each.signs_from)} UTC{age}")
+    for data in found.data_keys:
+        table.add_row(data.id, "data", data.status, "" if data.recoverable else "no recovery key opens it")
+    hint = "" if found.signing_keys else "The secret file signs access tokens. For EdDSA: deskraft key rotate"
+    context.show(found, table if found.signing_keys or found.data_keys else "No keys.", hint=hint)
+
+
+@key.command()
+@click.option(
+    "--algorithm", type=click.Choice(("EdDSA", "HS256")), help="As before if left out; at first EdDSA."
+)
+@click.option("--days", type=click.IntRange(0, 366), help="Rotate again at this age; 0: never. At first 90.")
+@click.option("--revoke", is_flag=True, help="After a leak: refuse what earlier keys have signed.")
+@context.writing
+def rotate(algorithm: str | None, days: int | None, revoke: bool) -> None:
+    """Sign access tokens with a new key. Nobody is logged out.
+
+    \b
+    Example:
+      deskraft key rotate --days 30
+    """
+    context.run(
+        lambda client: client.rotate_signing_key(algorithm=algorithm, max_age_days=days, revoke=revoke),
+        explain=hints.advise,
+    )
+    context.show({"rotated": True}, "A new key signs access tokens.")
+
+
+@key.command()
+@context.everywhere
+def public() -> None:
+    """Show the public keys; with --json as a JSON Web Key Set.
+
+    \b
+    Example:
+      deskraft key public --json
+    """
+    found = context.run(lambda client: client.jwks())
+    context.show(found, "\n".join(f"{each.kid} {each.x}" for each in found.keys) or "No public keys.")

@@ -1,0 +1,41 @@
+"""`deskraft cluster give-up-segment`: give up a damaged file of the archive."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context
+
+if TYPE_CHECKING:
+    pass
+
+
+@click.command("give-up-segment")
+@click.argument("segment", metavar="NUMBER", type=click.IntRange(min=0))
+@click.option("--force", is_flag=True, help="Also if an unreachable member may have a sound copy.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation. Required without a terminal.")
+@context.writing
+def give_up_segment(segment: int, force: bool, yes: bool) -> None:
+    """Give up a damaged file of the archive.
+
+    For when no member and no backup has a sound copy. All past bookings in the file leave history and reports for
+    good, and the file is overwritten on every member. Then snapshots, backups and new members work again.
+    Current bookings are not touched. NUMBER is 7 for archive-00000007.arc; deskraft cluster doctor names it.
+
+    \b
+    Example:
+      deskraft cluster give-up-segment 7
+    """
+    if not yes:
+        if context.wants_json() or not sys.stdin.isatty():
+            raise click.UsageError("this deletes past bookings for good: repeat it with --yes")
+        click.confirm(f"Delete all past bookings in segment {segment} for good?", abort=True, err=True)
+    done = context.run(lambda client: client.give_up_segment(segment, force=force))
+    context.show(
+        done,
+        f"{done.file} is given up: {done.lost_rows} past bookings and series are lost. The audit records it.",
+        "Take a new backup: deskraft cluster backup FILE",
+    )

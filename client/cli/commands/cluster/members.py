@@ -1,0 +1,535 @@
+"""`deskraft cluster …`: status and membership changes, for operators.
+
+Changes are sent to any node and carried out by the leader, one at a time. A refusal says what to do next. Two of them only mean "not
+yet" and are waited for: another change in progress (brief), and a learner that has not caught up (`promote --wait`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
+
+import click
+from rich.console import Group
+from rich.live import Live
+from rich.text import Text
+
+from deskraft.client.cli import completion, context, render, terminal
+from deskraft.client.cli.commands.cluster import indexing
+from deskraft.client.cli.commands.cluster.backups import NO_RECOVERY_KEY, lacks_recovery_key
+from deskraft.client.errors import NoNodeAnswers, Refused
+from deskraft.client.models import Changed, Cluster, Leader, Member, Reloaded, Snapshot
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+PENDING_SECONDS = 5.0  # how long another operator's change is waited for
+CATCH_UP_SECONDS = 60.0
+NO_ROOM_STATUS = 507  # this node's disk: the others may have room
+SNAPSHOT_SECONDS = 120.0
+STOP_SECONDS = 20.0  # within which a removed node ends
+ASK_AGAIN_SECONDS = 0.5
+SHOWN_SERVERS = 3  # in a line that is to be copied
+
+_NEXT = {
+    "forbidden": "Log in as an administrator: deskraft login admin",
+    "unknown-member": "The members are: deskraft cluster members",
+    "change-pending": "Another change is being carried out; try again in a moment.",
+    "wrong-clock": "Set the clock of that machine right (NTP), then try again.",
+    "not-caught-up": "Is it started and reachable? deskraft cluster status --watch; then try again, with a longer --wait.",
+    "would-lose-quorum": "Bring back the voters that are away, or add others first: deskraft cluster members",
+    "member-exists": "To give it other addresses: deskraft cluster move ID",
+    "address-taken": "Who has which address: deskraft cluster members",
+    "member-alive": "Only a lost disk is replaced. If this one is lost, stop the node first: deskraft cluster status",
+    "not-a-voter": "Let it vote first: deskraft cluster promote ID",
+    "too-many-members": "Remove one first: deskraft cluster members",
+    "too-many-voters": "Remove a voter first, or leave this one a learner: deskraft cluster members",
+}
+
+
+@click.group()
+@context.everywhere
+def cluster() -> None:
+    """Look at the cluster, and change who belongs to it.
+
+    Changes are for administrators: deskraft login admin. Any node takes them; one is carried out at a time.
+
+    \b
+    Examples:
+      deskraft cluster status --watch
+      deskraft cluster members
+    """
+
+
+@cluster.command()
+@click.option("--watch", is_flag=True, help="Keep looking until Ctrl-C.")
+@click.option("--interval", type=click.FloatRange(0.1, 3600), default=1.0, show_default=True, help="Seconds.")
+@context.everywhere
+def status(watch: bool, interval: float) -> None:
+    """Ask every node for its role, term, indexes and digest. The leader is marked ★.
+
+    \b
+    Examples:
+      deskraft cluster status
+      deskraft cluster status --watch
+      deskraft cluster status --json --server http://127.0.0.1:8001
+    """
+    if not watch:
+        views = context.run(_views)
+        context.show({"nodes": views, "warnings": render.warnings(views)}, _picture(views))
+        return
+    try:
+        if context.wants_json():
+            context.run(lambda client: _watch(client, interval, _print_views))
+        else:
+            with Live(console=terminal.console(), auto_refresh=False) as live:
+                context.run(
+                    lambda client: _watch(client, interval, lambda v: live.update(_picture(v), refresh=True))
+                )
+    except KeyboardInterrupt:
+        return  # the end that --watch is meant to have
+
+
+async def _watch(client: Client, interval: float, show: Callable[[list[render.NodeView]], None]) -> None:
+    while True:
+        try:
+            show(await _views(client))
+        except NoNodeAnswers as error:
+            show([render.NodeView(server, None, reason) for server, reason in error.reasons.items()])
+        await asyncio.sleep(interval)
+
+
+def _print_views(views: list[render.NodeView]) -> None:
+    context.print_json({"nodes": views, "warnings": render.warnings(views)})
+
+
+def _picture(views: list[render.NodeView]) -> Group:
+    silent = [Text(failure, style="dim") for failure in render.failures(views)]
+    notes = [Text(f"WARNING: {warning}", style="bold red") for warning in render.warnings(views)]
+    answers = [view.answer for view in views if view.answer is not None]
+    answers.sort(key=lambda seen: seen.role != "leader")  # the leader has met all peers
+    programs = map(Text, render.versions(answers[0]) if answers else [])
+    return Group(render.nodes_table(views), *programs, *silent, *notes)
+
+
+async def _views(client: Client) -> list[render.NodeView]:
+    """Query all known servers concurrently, then those discovered from their responses. Raises NoNodeAnswers."""
+    views: dict[str, render.NodeView] = {}
+    while left := [server for server in client.servers if server not in views]:
+        for view in await asyncio.gather(*(_view(client, server) for server in left)):
+            views[view.server] = view
+    if not any(view.answer for view in views.values()):
+        raise NoNodeAnswers({view.server: view.error or "" for view in views.values()})
+    seen: set[str] = set()
+    kept = []
+    for view in views.values():  # one node may be known by two names of its host
+        if view.answer is None or view.answer.node_id not in seen:
+            kept.append(view)
+        if view.answer is not None:
+            seen.add(view.answer.node_id)
+    return sorted(kept, key=lambda view: (view.answer is None, view.answer.node_id if view.answer else ""))
+
+
+async def _view(client: Client, server: str) -> render.NodeView:
+    try:
+        return render.NodeView(server, await client.cluster_as_seen_by(server), None)
+    except NoNodeAnswers as error:
+        return render.NodeView(server, None, error.reasons.get(server, str(error)))
+
+
+@cluster.command()
+@context.everywhere
+def members() -> None:
+    """List the members as one node sees them.
+
+    \b
+    Example:
+      deskraft cluster members --json
+    """
+    seen: Cluster = context.run(lambda client: client.cluster())
+    record = {"leader_id": seen.leader_id, "configuration_index": seen.configuration_index}
+    entry = f" (entry {seen.configuration_index})" if seen.founding else ""
+    hint = "" if seen.founding else "Administrators also see who votes, and the disks: deskraft login admin"
+    context.show(
+        {**record, "founding": seen.founding, "members": seen.members},
+        render.members_table(seen.members, seen.leader_id),
+        f"as {seen.node_id} sees them in term {seen.term}{entry}",
+        hint=hint,
+    )
+
+
+async def _patiently(
+    client: Client,
+    ask: Callable[[str], Awaitable[Changed]],
+    seconds: float,
+    codes: tuple[str, ...] = ("change-pending",),
+) -> Changed:
+    """The answer, or the refusal that is not one of `codes` or has outlasted `seconds`. It stays one request, under one key."""
+    key = client.make_key()
+    give_up_at = time.monotonic() + seconds
+    message = ""
+    while True:
+        try:
+            return await ask(key)
+        except Refused as refused:
+            if refused.code not in codes or time.monotonic() >= give_up_at:
+                raise
+            if str(refused) != message and not context.wants_json():
+                message = str(refused)
+                terminal.echo(f"Waiting: {message}", err=True)
+        await asyncio.sleep(ASK_AGAIN_SECONDS)
+
+
+def explain(refused: Refused) -> None:
+    """The hint for a refusal."""
+    if refused.code in _NEXT:
+        terminal.echo(
+            _NEXT[refused.code] + (context.server_option() if ": " in _NEXT[refused.code] else ""),
+            err=True,
+        )
+
+
+async def _member(client: Client, member_id: str) -> Member | None:
+    """The member in the record of whichever node answers, which may be a moment old."""
+    seen = await client.cluster()
+    return {member.id: member for member in seen.members}.get(member_id)
+
+
+def _on_a_terminal() -> bool:
+    return sys.stdin.isatty()
+
+
+def _confirm(question: str) -> None:
+    """Abort unless the user agrees. Scripts are not asked."""
+    if not context.wants_json() and _on_a_terminal():
+        click.confirm(question, abort=True, err=True)
+
+
+@cluster.command()
+@click.argument("member_id", metavar="ID")
+@click.option("--raft", required=True, metavar="HOST:PORT", help="Where the other members will reach it.")
+@click.option("--api", required=True, metavar="HOST:PORT", help="Where clients will reach it.")
+@context.writing
+def add(member_id: str, raft: str, api: str) -> None:
+    """Make node ID a member, and print how to start it.
+
+    It is a learner at first: it follows and serves, and does not count for majorities. When it has caught up it
+    asks to vote by itself, unless it was started with --learner.
+
+    \b
+    Example:
+      deskraft cluster add n4 --raft 10.0.0.4:7001 --api 10.0.0.4:8001
+    """
+
+    async def work(client: Client) -> tuple[Changed, str]:
+        changed = await _patiently(
+            client, lambda key: client.add_member(member_id, raft, api, key=key), PENDING_SECONDS
+        )
+        return changed, ",".join(client.servers[:SHOWN_SERVERS])
+
+    changed, servers = context.run(work, explain)
+    added, already = (
+        f"Added {member_id}, a learner until it has caught up.",
+        f"{member_id} is a member already.",
+    )
+    context.show(
+        changed,
+        added if changed.changed else already,
+        "Start it on its machine, with an empty folder and a copy of the secret file:",
+        f"  deskraft node --join {servers} --id {member_id} --raft {raft} --api {api} --data-dir DIR --secret-file FILE",
+    )
+
+
+@cluster.command()
+@click.argument("member_id", metavar="ID", type=completion.MEMBER)
+@click.option(
+    "--wait",
+    "wait_seconds",
+    type=click.FloatRange(0, 86_400),
+    default=CATCH_UP_SECONDS,
+    show_default=True,
+    help="How many seconds it may take to catch up.",
+)
+@context.writing
+def promote(member_id: str, wait_seconds: float) -> None:
+    """Let learner ID vote, as soon as it has caught up.
+
+    \b
+    Example:
+      deskraft cluster promote n4 --wait 600
+    """
+
+    async def work(client: Client) -> Changed:
+        codes = ("change-pending", "not-caught-up")
+        return await _patiently(
+            client, lambda key: client.promote_member(member_id, key=key), wait_seconds, codes
+        )
+
+    changed = context.run(work, explain)
+    context.show(changed, f"{member_id} votes{'' if changed.changed else ' already'}.")
+
+
+@cluster.command()
+@click.argument("member_id", metavar="ID", type=completion.MEMBER)
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@indexing.no_wait_option
+@context.writing
+def remove(member_id: str, yes: bool, no_wait: bool) -> None:
+    """Remove member ID. Its node stops by itself.
+
+    A leader hands over first. To give a node other addresses: deskraft cluster move.
+
+    \b
+    Examples:
+      deskraft cluster remove n4
+      deskraft cluster remove n4 --yes
+    """
+    if not yes:
+        _confirm(f"Remove {member_id}? It stops. Its data directory stays until you delete it.")
+
+    async def work(client: Client) -> Changed:
+        if not no_wait:
+            await indexing.until_indexed(client, except_id=member_id)
+        there = await _member(client, member_id) is not None
+        try:
+            return await _patiently(
+                client, lambda key: client.remove_member(member_id, key=key), PENDING_SECONDS
+            )
+        except Refused as refused:
+            if there and refused.code == "unknown-member":  # an earlier attempt whose answer was lost
+                return Changed(0, True)
+            raise
+
+    context.show(context.run(work, explain), f"Removed {member_id}; the node stops by itself.")
+
+
+@cluster.command()
+@click.argument("member_id", metavar="ID", type=completion.MEMBER)
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@indexing.no_wait_option
+@context.writing
+def replace(member_id: str, yes: bool, no_wait: bool) -> None:
+    """Replace the disk of member ID, which is lost.
+
+    The node may start again over an empty folder. Only for a disk that will not come back: it never counts
+    again. The node fetches the state from the others and votes again when it has caught up.
+
+    \b
+    Example:
+      deskraft cluster replace n2
+    """
+    if not yes:
+        _confirm(f"Give up the disk of {member_id} for good?")
+
+    async def work(client: Client) -> Changed:
+        if not no_wait:
+            await indexing.until_indexed(client, except_id=member_id)
+        member = await _member(client, member_id)
+        disk = (member.incarnation or "") if member is not None else ""
+        return await _patiently(
+            client, lambda key: client.replace_member(member_id, disk, key=key), PENDING_SECONDS
+        )
+
+    changed = context.run(work, explain)
+    context.show(
+        changed,
+        f"The old disk of {member_id} does not count any more. Start {member_id} as always, over an empty folder."
+        if changed.changed
+        else f"Nothing to do: the old disk of {member_id} does not count any more.",
+    )
+
+
+@cluster.command()
+@click.argument("member_id", metavar="ID", type=completion.MEMBER)
+@click.option("--raft", required=True, metavar="HOST:PORT", help="Where the other members will reach it.")
+@click.option("--api", required=True, metavar="HOST:PORT", help="Where clients will reach it.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@indexing.no_wait_option
+@context.writing
+def move(member_id: str, raft: str, api: str, yes: bool, no_wait: bool) -> None:
+    """Give member ID other addresses.
+
+    It stops, and starts again at the new place over an empty folder: it fetches the state and votes again when it
+    has caught up. Until then the others have to do without its vote. If this is interrupted, repeat it.
+
+    \b
+    Example:
+      deskraft cluster move n2 --raft 10.0.1.2:7001 --api 10.0.1.2:8001
+    """
+    if not yes:
+        _confirm(f"Stop {member_id}, and have it begin anew at {api}?")
+
+    async def work(client: Client) -> Changed:
+        seen = await client.cluster()
+        members = seen.members
+        before = {member.id: member for member in members}.get(member_id)
+        if before is not None and (before.raft, before.api) == (raft, api):
+            return Changed(0, False)
+        # Check the second step's preconditions before taking the first.
+        taken = {
+            address: other.id
+            for other in members
+            if other.id != member_id
+            for address in (other.raft, other.api)
+        }
+        for address in (raft, api):
+            if address in taken:
+                raise click.UsageError(f"{address} belongs to {taken[address]}")
+        if before is not None:
+            if not no_wait:
+                await indexing.until_indexed(client, except_id=member_id)
+            await _patiently(client, lambda key: client.remove_member(member_id, key=key), PENDING_SECONDS)
+            await _until_stopped(client, client.member_urls(seen)[member_id], member_id)
+        return await _patiently(
+            client, lambda key: client.add_member(member_id, raft, api, key=key), PENDING_SECONDS
+        )
+
+    changed = context.run(work, explain)
+    if not changed.changed:
+        context.show(changed, f"{member_id} has these addresses already.")
+        return
+    context.show(
+        changed,
+        f"{member_id} is known at {raft} (peers) and {api} (API); at its old place it stops by itself.",
+        f"Write the addresses into cluster.yml, move its data folder away, and start it: deskraft node --config cluster.yml --id {member_id}",
+    )
+
+
+async def _until_stopped(client: Client, url: str, member_id: str) -> None:
+    """Wait for a removed node to exit. If added again earlier, it would keep running at its old address."""
+    give_up_at = time.monotonic() + STOP_SECONDS
+    while time.monotonic() < give_up_at:
+        try:
+            await client.cluster_as_seen_by(url)
+        except NoNodeAnswers:
+            return
+        await asyncio.sleep(ASK_AGAIN_SECONDS)
+    context.fail(f"{member_id} is removed and still runs at {url}: stop it there, then repeat this")
+
+
+@cluster.command()
+@click.argument("member_id", metavar="[ID]", required=False, type=completion.MEMBER)
+@context.writing
+def transfer(member_id: str | None) -> None:
+    """Make voter ID the leader, or the one that has caught up most.
+
+    \b
+    Examples:
+      deskraft cluster transfer
+      deskraft cluster transfer n2
+    """
+    leader: Leader = context.run(lambda client: client.transfer_leadership(member_id), explain)
+    context.show(leader, f"{leader.leader_id} leads.")
+
+
+@cluster.command()
+@click.option("--node", "node_id", metavar="ID", type=completion.MEMBER, help="This member alone.")
+@context.writing
+def reload(node_id: str | None) -> None:
+    """Reload settings and secrets without a restart.
+
+    Every member reads its cluster.yml and its secret file again, and says what it has taken up and what needs a
+    restart. A file with a mistake changes nothing.
+
+    \b
+    Examples:
+      deskraft cluster reload
+      deskraft cluster reload --node n2
+    """
+
+    advice: list[str] = []
+
+    async def work(client: Client) -> tuple[list[Reloaded], dict[str, str], dict[str, str]]:
+        urls = client.member_urls(await client.cluster())
+        if node_id is not None:
+            if node_id not in urls:
+                raise click.UsageError(f"there is no member {node_id}; the members are {', '.join(urls)}")
+            urls = {node_id: urls[node_id]}
+        reloaded: list[Reloaded] = []
+        refused: dict[str, str] = {}
+        silent: dict[str, str] = {}
+        for member_id, url in urls.items():
+            try:
+                reloaded.append(await client.reload(url))
+                if "secret" in reloaded[-1].changed and not advice and await lacks_recovery_key(client, url):
+                    advice.append(NO_RECOVERY_KEY)
+            except Refused as error:
+                if error.code != "change-refused":
+                    raise
+                refused[member_id] = str(error)
+            except NoNodeAnswers as error:
+                silent[member_id] = str(error)
+        if len(silent) == len(urls):
+            raise NoNodeAnswers(silent)
+        return reloaded, refused, silent
+
+    reloaded, refused, silent = context.run(work, explain)
+    context.show(
+        {"reloaded": reloaded, "refused": refused, "silent": silent},
+        *map(_what_was_taken_up, reloaded),
+        *advice,
+        hint="\n".join(f"{member_id}: {why}" for member_id, why in {**refused, **silent}.items()),
+    )
+    if refused or silent:
+        sys.exit(context.EXIT_REFUSED if refused else context.EXIT_NO_NODE)
+
+
+def _what_was_taken_up(one: Reloaded) -> str:
+    text = f"{one.node_id}: {'took up ' + ', '.join(one.changed) if one.changed else 'nothing new'}"
+    return text + (f"; restart it for {', '.join(one.restart)}" if one.restart else "")
+
+
+@cluster.command()
+@context.writing
+def snapshot() -> None:
+    """Have every node that answers write a snapshot now.
+
+    \b
+    Example:
+      deskraft cluster snapshot
+    """
+
+    async def work(client: Client) -> tuple[list[Snapshot], list[str], dict[str, str]]:
+        members = [member.id for member in (await client.cluster()).members]  # so that every member is known
+        servers = client.servers
+        taken = await asyncio.gather(*(_snapshot_on(client, server) for server in servers))
+        written = {one.node_id: one for one in taken if isinstance(one, Snapshot)}
+        silent = {server: one for server, one in zip(servers, taken, strict=True) if isinstance(one, str)}
+        if not written:
+            raise NoNodeAnswers(silent)
+        missing = [member_id for member_id in members if member_id not in written]
+        return [written[node_id] for node_id in sorted(written)], missing, silent
+
+    snapshots, missing, silent = context.run(work, explain)
+    context.show(
+        {"snapshots": snapshots, "missing": missing, "silent": silent},
+        *(f"{one.node_id}: snapshot at entry {one.index}" for one in snapshots),
+        hint="\n".join(f"{server}: {reason}" for server, reason in silent.items()),
+    )
+    if missing:
+        sys.exit(context.EXIT_NO_NODE)
+
+
+async def _snapshot_on(client: Client, server: str) -> Snapshot | str:
+    """The snapshot, or why there is none. A large one takes longer than a request may, so it is asked for again."""
+    give_up_at = time.monotonic() + SNAPSHOT_SECONDS
+    key = client.make_key()
+    while True:
+        try:
+            return await client.write_snapshot(server, key=key)
+        except Refused as refused:
+            if refused.status == NO_ROOM_STATUS:
+                return str(refused)
+            if refused.code != "overloaded":
+                raise
+            reason = str(refused)
+        except NoNodeAnswers as error:
+            reason = error.reasons.get(server, str(error))
+            if reason.startswith("no connection"):
+                return reason
+        if time.monotonic() >= give_up_at:
+            return reason
+        await asyncio.sleep(ASK_AGAIN_SECONDS)

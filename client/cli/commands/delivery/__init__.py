@@ -1,0 +1,1 @@
+"""Commands for mail, calendars, events and their sinks."""

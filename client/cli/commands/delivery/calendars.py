@@ -1,0 +1,76 @@
+"""`deskraft calendar`: secret feed URLs for calendar apps, and a booking as a file."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.deprecated import calendars_json
+from deskraft.client.models import Calendar
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+_HIDDEN = (
+    "The address works, but cannot be shown any more: the cluster has a new secret. Replace it with --new"
+)
+
+
+@click.command()
+@click.option("--new", is_flag=True, help="Create an address; the old one for the same stops working.")
+@click.option("--off", is_flag=True, help="Delete the address.")
+@click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="All bookings of this space.")
+@click.option("--seat", "seat_id", metavar="ID", help="Only this seat of it.")
+@click.option("--names", is_flag=True, help="Say who booked. For staff and administrators.")
+@click.option("--booking", "booking_id", metavar="ID", help="Print this booking as a calendar file.")
+@context.writing
+def calendar(
+    new: bool, off: bool, space_id: str | None, seat_id: str | None, names: bool, booking_id: str | None
+) -> None:
+    """Subscribe a calendar to bookings.
+
+    This shows the secret addresses of your own bookings, or those of a space or a seat. Add one to your calendar ("subscribe by
+    link"). Anyone who has it can see these bookings, and do nothing else. It works on every node. Google looks for changes every
+    12 to 24 hours, Outlook every few hours.
+
+    \b
+    Examples:
+      deskraft calendar --new
+      deskraft calendar --new --space hq --seat A1
+      deskraft calendar
+      deskraft calendar --off
+      deskraft calendar --booking 01a2053b-b66b-7810-b4ce-cd20e2e8eddc > desk.ics
+    """
+    if new + off + (booking_id is not None) > 1:
+        raise click.UsageError("--new, --off and --booking do not go together")
+    if seat_id is not None and space_id is None:
+        raise click.UsageError("--seat needs --space")
+    if booking_id is not None:
+        sys.stdout.buffer.write(context.run(lambda client: client.booking_calendar(booking_id)))
+        return
+    if new:
+        made = context.run(lambda client: client.open_calendar(space_id, seat_id, names=names))
+        context.show(made, made.url or _HIDDEN)
+        return
+
+    async def work(client: Client) -> list[Calendar]:
+        found = await client.calendars()
+        if off:
+            for each in found:
+                if (each.space_id, each.seat_id) == (space_id, seat_id):
+                    await client.close_calendar(each.id)
+        return found
+
+    found = context.run(work)
+    if off:
+        context.show(calendars_json([]), "The address is deleted.")
+        return
+    table = render.table("Shows", "", "Address")
+    for each in found:
+        place = "/".join(filter(None, (each.space_id, each.seat_id))) or "your bookings"
+        table.add_row(place, "with names" if each.names else "", each.url or _HIDDEN)
+    nothing = "You have no calendar address. Create one with: deskraft calendar --new"
+    context.show(calendars_json(found), table if found else nothing + context.server_option())

@@ -1,0 +1,99 @@
+"""`deskraft events`: past and live events, for a terminal or one per line for programs."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from deskraft.client.cli import context, terminal
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.client.events import FeedEvent, Reset
+
+_PLACE = re.compile(r"0|[0-9]{1,16}\.[0-9]{1,10}")
+
+
+def _place(_context: click.Context, _parameter: click.Parameter, value: str | None) -> str | None:
+    if value is not None and not _PLACE.fullmatch(value):
+        raise click.BadParameter(f"{value!r} is not the id of an event, such as 4711.0")
+    return value
+
+
+@click.command()
+@click.option("--follow", is_flag=True, help="Keep showing what happens, until Ctrl-C.")
+@click.option("--space", "spaces", multiple=True, metavar="ID", help="Only this space; can be repeated.")
+@click.option(
+    "--type",
+    "types",
+    multiple=True,
+    metavar="TYPE",
+    help="Only this type, or all that begin with it; can be repeated.",
+)
+@click.option(
+    "--after",
+    callback=_place,
+    metavar="EVENT",
+    help="What came after this event. [default: all that is kept; with --follow: from now on]",
+)
+@context.everywhere
+def events(follow: bool, spaces: tuple[str, ...], types: tuple[str, ...], after: str | None) -> None:
+    """Show what has happened, or what is happening.
+
+    You see your own bookings, and which seats others take and free. Administrators see everything.
+    With --json each event is a line of its own. A line that says "reset" means that events before it are no
+    longer kept.
+
+    \b
+    Examples:
+      deskraft events
+      deskraft events --follow --space hq --json
+      deskraft events --after 4711.0 --type deskraft.booking
+    """
+
+    async def work(client: Client) -> None:
+        if follow:
+            async for event in client.events(after=after, spaces=spaces, types=types):
+                _show(event)
+            return
+        place = after
+        while True:
+            page = await client.events_page(place, spaces=spaces, types=types)
+            if page.reset:
+                _show_reset(page.position, "too-old")
+            for each in page.items:
+                _show(each)
+            if page.next is None:
+                return
+            place = page.next
+
+    try:
+        context.run(work)
+    except KeyboardInterrupt:
+        terminal.echo("", err=True)  # the way to end it, not a failure
+
+
+def _show(event: FeedEvent | Reset) -> None:
+    from deskraft.client.events import Reset  # loaded by now, and not for --help
+
+    if isinstance(event, Reset):
+        _show_reset(event.id, event.reason)
+    else:
+        data = " ".join(f"{name}={_short(value)}" for name, value in event.data.items())
+        line = f"{event.id:>10}  {event.time[:19]}Z  {event.type.removeprefix('deskraft.'):<22} {data}"
+        context.show(event, line)
+
+
+def _show_reset(place: str, reason: str) -> None:
+    line = f"{place:>10}  reset: events before this are missing ({reason})"
+    context.show({"reset": reason, "id": place}, line)
+
+
+def _short(value: object) -> str:
+    """A value within a line; of a list of records how many there are, for --json shows them."""
+    if isinstance(value, list) and any(isinstance(each, dict) for each in value):
+        return str(len(value))
+    return value if isinstance(value, str) else msgspec.json.encode(value).decode()

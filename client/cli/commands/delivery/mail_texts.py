@@ -1,0 +1,118 @@
+"""`deskraft mail-text …`: custom mail templates."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render
+
+KINDS = (
+    "confirmed",
+    "requested",
+    "approved",
+    "declined",
+    "moved",
+    "cancelled",
+    "released",
+    "affected",
+    "promoted",
+    "reminder",
+)
+AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
+
+_SPACE = click.option(
+    "--space",
+    "space_id",
+    type=completion.SPACE,
+    metavar="ID",
+    help="Only for bookings there. [default: all spaces]",
+)
+
+
+def _text(command: AnyCommand) -> AnyCommand:
+    for option in (
+        click.option("--opening", default="", help="The first sentences."),
+        click.option("--subject", default="", help="The subject."),
+        _SPACE,
+        click.argument("kind", type=click.Choice(KINDS)),
+        click.argument("language", type=click.Choice(["en", "ru"])),
+    ):
+        command = option(command)
+    return command
+
+
+@click.group(name="mail-text")
+@context.everywhere
+def mail_text() -> None:
+    """Write the emails about bookings in your own words.
+
+    For administrators. {seat}, {space}, {when} and {reason} are filled in, and {usual} is the usual sentence.
+
+    \b
+    Examples:
+      deskraft mail-text list
+      deskraft mail-text set en confirmed --opening "{usual} The door code is 4711."
+    """
+
+
+@mail_text.command("list")
+@_SPACE
+@context.everywhere
+def list_texts(space_id: str | None) -> None:
+    """List what the emails say.
+
+    \b
+    Example:
+      deskraft mail-text list --space hq
+    """
+    found = context.run(lambda client: client.mail_texts(space_id), hints.advise)
+    table = render.table("Language", "Email", "Subject", "Opening", "")
+    for each in found:
+        own = "own" if each.subject or each.opening else ""
+        subject, opening = each.subject or each.usual_subject, each.opening or each.usual_opening
+        table.add_row(each.language, each.kind, subject, opening, own)
+    context.show({"items": found}, table)
+
+
+@mail_text.command("set")
+@_text
+@context.writing
+def set_text(language: str, kind: str, space_id: str | None, subject: str, opening: str) -> None:
+    """Use these words from now on; without any, the usual ones.
+
+    \b
+    Examples:
+      deskraft mail-text set en confirmed --opening "{usual} The door code is 4711."
+      deskraft mail-text set en confirmed
+    """
+    context.run(
+        lambda client: client.set_mail_text(
+            language, kind, subject=subject, opening=opening, space_id=space_id
+        ),
+        hints.advise,
+    )
+    context.show(
+        {"language": language, "kind": kind}, "Saved." if subject or opening else "The usual words again."
+    )
+
+
+@mail_text.command()
+@_text
+@context.everywhere
+def preview(language: str, kind: str, space_id: str | None, subject: str, opening: str) -> None:
+    """Show an email in these words, without using them.
+
+    \b
+    Example:
+      deskraft mail-text preview en reminder --opening "See you soon at {space}!"
+    """
+    found = context.run(
+        lambda client: client.preview_mail_text(
+            language, kind, subject=subject, opening=opening, space_id=space_id
+        ),
+        hints.advise,
+    )
+    context.show(found, found.subject, "", found.text)

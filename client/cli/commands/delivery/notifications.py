@@ -1,0 +1,140 @@
+"""`deskraft notifications`: email notification settings."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.accounts import MAIL_KINDS, MORE_KINDS, Notifications
+from deskraft.client.cli import context as invocation
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.group(invoke_without_command=True)
+@click.pass_context
+@invocation.everywhere
+def notifications(context: click.Context) -> None:
+    """Set up email notifications. Without a command, shows your settings.
+
+    \b
+    Examples:
+      deskraft notifications set --address ann@example.com --language en --remind 60
+      deskraft notifications confirm 7K2M9-QX4TD
+      deskraft notifications set --only cancelled,promoted
+      deskraft notifications off
+    """
+    if context.invoked_subcommand is None:
+        _show(invocation.run(lambda client: client.people.notifications()))
+
+
+@notifications.command("set")
+@click.option("--address", help="Your email address. A code is sent there first.")
+@click.option("--language", type=click.Choice(["ru", "en"]), help="Language of the emails.")
+@click.option(
+    "--only",
+    metavar="KIND[,KIND…]",
+    help=f"Only about these: {', '.join(MAIL_KINDS)}; or all of them, or none. Also {' and '.join(MORE_KINDS)}.",
+)
+@click.option(
+    "--remind",
+    "remind_minutes",
+    type=click.IntRange(min=0),
+    metavar="MINUTES",
+    help="Remind you so long before the start; 0 for no reminder.",
+)
+@click.option(
+    "--report/--no-report", default=None, help="For staff: how your spaces were used, once a month."
+)
+@invocation.writing
+def set_notifications(
+    address: str | None,
+    language: str | None,
+    only: str | None,
+    remind_minutes: int | None,
+    report: bool | None,
+) -> None:
+    """Change your settings; what you leave out stays as it is.
+
+    \b
+    Examples:
+      deskraft notifications set --address ann@example.com --language en --remind 60
+      deskraft notifications set --only cancelled,promoted
+    """
+    kinds = None if only is None else _kinds(only)
+
+    async def work(client: Client) -> Notifications:
+        now = await client.people.notifications()
+        return await client.people.set_notifications(
+            now.address if address is None else address,
+            now.language if language is None else language,
+            now.kinds if kinds is None else kinds,
+            now.remind_minutes if remind_minutes is None else remind_minutes,
+            monthly_report=now.monthly_report if report is None else report,
+        )
+
+    _show(invocation.run(work))
+
+
+@notifications.command()
+@click.argument("code")
+@invocation.writing
+def confirm(code: str) -> None:
+    """Confirm your address with the CODE from the email.
+
+    \b
+    Example:
+      deskraft notifications confirm 7K2M9-QX4TD
+    """
+    _show(invocation.run(lambda client: client.people.confirm_address(code)))
+
+
+@notifications.command()
+@invocation.writing
+def off() -> None:
+    """Turn emails off and delete your address.
+
+    \b
+    Example:
+      deskraft notifications off
+    """
+
+    async def work(client: Client) -> Notifications:
+        now = await client.people.notifications()
+        return await client.people.set_notifications(None, now.language, now.kinds, 0)
+
+    _show(invocation.run(work))
+
+
+def _kinds(text: str) -> list[str]:
+    if text in ("all", "none"):
+        return list(MAIL_KINDS) if text == "all" else []
+    kinds = list(dict.fromkeys(each.strip() for each in text.split(",")))
+    for each in kinds:
+        if each not in (*MAIL_KINDS, *MORE_KINDS):
+            known = ", ".join((*MAIL_KINDS, *MORE_KINDS))
+            raise click.BadParameter(f"{each} is none of {known}", param_hint="--only")
+    return kinds
+
+
+def _show(settings: Notifications) -> None:
+    messages = ["Email notifications are off. Turn them on with: deskraft notifications set --address …"]
+    hints = []
+    if settings.address is not None:
+        state = "confirmed" if settings.confirmed else "not confirmed yet, so nothing is sent"
+        remind = f"{settings.remind_minutes} minutes before the start" if settings.remind_minutes else "none"
+        messages = [
+            f"Address: {settings.address} ({state})",
+            f"Language: {settings.language}",
+            f"About: {', '.join(settings.kinds) or 'none'}",
+            f"Reminder: {remind}",
+        ]
+        if settings.monthly_report:
+            messages.append("Monthly report: yes")
+        if not settings.confirmed:
+            hints.append("A code was sent there. Run: deskraft notifications confirm CODE")
+    if not settings.available:
+        hints.append("This cluster cannot send emails: no mail server is configured.")
+    invocation.show(settings, *messages, hint="\n".join(hints))

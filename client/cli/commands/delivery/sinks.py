@@ -1,0 +1,258 @@
+"""`deskraft sink …`: event sinks, their progress and their dead letters, for administrators."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.admin.sinks import DeadLetter, Sink
+from deskraft.client.cli import completion, context, hints, render
+from deskraft.wire.sinks import MAX_LETTERS_NAMED
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+DEFAULT_LETTERS_SHOWN = 50
+MAX_LETTERS_SHOWN = 1_000  # as many as a sink keeps
+
+_EVENT = re.compile(r"[0-9]{1,15}\.[0-9]{1,9}")
+
+
+@click.group()
+@context.everywhere
+def sink() -> None:
+    """Manage where events go: email, message broker, webhooks.
+
+    For administrators. What a sink did not take after all attempts is a dead letter, until somebody replays or
+    drops it.
+
+    \b
+    Examples:
+      deskraft sink list
+      deskraft sink letters mail
+      deskraft sink replay mail --all
+    """
+
+
+_SINK = click.argument("sink_id", metavar="SINK", type=completion.SINK)
+
+
+@sink.command("list")
+@context.everywhere
+def list_sinks() -> None:
+    """Show where events go, and what is wrong.
+
+    \b
+    Example:
+      deskraft sink list
+    """
+    found = context.run(lambda client: client.sinks.all(), hints.advise)
+    table = render.table("Sink", "Kind", "State", "Behind", "Held", "Dead", whole="Sink")
+    for each in found:
+        counts = (str(number) for number in (each.behind, each.held, each.dead_letters))
+        table.add_row(each.id, each.kind, each.state, *counts)
+    # Below the table: with it the columns would not fit into eighty.
+    troubles = [f"{each.id}: {standing}" for each in found if (standing := _standing(each))]
+    nothing = "No sinks. cluster.yml names a mail server or a broker; webhooks are made by: deskraft webhook add URL"
+    context.show({"items": found}, table if found else nothing, *troubles)
+
+
+def _standing(sink: Sink) -> str:
+    """A description of the sink's problem; nothing when all is well."""
+    parts = [
+        f"{what} {count}" for what, count in (("missed", sink.missed), ("dropped", sink.dropped)) if count
+    ]
+    if sink.troubled_since is not None:
+        parts.append(f"in trouble since {render.utc(sink.troubled_since)} UTC")
+    if sink.why:
+        parts.append(sink.why)
+    return "; ".join(parts)
+
+
+@sink.command()
+@_SINK
+@context.everywhere
+def show(sink_id: str) -> None:
+    """Show one sink.
+
+    \b
+    Example:
+      deskraft sink show mail
+    """
+    _shown(context.run(lambda client: client.sinks.get(sink_id), hints.advise))
+
+
+def _shown(found: Sink) -> None:
+    kind = f"  ({found.kind})" if found.kind != found.id else ""
+    lines = [f"{found.id}{kind}  {found.state}  since {render.utc(found.created_at)} UTC"]
+    if found.url is not None:
+        lines.append(f"  to {found.url}")
+    lines.append(f"  processed through {found.cursor}, {found.behind} behind; delivered {found.delivered}")
+    if found.held:
+        due = f", next attempt {render.utc(found.next_attempt_at)} UTC" if found.next_attempt_at else ""
+        lines.append(f"  held back {found.held}{due}")
+    if standing := _standing(found):
+        lines.append(f"  {standing}")
+    if found.dead_letters:
+        line = f"deskraft sink letters {found.id}{context.server_option()}"
+        lines.append(f"  dead letters {found.dead_letters}: {line}")
+    context.show(found, *lines)
+
+
+def _act(name: str, act: Callable[[Client, str], Awaitable[Sink]], explanation: str) -> None:
+    @_SINK
+    @context.writing
+    def command(sink_id: str) -> None:
+        _shown(context.run(lambda client: act(client, sink_id), hints.advise))
+
+    command.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft sink {name} mail"
+    sink.command(name)(command)
+
+
+_act(
+    "pause",
+    lambda client, sink_id: client.sinks.pause(sink_id),
+    "Pause SINK: nothing is delivered until you resume it.\n\nWhat happens waits for as long as the feed keeps it.",
+)
+_act(
+    "resume",
+    lambda client, sink_id: client.sinks.resume(sink_id),
+    "Resume SINK where it stopped.\n\nAlso after it had said that it is gone.",
+)
+
+
+@sink.command()
+@_SINK
+@click.option(
+    "--limit",
+    type=click.IntRange(1, MAX_LETTERS_SHOWN),
+    default=DEFAULT_LETTERS_SHOWN,
+    show_default=True,
+    help="How many at most.",
+)
+@context.everywhere
+def letters(sink_id: str, limit: int) -> None:
+    """Show what SINK did not take, and why, oldest first.
+
+    \b
+    Examples:
+      deskraft sink letters mail
+      deskraft sink letters mail --json
+    """
+
+    async def work(client: Client) -> tuple[list[DeadLetter], bool]:
+        found: list[DeadLetter] = []
+        async for letter in client.sinks.letters(sink_id):
+            if len(found) == limit:
+                return found, True
+            found.append(letter)
+        return found, False
+
+    found, more = context.run(work, hints.advise)
+    if not found:
+        context.show({"items": found}, f"No dead letters of {sink_id}.")
+        return
+    table = render.table("Event", "Given up (UTC)", "Attempts", "Type", "Subject", "Why")
+    table.columns[0].no_wrap = True  # `replay` wants it whole
+    for each in found:
+        kind = str(each.event.get("type", "")).removeprefix("deskraft.")
+        subject = str(each.event.get("subject", ""))
+        table.add_row(each.id, render.utc(each.at), str(each.attempts), kind, subject, each.why)
+    hint = "There are more: see them with --limit.\n" if more else ""
+    again = f"deskraft sink replay {sink_id} --all{context.server_option()}"
+    context.show({"items": found}, table, hint=f"{hint}Try them again: {again}")
+
+
+def _chosen(events: tuple[str, ...], every: bool) -> list[str] | None:
+    """The ids of the letters that are meant, None for all of them. All has to be said: it is too much to do by leaving out."""
+    if bool(events) == every:
+        raise click.UsageError("name the events, or use --all")
+    for each in events:
+        if not _EVENT.fullmatch(each):
+            raise click.UsageError(f"{each!r} is not the id of an event, such as 4711.0")
+    if len(events) > MAX_LETTERS_NAMED:
+        raise click.UsageError(f"{len(events)} events are too many to name; {MAX_LETTERS_NAMED} at a time")
+    return None if every else list(dict.fromkeys(events))
+
+
+_EVENTS = click.argument("events", metavar="[EVENT]...", nargs=-1, type=completion.LETTER)
+
+
+@sink.command()
+@_SINK
+@_EVENTS
+@click.option("--all", "every", is_flag=True, help="All of them, as many as there is room for.")
+@context.writing
+def replay(sink_id: str, events: tuple[str, ...], every: bool) -> None:
+    """Try dead letters of SINK again.
+
+    They come after later events of the same subject. Exits 1 when none of those that are named is there, or
+    there is no room to hold them back.
+
+    \b
+    Examples:
+      deskraft sink replay mail 4711.0 4712.0
+      deskraft sink replay mail --all
+    """
+    ids = _chosen(events, every)
+    count = context.run(lambda client: client.sinks.replay(sink_id, ids), hints.advise)
+    _counted(sink_id, "replayed", "Tried again", count, ids)
+
+
+@sink.command()
+@_SINK
+@_EVENTS
+@click.option("--all", "every", is_flag=True, help="All of them.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.writing
+def drop(sink_id: str, events: tuple[str, ...], every: bool, yes: bool) -> None:
+    """Delete dead letters of SINK; they will never be delivered.
+
+    Exits 1 when none of those that are named is there.
+
+    \b
+    Examples:
+      deskraft sink drop mail 4711.0
+      deskraft sink drop mail --all --yes
+    """
+    ids = _chosen(events, every)
+    if not yes:
+        what = "all dead letters" if ids is None else f"{len(ids)} dead letter{'' if len(ids) == 1 else 's'}"
+        click.confirm(f"Delete {what} of {sink_id} for good?", abort=True, err=True)
+    count = context.run(lambda client: client.sinks.drop(sink_id, ids), hints.advise)
+    _counted(sink_id, "dropped", "Deleted", count, ids)
+
+
+def _counted(sink_id: str, done: str, message: str, count: int, ids: list[str] | None) -> None:
+    hint = ""
+    if ids is not None and count != len(ids):
+        message = f"{message}: {count} of {len(ids)}."
+        line = f"deskraft sink letters {sink_id}{context.server_option()}"
+        hint = f"The others are no dead letters, or there was no room. What there is: {line}"
+    else:
+        message = f"{message}: {count}."
+    context.show({"sink": sink_id, done: count}, message, hint=hint)
+    if ids and not count:
+        click.get_current_context().exit(context.EXIT_REFUSED)
+
+
+@sink.command()
+@_SINK
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.writing
+def remove(sink_id: str, yes: bool) -> None:
+    """Remove SINK and delete what waits for it.
+
+    The leader creates `mail` and `broker` again if its cluster.yml names them.
+
+    \b
+    Example:
+      deskraft sink remove broker
+    """
+    if not yes:
+        click.confirm(f"Remove {sink_id} and delete what waits for it?", abort=True, err=True)
+    context.run(lambda client: client.sinks.remove(sink_id), hints.advise)
+    context.show({"removed": sink_id}, f"Removed {sink_id}.")

@@ -1,0 +1,257 @@
+"""`deskraft webhook …`: webhook administration."""
+
+from __future__ import annotations
+
+import click
+
+from deskraft.client.admin.webhooks import Webhook, WebhookWithSecret
+from deskraft.client.cli import completion, context, terminal
+
+
+@click.group()
+@context.everywhere
+def webhook() -> None:
+    """Send signed events to other programs.
+
+    For administrators.
+
+    \b
+    Examples:
+      deskraft webhook add https://example.org/hook --type deskraft.booking
+      deskraft webhook list
+    """
+
+
+_TYPES = click.option(
+    "--type",
+    "types",
+    multiple=True,
+    metavar="TYPE",
+    help="Only this type, such as deskraft.booking; can be repeated.",
+)
+_SPACES = click.option(
+    "--space", "space_ids", multiple=True, metavar="SPACE", help="Only in this space; can be repeated."
+)
+_DESCRIPTION = click.option("--description", help="A note for people.")
+
+
+@webhook.command("list")
+@context.everywhere
+def list_webhooks() -> None:
+    """List the webhooks and their progress.
+
+    \b
+    Example:
+      deskraft webhook list
+    """
+    found = context.run(lambda client: client.webhooks.all())
+    lines = [f"{each.id}  {each.state}  {each.url}  {_standing(each)}" for each in found]
+    context.show({"items": found}, *(lines or ["No webhooks."]))
+
+
+def _standing(webhook: Webhook) -> str:
+    parts = [f"delivered {webhook.delivered}"]
+    for count, what in (
+        (webhook.waiting, "waiting"),
+        (webhook.dead_letters, "dead letters"),
+        (webhook.missed, "missed"),
+        (webhook.dropped, "dropped"),
+    ):
+        parts += [f"{what} {count}"] if count else []
+    if webhook.troubled_since is not None:
+        parts.append(f"in trouble since {webhook.troubled_since:%Y-%m-%d %H:%M} UTC")
+    return ", ".join(parts) + (f": {webhook.why}" if webhook.why else "")
+
+
+@webhook.command()
+@click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
+@context.everywhere
+def show(webhook_id: str) -> None:
+    """Show one webhook.
+
+    \b
+    Example:
+      deskraft webhook show 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    _shown(context.run(lambda client: client.webhooks.get(webhook_id)))
+
+
+def _shown(found: Webhook) -> None:
+    lines = [
+        f"{found.id}  {found.state}",
+        f"  to {found.url}" + (f"  ({found.description})" if found.description else ""),
+        f"  types: {', '.join(found.types) or 'all'}; spaces: {', '.join(found.space_ids) or 'all'}",
+        f"  processed through {found.told_through}; {_standing(found)}",
+    ]
+    if found.old_secret_until is not None:
+        lines.append(f"  the old secret works until {found.old_secret_until:%Y-%m-%d %H:%M} UTC")
+    context.show(found, *lines)
+
+
+def _with_secret(made: WebhookWithSecret, message: str) -> None:
+    def print_secret() -> str:
+        terminal.echo(message)
+        terminal.echo("Its secret, which will not be shown again:", err=True)
+        return made.secret
+
+    context.show(made, print_secret)
+
+
+@webhook.command()
+@click.argument("url")
+@_DESCRIPTION
+@_TYPES
+@_SPACES
+@click.option(
+    "--chat",
+    type=click.Choice(["slack", "mattermost", "teams", "telegram"]),
+    help="URL is an incoming webhook of this chat: send lines of text.",
+)
+@click.option(
+    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="With --chat."
+)
+@context.writing
+def add(
+    url: str,
+    description: str | None,
+    types: tuple[str, ...],
+    space_ids: tuple[str, ...],
+    chat: str | None,
+    language: str,
+) -> None:
+    """Send events to URL, and print the secret that signs them.
+
+    \b
+    Examples:
+      deskraft webhook add https://example.org/hook
+      deskraft webhook add https://example.org/hook --type deskraft.booking --space hq
+      deskraft webhook add https://hooks.slack.com/services/… --chat slack
+    """
+    made = context.run(
+        lambda client: client.webhooks.create(
+            url, description=description or "", types=types, space_ids=space_ids, chat=chat, language=language
+        )
+    )
+    _with_secret(made, f"Added {made.id}.")
+
+
+@webhook.command()
+@click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
+@click.option("--url", help="Another address.")
+@_DESCRIPTION
+@_TYPES
+@_SPACES
+@click.option("--all-types", is_flag=True, help="All types again.")
+@click.option("--all-spaces", is_flag=True, help="All spaces again.")
+@context.writing
+def change(
+    webhook_id: str,
+    url: str | None,
+    description: str | None,
+    types: tuple[str, ...],
+    space_ids: tuple[str, ...],
+    all_types: bool,
+    all_spaces: bool,
+) -> None:
+    """Change a webhook; what you leave out stays as it is.
+
+    \b
+    Example:
+      deskraft webhook change 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --url https://example.org/new
+    """
+    if (types and all_types) or (space_ids and all_spaces):
+        raise click.UsageError("--type and --all-types, or --space and --all-spaces, do not go together")
+    changed = context.run(
+        lambda client: client.webhooks.revise(
+            webhook_id,
+            url=url,
+            description=description,
+            types=types if types or all_types else None,
+            space_ids=space_ids if space_ids or all_spaces else None,
+        )
+    )
+    _shown(changed)
+
+
+@webhook.command()
+@click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
+@context.writing
+def pause(webhook_id: str) -> None:
+    """Pause a webhook: nothing is sent until you resume it.
+
+    \b
+    Example:
+      deskraft webhook pause 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    _shown(context.run(lambda client: client.webhooks.pause(webhook_id)))
+
+
+@webhook.command()
+@click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
+@context.writing
+def resume(webhook_id: str) -> None:
+    """Resume a webhook where it stopped.
+
+    Also after the receiver had said that it is gone.
+
+    \b
+    Example:
+      deskraft webhook resume 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    _shown(context.run(lambda client: client.webhooks.resume(webhook_id)))
+
+
+@webhook.command()
+@click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
+@click.option(
+    "--overlap-hours",
+    type=click.IntRange(0, 168),
+    default=24,
+    show_default=True,
+    help="How long the old secret keeps working.",
+)
+@context.writing
+def rotate(webhook_id: str, overlap_hours: int) -> None:
+    """Create a new secret and print it.
+
+    \b
+    Example:
+      deskraft webhook rotate 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    made = context.run(lambda client: client.webhooks.rotate(webhook_id, overlap_hours=overlap_hours))
+    _with_secret(made, f"{webhook_id} has a new secret.")
+
+
+@webhook.command()
+@click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
+@context.writing
+def test(webhook_id: str) -> None:
+    """Send a test event now; exits 1 if it is not accepted.
+
+    \b
+    Example:
+      deskraft webhook test 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    message = context.run(lambda client: client.webhooks.test(webhook_id))
+    if message.delivered:
+        context.show(message, f"Delivered: answered {message.status} in {message.duration_ms} ms.")
+    else:
+        context.show(message, hint=f"Not delivered: {message.why}")
+        click.get_current_context().exit(1)
+
+
+@webhook.command()
+@click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.writing
+def remove(webhook_id: str, yes: bool) -> None:
+    """Remove a webhook and delete what waits for it.
+
+    \b
+    Example:
+      deskraft webhook remove 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    if not yes:
+        click.confirm(f"Remove {webhook_id} and delete what waits for it?", abort=True, err=True)
+    context.run(lambda client: client.webhooks.remove(webhook_id))
+    context.show({"removed": webhook_id}, f"Removed {webhook_id}.")

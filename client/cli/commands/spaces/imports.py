@@ -1,0 +1,208 @@
+"""`deskraft import` and `deskraft export`, and the days of a space from a table or a calendar of public holidays."""
+
+from __future__ import annotations
+
+import codecs
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal
+
+import click
+import msgspec
+
+from deskraft.client.cli import completion, context, terminal
+from deskraft.client.cli.commands.spaces.consent import carry_out, changing
+from deskraft.client.cli.commands.spaces.consent import explain as explain_change
+from deskraft.client.errors import Refused
+from deskraft.client.models import Holidays
+from deskraft.client.private_files import write_private
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.client.models import Imported
+
+TABLES = ("people", "seats", "bookings", "closures")
+_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+
+
+@click.command(name="import")
+@click.argument("what", type=click.Choice(["people", "seats", "bookings"]))
+@click.argument("file", type=_FILE)
+@click.option(
+    "--space",
+    "space_id",
+    type=completion.SPACE,
+    metavar="ID",
+    help="Into this space, whatever the table says.",
+)
+@click.option("--dry-run", is_flag=True, help="Only say what would be done, and what is wrong on which line.")
+@context.writing
+def import_(
+    what: Literal["people", "seats", "bookings"], file: Path, space_id: str | None, dry_run: bool
+) -> None:
+    """Import people, seats or bookings from a CSV file.
+
+    All of it, or nothing. For administrators. It takes what `deskraft export --table` writes, and what LibreBooking and MRBS export.
+    To import a file again is harmless.
+    People get no password: `deskraft user reset LOGIN` makes one.
+
+    \b
+    Examples:
+      deskraft import people members.csv --dry-run
+      deskraft import seats resources.csv --space hq
+      deskraft import bookings reservations.csv --space hq
+    """
+    csv = read_text(file)
+
+    async def work(client: Client) -> Imported:
+        return await client.import_table(what, csv, space_id=space_id, dry_run=dry_run)
+
+    found = context.run(work, explain)
+    for each in found.lines if not context.wants_json() else ():
+        terminal.echo(f"  line {each.line}: {each.detail}", err=True)
+    would = "would be " if dry_run else ""
+    messages = [
+        f"{found.added} {would}added, {found.changed} {would}changed, {found.unchanged} there already."
+    ]
+    if found.skipped:
+        messages.append(f"{found.skipped} left out: they have begun, or were cancelled.")
+    if found.as_guests:
+        messages.append(f"{found.as_guests} for people without an account: as guests, under their name.")
+    if found.lines:
+        messages = ["Nothing would be imported before these lines are right."]
+    context.show(found, *messages)
+    if found.lines:
+        sys.exit(context.EXIT_REFUSED)
+
+
+@click.command()
+@click.argument("file", required=False, type=click.Path(dir_okay=False, path_type=Path))
+@click.option(
+    "--table", "what", type=click.Choice(TABLES), help="A table of the cluster, as CSV. For administrators."
+)
+@click.option("--space", "space_id", type=completion.SPACE, metavar="ID", help="Only of this space.")
+@click.option(
+    "--from",
+    "first",
+    type=completion.DATE,
+    metavar="YYYY-MM-DD",
+    help="Bookings from this day on.",
+)
+@click.option("--to", "last", type=completion.DATE, metavar="YYYY-MM-DD", help="Bookings up to this day.")
+@click.option(
+    "--status",
+    type=click.Choice(["confirmed", "cancelled", "completed", "released", "requested", "declined"]),
+    help="Only such bookings.",
+)
+@click.option("--search", metavar="TEXT", help="Only people with this in their login.")
+@context.everywhere
+def export(file: Path | None, what: Any, **given: str | None) -> None:
+    """Export your data as JSON, or a table of the cluster.
+
+    Everything that Deskraft keeps about you, in FILE, which only you can read, or on standard output.
+
+    \b
+    Examples:
+      deskraft export me.json
+      deskraft export bookings.csv --table bookings --space hq --from 2026-12-01
+    """
+    filters = {name: value for name, value in given.items() if value}
+    if what is None and filters:
+        raise click.UsageError("these options go with --table")
+
+    async def work(client: Client) -> bytes:
+        if what is not None:
+            return await client.export_table(what, **filters)
+        return msgspec.json.format(msgspec.json.encode(await client.people.export()), indent=2) + b"\n"
+
+    text = context.run(work)
+    if file is None:
+        terminal.echo(text.decode().rstrip("\n"))
+        return
+    try:
+        write_private(file, text if what is None else codecs.BOM_UTF8 + text)  # Excel needs the mark
+    except OSError as error:
+        context.fail(f"{file}: cannot be written: {error.strerror}")
+    context.show({"file": str(file)}, f"Written to {file}.")
+
+
+@click.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("file", type=_FILE)
+@changing
+def closures(space_id: str, file: Path, **terms: Any) -> None:
+    """Close SPACE on the days of a CSV file.
+
+    A day may also get other hours. The columns are first, last, opens, closes and reason; only the first is needed. A day without hours is closed.
+
+    \b
+    Example:
+      deskraft space closures hq 2027.csv --if-affected keep
+    """
+    csv = read_text(file)
+    carry_out(
+        lambda premises, how: premises.close_days(space_id, csv=csv, **how),
+        terms,
+        f"The days of {space_id} are set.",
+    )
+
+
+@click.command()
+@click.argument("space_id", metavar="[SPACE]", type=completion.SPACE, required=False)
+@click.argument("country", metavar="[COUNTRY]", required=False)
+@click.argument("year", metavar="[YEAR]", type=click.IntRange(2000, 2100), required=False)
+@click.option("--region", default="", help="A part of the country, as BY for Bavaria.")
+@click.option(
+    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="Of their names."
+)
+@changing
+def holidays(
+    space_id: str | None, country: str | None, year: int | None, region: str, language: str, **terms: Any
+) -> None:
+    """Close SPACE on the public holidays of COUNTRY in YEAR.
+
+    Days that have hours of their own already keep them. Without arguments you see the countries.
+
+    \b
+    Examples:
+      deskraft space holidays
+      deskraft space holidays hq RU 2027 --language ru --dry-run
+      deskraft space holidays hq DE 2027 --region BY --if-affected keep
+    """
+    if space_id is None:
+        found: Holidays = context.run(lambda client: client.holidays(), explain_change)
+        context.show(found, " ".join(each.code for each in found.countries))
+        return
+    if country is None or year is None:
+        raise click.UsageError("name a country and a year, as RU 2027")
+    code = country.upper()
+    if terms["dry_run"] and not context.wants_json():
+        days = context.run(
+            lambda client: client.holidays(code, year, region=region, language=language), explain_change
+        )
+        for each in days.days:
+            terminal.echo(f"  {each.date}  {each.name}", err=True)
+    carry_out(
+        lambda premises, how: premises.close_days(
+            space_id, country=code, year=year, region=region, language=language, **how
+        ),
+        terms,
+        f"{space_id} is closed on the public holidays of {code} in {year}.",
+    )
+
+
+def read_text(file: Path) -> str:
+    """Decode a file: UTF-8, or UTF-16 with its mark, as MRBS writes. Ends the process when it is neither."""
+    data = file.read_bytes()
+    utf_16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        return data.decode("utf-16" if utf_16 else "utf-8-sig")
+    except UnicodeDecodeError:
+        context.fail(f"{file}: is no text in UTF-8; save it as CSV in UTF-8")
+
+
+def explain(refused: Refused) -> None:
+    """Which lines are wrong."""
+    for each in refused.problem.lines:
+        terminal.echo(f"  line {each.line}: {each.detail}", err=True)
+    explain_change(refused)

@@ -1,0 +1,67 @@
+"""`deskraft space picture`: the background of a floor plan."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context
+from deskraft.client.cli.commands.spaces.consent import explain
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument(
+    "file", metavar="[FILE]", required=False, type=click.Path(exists=True, dir_okay=False, path_type=Path)
+)
+@click.option("--floor", default="", metavar="NAME", help="[default: the main one]")
+@click.option(
+    "--units", type=click.IntRange(1), help="How wide it is on the plan, in the unit of the seats' places."
+)
+@click.option(
+    "--save",
+    metavar="FILE",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write what is there into FILE.",
+)
+@click.option("--remove", is_flag=True, help="Take it away.")
+@context.writing
+def picture(
+    space_id: str, file: Path | None, floor: str, units: int | None, save: Path | None, remove: bool
+) -> None:
+    """Set the background picture of a floor plan.
+
+    FILE is a PNG, JPEG or WebP of at most 192 KiB; the web page makes larger ones smaller, and takes SVG. The upper left corner is the place 0 0.
+
+    \b
+    Examples:
+      deskraft space picture hq plan.png --units 16
+      deskraft space picture hq attic.webp --floor Attic --units 12
+      deskraft space picture hq --save plan.png
+      deskraft space picture hq --remove
+    """
+    if (file is not None) + (save is not None) + remove != 1 or (file is None) != (units is None):
+        raise click.UsageError("give a FILE with its --units, or --save, or --remove")
+
+    content = b"" if file is None else file.read_bytes()
+
+    async def work(client: Client) -> bytes:
+        if save is not None:
+            return await client.picture(space_id, floor)
+        if units is None:
+            await client.premises.remove_picture(space_id, floor=floor)
+        else:
+            await client.premises.set_picture(space_id, content, units=units, floor=floor)
+        return b""
+
+    found = context.run(work, explain)
+    done = "The plan has no picture." if remove else "The picture is behind the plan."
+    if save is not None:
+        save.write_bytes(found)
+        done = f"Written: {save}"
+    context.show({"space_id": space_id, "floor": floor}, done)

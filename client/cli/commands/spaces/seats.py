@@ -1,0 +1,235 @@
+"""`deskraft space seat …`: seat administration."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, TypeVar
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+import click
+
+from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
+from deskraft.client.cli import completion, context
+from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
+from deskraft.client.models import Outage, Seat
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+_ATTRIBUTES = completion.ATTRIBUTE
+
+AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
+
+
+@click.group()
+@context.everywhere
+def seat() -> None:
+    """Add, change and retire the seats of a space.
+
+    \b
+    Examples:
+      deskraft space seat add hq N1 --label "Nook" --zone attic --attribute quiet --at 3 4
+      deskraft space seat retire hq N1
+    """
+
+
+async def _fields(premises: Premises, space_id: str, given: Sequence[str]) -> dict[str, FieldValue] | None:
+    """Parse NAME, NAME=VALUE and NAME= as values of a space's custom fields."""
+    if not given:
+        return None
+    kinds = {each.id: each.kind for each in (await premises.space(space_id)).space.seat_fields}
+    values: dict[str, FieldValue] = {}
+    for text in given:
+        name, sign, value = text.partition("=")
+        is_number = kinds.get(name) == "number" and value.removeprefix("-").isdecimal()
+        values[name] = True if not sign else int(value) if is_number else value or None
+    return values
+
+
+def _describing(command: AnyCommand) -> AnyCommand:
+    for option in (
+        click.option(
+            "--turn", type=click.IntRange(0, 359), metavar="DEGREES", help="How it stands there, clockwise."
+        ),
+        click.option(
+            "--floor", metavar="NAME", help="The floor on whose plan it stands; '' for the main one."
+        ),
+        click.option("--at", "place", type=(int, int), metavar="X Y", help="Its place on the plan."),
+        click.option(
+            "--field",
+            "fields",
+            multiple=True,
+            metavar="NAME[=VALUE]",
+            help="An own field of the space; 'NAME=' takes it away.",
+        ),
+        click.option("--attribute", "attributes", type=_ATTRIBUTES, multiple=True, help="Can be repeated."),
+        click.option("--zone", help="The part of the space it is in."),
+        click.option("--label", help="The name that people see."),
+    ):
+        command = option(command)
+    return context.everywhere(command)
+
+
+@seat.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@_describing
+def add(
+    space_id: str,
+    seat_id: str,
+    label: str | None,
+    zone: str | None,
+    attributes: tuple[str, ...],
+    fields: tuple[str, ...],
+    place: tuple[int, int] | None,
+    floor: str | None,
+    turn: int | None,
+) -> None:
+    """Add a seat.
+
+    \b
+    Example:
+      deskraft space seat add hq N1 --label "Nook" --zone attic --attribute quiet --at 3 4
+    """
+
+    async def work(client: Client) -> SpaceChange:
+        premises = client.premises
+        return await premises.add_seat(
+            space_id, seat_id, label=label, zone=zone or "", attributes=attributes, place=place,
+            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn,
+        )  # fmt: skip
+
+    change = context.run(work, explain)
+    show_change(change, f"Added {seat_id} to {space_id}.")
+
+
+@seat.command(name="set")
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@_describing
+def set_seat(
+    space_id: str,
+    seat_id: str,
+    label: str | None,
+    zone: str | None,
+    attributes: tuple[str, ...],
+    fields: tuple[str, ...],
+    place: tuple[int, int] | None,
+    floor: str | None,
+    turn: int | None,
+) -> None:
+    """Change a seat's details, such as its label or position.
+
+    New attributes replace the old ones; fields that you do not name stay.
+
+    \b
+    Examples:
+      deskraft space seat set hq A1 --at 0 0 --attribute window --attribute monitor
+      deskraft space seat set hq A1 --field standing --field screen=27
+    """
+    given = attributes or None
+
+    async def work(client: Client) -> SpaceChange:
+        premises = client.premises
+        return await premises.revise_seat(
+            space_id, seat_id, label=label, zone=zone, attributes=given, place=place,
+            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn,
+        )  # fmt: skip
+
+    change = context.run(work, explain)
+    show_change(change, f"Changed {seat_id}.")
+
+
+@seat.command(name="retire")
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@changing
+def retire_seat(space_id: str, seat_id: str, **terms: Any) -> None:
+    """Retire a seat: nobody can book it any more.
+
+    `restore` brings it back.
+
+    \b
+    Example:
+      deskraft space seat retire hq A1 --if-affected cancel --reason "the desk is broken"
+    """
+    carry_out(
+        lambda premises, how: premises.revise_seat(space_id, seat_id, retired=True, **how),
+        terms,
+        f"Retired {seat_id}.",
+    )
+
+
+@seat.command(name="restore")
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@context.writing
+def restore_seat(space_id: str, seat_id: str) -> None:
+    """Bring a retired seat back.
+
+    \b
+    Example:
+      deskraft space seat restore hq A1
+    """
+    change = context.run(
+        lambda client: client.premises.revise_seat(space_id, seat_id, retired=False), explain
+    )
+    show_change(change, f"{seat_id} can be booked again.")
+
+
+@seat.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@click.option("--from", "begins", required=True, metavar='"YYYY-MM-DD HH:MM"', help="Local to the space.")
+@click.option("--until", "ends", required=True, metavar='"YYYY-MM-DD HH:MM"', help="Local to the space.")
+@changing
+def out(space_id: str, seat_id: str, begins: str, ends: str, **terms: Any) -> None:
+    """Take a seat out of service for a time.
+
+    \b
+    Example:
+      deskraft space seat out hq A1 --from "2026-12-01 09:00" --until "2026-12-02 12:00" --reason "a new chair"
+    """
+
+    async def change(premises: Premises, how: dict[str, Any]) -> SpaceChange:
+        here = (await premises.space(space_id)).space
+        known = next((each.outages for each in here.seats if each.id == seat_id), [])
+        fresh = Outage(
+            _instant(begins, here.timezone), _instant(ends, here.timezone), terms["reason"] or None
+        )
+        return await premises.revise_seat(
+            space_id, seat_id, outages=[*known, fresh], if_match=here.revision, **how
+        )
+
+    carry_out(change, terms, f"{seat_id} is out of service at that time.")
+
+
+@seat.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@context.writing
+def back(space_id: str, seat_id: str) -> None:
+    """Put a seat back into service, now and later.
+
+    \b
+    Example:
+      deskraft space seat back hq A1
+    """
+    change = context.run(lambda client: client.premises.revise_seat(space_id, seat_id, outages=[]), explain)
+    show_change(change, f"{seat_id} is in service.")
+
+
+def _instant(text: str, timezone: str) -> datetime:
+    try:
+        return datetime.strptime(text, "%Y-%m-%d %H:%M").replace(tzinfo=ZoneInfo(timezone))
+    except ValueError:
+        raise click.UsageError(f'{text!r} is not a local time such as "2026-12-01 09:00"') from None
+    except (ZoneInfoNotFoundError, OSError):
+        raise click.UsageError(f"this machine does not know the zone {timezone}") from None
+
+
+def format_outages(one: Seat) -> str:
+    """When the seat is out of service, by its own clocks."""
+    times = [f"{each.starts_at:%Y-%m-%d %H:%M} to {each.ends_at:%Y-%m-%d %H:%M}" for each in one.outages]
+    return f"out of service {', '.join(times)}" if times else ""

@@ -1,0 +1,539 @@
+"""`deskraft space …`: space administration. Seats are in `seats.py`."""
+
+from __future__ import annotations
+
+import re
+import sys
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+import click
+import msgspec
+from msgspec.structs import replace
+
+from deskraft.client.admin.admin_spaces import ManagedSpace, SpaceChange
+from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.commands.booking.approval import approve, decline, requests
+from deskraft.client.cli.commands.booking.now import now
+from deskraft.client.cli.commands.booking.qr_codes import qr
+from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
+from deskraft.client.cli.commands.spaces.imports import closures, holidays
+from deskraft.client.cli.commands.spaces.kiosks import kiosk
+from deskraft.client.cli.commands.spaces.pictures import picture
+from deskraft.client.cli.commands.spaces.policy_options import NO_LIMITS, format_policy, limit_options
+from deskraft.client.cli.commands.spaces.seats import format_outages, seat
+from deskraft.client.cli.deprecated import listed_space_json
+from deskraft.client.errors import Refused
+from deskraft.client.models import (
+    DayPart,
+    GroupName,
+    GroupPolicy,
+    Hours,
+    SeatField,
+    Space,
+    SpecialDays,
+    ZoneRules,
+)
+from deskraft.wire.spaces import WEEKDAYS
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+_CLOCK = r"([01][0-9]|2[0-4]):[0-5][05]"
+_HOURS = re.compile(rf"{_CLOCK}-{_CLOCK}")
+
+
+@click.group()
+@context.everywhere
+def space() -> None:
+    """Create and change spaces, their seats, hours and rules.
+
+    For administrators: deskraft login admin.
+
+    \b
+    Examples:
+      deskraft space create roof --name "The roof" --timezone Europe/Berlin --seats R1,R2
+      deskraft space hours roof sat-sun=closed
+      deskraft space show roof
+    """
+
+
+@space.command(name="list")
+@click.option("--all", "everything", is_flag=True, help="Also retired ones.")
+@context.everywhere
+def list_spaces(everything: bool) -> None:
+    """List the spaces. The retired ones are for administrators to see.
+
+    \b
+    Examples:
+      deskraft space list
+      deskraft space list --all
+    """
+
+    managed: dict[str, ManagedSpace] = {}
+
+    async def work(client: Client) -> list[ManagedSpace | Space]:
+        if everything:
+            return list(await client.premises.spaces())
+        spaces = await client.spaces()
+        if context.wants_json():
+            with suppress(Refused):  # only administrators see retired seats
+                managed.update((each.space.id, each) for each in await client.premises.spaces())
+        return list(spaces)
+
+    found = context.run(work, explain)
+    table = render.table("Space", "Name", "Zone", "Opens", "Slot", "Seats", "")
+    for one in found:
+        here = one.space if isinstance(one, ManagedSpace) else one
+        retired = "retired" if isinstance(one, ManagedSpace) and one.retired else ""
+        hours, slot = f"{here.opens}-{here.closes}", f"{here.slot_minutes} min"
+        table.add_row(here.id, here.name, here.timezone, hours, slot, str(len(here.seats)), retired)
+    items = [
+        one if isinstance(one, ManagedSpace) else listed_space_json(one, managed.get(one.id)) for one in found
+    ]
+    context.show({"items": items}, table)
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@context.everywhere
+def show(space_id: str) -> None:
+    """Show a space with its hours, exceptions, policy and seats.
+
+    \b
+    Example:
+      deskraft space show hq
+    """
+    one: ManagedSpace = context.run(lambda client: client.premises.space(space_id), explain)
+    here = one.space
+    retired = ", retired" if one.retired else ""
+    lines = [f"{here.name} ({here.id}), {here.timezone}, slots of {here.slot_minutes} min{retired}"]
+    for day, hours in msgspec.structs.asdict(here.hours).items():
+        lines.append(f"  {day}  {f'{hours.opens}-{hours.closes}' if hours else 'closed'}")
+    lines += [f"  {_format_days(days)}" for days in here.special_days]
+    lines.append(f"Policy: {format_policy(here.policy)}")
+    lines += [f"Policy for {each.group.name}: {format_policy(each.policy)}" for each in here.group_policies]
+    lines += [f"Zone {_format_zone(each)}" for each in here.zone_rules]
+    lines += [f"Part of the day: {each.name}, {each.starts}-{each.ends}" for each in here.day_parts]
+    lines += [f"Field of seats: {_format_field(each)}" for each in here.seat_fields]
+    table = render.table("Seat", "Label", "Zone", "Attributes", "At", "")
+    for each in [*here.seats, *one.retired_seats]:
+        at = f"{each.x},{each.y}" if each.x is not None and each.y is not None else ""
+        state = "retired" if each in one.retired_seats else format_outages(each)
+        has = [
+            *each.attributes,
+            *(name if value is True else f"{name}={value}" for name, value in each.fields.items()),
+        ]
+        table.add_row(each.id, each.label, each.zone or "", ", ".join(has), at, state)
+    context.show(one, *lines, table)
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE")
+@click.option("--name", required=True, help="The name that people see.")
+@click.option("--timezone", required=True, metavar="ZONE", help="IANA name, as Europe/Moscow.")
+@click.option("--opens", default="08:00", show_default=True, metavar="HH:MM")
+@click.option("--closes", default="22:00", show_default=True, metavar="HH:MM")
+@click.option(
+    "--slot", "slot_minutes", type=click.IntRange(5, 1440), default=60, show_default=True, help="Minutes."
+)
+@click.option("--seats", required=True, metavar="ID,ID…", help="The seats to begin with.")
+@context.writing
+def create(
+    space_id: str, name: str, timezone: str, opens: str, closes: str, slot_minutes: int, seats: str
+) -> None:
+    """Create a space with the same hours every day.
+
+    \b
+    Example:
+      deskraft space create roof --name "The roof" --timezone Europe/Berlin --seats R1,R2
+    """
+    ids = [each.strip() for each in seats.split(",")]
+    change = context.run(
+        lambda client: client.premises.create(
+            space_id,
+            name=name,
+            timezone=timezone,
+            opens=opens,
+            closes=closes,
+            slot_minutes=slot_minutes,
+            seats=ids,
+        ),
+        explain,
+    )
+    show_change(change, f"Created {space_id} with {len(ids)} seats.")
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("date", type=completion.DATE, metavar="DATE")
+@click.option("--csv", "as_csv", is_flag=True, help="As CSV, for a spreadsheet.")
+@context.everywhere
+def day(space_id: str, date: str, as_csv: bool) -> None:
+    """Show who sits where in SPACE on DATE.
+
+    For its staff and administrators.
+
+    \b
+    Examples:
+      deskraft space day hq 2026-12-01
+      deskraft space day hq 2026-12-01 --csv > monday.csv
+    """
+    if as_csv:
+        sys.stdout.buffer.write(context.run(lambda client: client.day_csv(space_id, date), explain))
+        return
+    found = context.run(lambda client: client.day(space_id, date), explain)
+    table = render.table("Seat", "When", "Who", "", "Note", "Booking", whole="Booking")
+    for each in found.items:
+        who = each.user.login if each.user else f"{each.guest.name} (guest)" if each.guest else "–"
+        state = "is here" if each.checked_in else "" if each.status == "confirmed" else each.status
+        times = f"{each.starts_at:%H:%M}–{each.ends_at:%H:%M}"
+        table.add_row(each.seat_id, times, who, state, each.note or "", each.id)
+    context.show(found, table if found.items else f"No bookings in {space_id} on {date}.")
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("name")
+@context.writing
+def rename(space_id: str, name: str) -> None:
+    """Give a space another name.
+
+    \b
+    Example:
+      deskraft space rename hq "The first floor"
+    """
+    change = context.run(lambda client: client.premises.revise(space_id, name=name), explain)
+    show_change(change, f"{space_id} is called {name} now.")
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@changing
+def retire(space_id: str, **terms: Any) -> None:
+    """Retire a space: nobody can book it any more.
+
+    `restore` brings it back.
+
+    \b
+    Examples:
+      deskraft space retire roof --dry-run
+      deskraft space retire roof --if-affected cancel --reason "the lease has ended"
+    """
+    carry_out(
+        lambda premises, how: premises.revise(space_id, retired=True, **how), terms, f"Retired {space_id}."
+    )
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@context.writing
+def restore(space_id: str) -> None:
+    """Bring a retired space back.
+
+    \b
+    Example:
+      deskraft space restore hq
+    """
+    change = context.run(lambda client: client.premises.revise(space_id, retired=False), explain)
+    show_change(change, f"{space_id} can be booked again.")
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("days", nargs=-1, required=True, metavar="DAYS=HOURS…")
+@changing
+def hours(space_id: str, days: tuple[str, ...], **terms: Any) -> None:
+    """Set the opening hours of weekdays; others stay as they are.
+
+    \b
+    Example:
+      deskraft space hours hq mon-fri=08:00-22:00 sat=10:00-18:00 sun=closed
+    """
+    week: dict[str, Hours | None] = {}
+    for text in days:
+        names, _, given = text.partition("=")
+        for name in _weekdays(names):
+            week[name] = None if given == "closed" else _parsed_hours(given)
+    carry_out(
+        lambda premises, how: premises.revise(space_id, hours=week, **how),
+        terms,
+        f"The hours of {space_id} are set.",
+    )
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("first", metavar="DATE", type=completion.DATE)
+@click.argument("last", metavar="[LAST]", required=False, type=completion.DATE)
+@changing
+def close(space_id: str, first: str, last: str | None, **terms: Any) -> None:
+    """Close a space on local dates, DATE to LAST.
+
+    \b
+    Example:
+      deskraft space close hq 2026-12-31 2027-01-08 --reason "New Year" --if-affected cancel
+    """
+    carry_out(
+        lambda premises, how: premises.set_days(space_id, first, last, **how),
+        terms,
+        f"{space_id} is closed on these days.",
+    )
+
+
+@space.command(name="open")
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("first", metavar="DATE", type=completion.DATE)
+@click.argument("last", metavar="[LAST]", required=False, type=completion.DATE)
+@click.option(
+    "--hours", "given", metavar="HH:MM-HH:MM", help="Other hours than usual. [default: those of the week]"
+)
+@changing
+def open_days(space_id: str, first: str, last: str | None, given: str | None, **terms: Any) -> None:
+    """Open a space on local dates, with usual or other hours.
+
+    \b
+    Example:
+      deskraft space open hq 2026-12-31 --hours 10:00-16:00
+    """
+    parsed = None if given is None else _parsed_hours(given)
+    carry_out(
+        lambda premises, how: premises.set_days(
+            space_id, first, last, hours=parsed, usual=parsed is None, **how
+        ),
+        terms,
+        f"The hours of {space_id} are set for these days.",
+    )
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.option("--group", "group_id", type=completion.GROUP, help="Only for the members of this group.")
+@click.option("--as-others", is_flag=True, help="Remove the limits of the group.")
+@click.option(
+    "--one-seat-everywhere/--seats-elsewhere",
+    default=None,
+    help="Nobody has a seat in another space at the same time.",
+)
+@click.option(
+    "--keep-history-months",
+    "months",
+    type=click.IntRange(0),
+    help="Then forget whose a booking was, for good.",
+)
+@limit_options
+@context.writing
+def policy(
+    space_id: str, group_id: str | None, as_others: bool, months: int | None, **limits: int | bool | None
+) -> None:
+    """Limit how people can book a space; 0 removes a limit. Administrators can go over them.
+
+    \b
+    Examples:
+      deskraft space policy hq --horizon-days 30 --live-bookings 5 --one-seat-at-a-time
+      deskraft space policy hq --weekly-minutes 1200 --gap-minutes 60
+      deskraft space policy hq --group founders --weekly-minutes 2400
+      deskraft space policy hq --keep-history-months 24
+    """
+    given = {name: value for name, value in limits.items() if value is not None}
+    if months is not None and group_id is not None:
+        raise click.UsageError("--keep-history-months is for the whole space: leave out --group")
+    if (bool(given) or months is not None) == as_others or (as_others and group_id is None):
+        raise click.UsageError("name a limit, such as --horizon-days 30, or --group GROUP --as-others")
+
+    async def work(client: Client) -> SpaceChange:
+        if group_id is None:
+            return await client.premises.revise(space_id, policy=given or None, keep_history_months=months)
+        here = (await client.premises.space(space_id)).space
+        before = next((each.policy for each in here.group_policies if each.group.id == group_id), NO_LIMITS)
+        others = [each for each in here.group_policies if each.group.id != group_id]
+        fresh = [] if as_others else [GroupPolicy(GroupName(group_id, ""), replace(before, **given))]
+        return await client.premises.revise(
+            space_id, group_policies=[*others, *fresh], if_match=here.revision
+        )
+
+    whose = f" for {group_id}" if group_id else ""
+    show_change(context.run(work, explain), f"The policy of {space_id}{whose} is set.")
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("name", metavar="ZONE")
+@click.option(
+    "--group", "groups", multiple=True, type=completion.GROUP, help="Whose it is; may be given several times."
+)
+@click.option(
+    "--release-minutes", type=click.IntRange(0), default=0, help="Before the start, when everybody may book."
+)
+@click.option("--hidden", is_flag=True, help="Who may not book there does not see its seats.")
+@click.option(
+    "--approval-minutes",
+    type=click.IntRange(0),
+    default=0,
+    help="Staff has to approve bookings there, within this time.",
+)
+@click.option("--everybody", is_flag=True, help="It is for nobody alone any more, and needs no approval.")
+@context.writing
+def zone(
+    space_id: str,
+    name: str,
+    groups: tuple[str, ...],
+    release_minutes: int,
+    hidden: bool,
+    approval_minutes: int,
+    everybody: bool,
+) -> None:
+    """Say who may book in a zone, and whether staff approve it.
+
+    Accepted bookings stay. Staff of the space and administrators book there, too.
+
+    \b
+    Examples:
+      deskraft space zone hq attic --group founders --release-minutes 1440
+      deskraft space zone hq rooms --approval-minutes 1440
+      deskraft space zone hq attic --everybody
+    """
+    has_rules = bool(groups or approval_minutes)
+    if everybody == has_rules:
+        raise click.UsageError("give --group or --approval-minutes, or take both away by --everybody")
+
+    async def work(client: Client) -> SpaceChange:
+        here = (await client.premises.space(space_id)).space
+        rules = [each for each in here.zone_rules if each.zone != name]
+        if has_rules:
+            names = [GroupName(each, "") for each in groups]
+            rules.append(ZoneRules(name, names, release_minutes, hidden, approval_minutes))
+        return await client.premises.revise(space_id, zone_rules=rules, if_match=here.revision)
+
+    whose = f"for {', '.join(groups)}" if groups else "for everybody"
+    waits = ", and staff approves bookings there" if approval_minutes else ""
+    show_change(context.run(work, explain), f"{name} in {space_id} is {whose}{waits}.")
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.option("--off", is_flag=True, help="Show it again to whom people have chosen.")
+@context.writing
+def anonymous(space_id: str, off: bool) -> None:
+    """Hide from everybody but staff who sits in SPACE.
+
+    Whatever people have chosen.
+
+    \b
+    Example:
+      deskraft space anonymous hq
+    """
+    change = context.run(lambda client: client.premises.revise(space_id, anonymous=not off), explain)
+    show_change(
+        change, f"Who sits in {space_id} is seen by {'whom people choose' if off else 'staff alone'}."
+    )
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("given", nargs=-1, metavar="NAME=HOURS…")
+@context.writing
+def parts(space_id: str, given: tuple[str, ...]) -> None:
+    """Set the parts of the day that can be booked as one.
+
+    Without any, there is only the whole day.
+
+    \b
+    Example:
+      deskraft space parts hq Morning=08:00-13:00 Afternoon=13:00-18:00
+    """
+    found = []
+    for text in given:
+        name, _, hours_text = text.rpartition("=")
+        hours = _parsed_hours(hours_text)
+        found.append(DayPart(name, hours.opens, hours.closes))
+    show_change(
+        context.run(lambda client: client.premises.revise(space_id, day_parts=found), explain),
+        f"The parts of the day in {space_id} are set.",
+    )
+
+
+@space.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("field_id", metavar="FIELD")
+@click.option("--name", metavar="TEXT", help="What people read.")
+@click.option("--unit", metavar="TEXT", help="It is a number, in this unit.")
+@click.option("--option", "options", metavar="TEXT", multiple=True, help="It is a choice: one of these.")
+@click.option("--number", is_flag=True, help="It is a number without a unit.")
+@click.option("--remove", is_flag=True, help="Remove it, and what seats have of it.")
+@context.writing
+def field(
+    space_id: str,
+    field_id: str,
+    name: str | None,
+    unit: str | None,
+    options: tuple[str, ...],
+    number: bool,
+    remove: bool,
+) -> None:
+    """Describe the seats of a space in your own words.
+
+    Seats have a field or not, unless it is a number or a choice. Give it to seats with: deskraft space seat set … --field
+
+    \b
+    Examples:
+      deskraft space field hq standing --name "Standing desk"
+      deskraft space field hq screen --name "Screen" --unit inches
+      deskraft space field hq side --name "Side" --option north --option south
+      deskraft space field hq side --remove
+    """
+    is_number = number or unit is not None
+    if (name is None) != remove or (is_number and options):
+        raise click.UsageError(
+            "give a --name, and --unit or some --option if it is more than yes or no; or --remove"
+        )
+    kind = "number" if is_number else "choice" if options else "flag"
+
+    async def work(client: Client) -> SpaceChange:
+        here = (await client.premises.space(space_id)).space
+        fresh = [] if name is None else [SeatField(field_id, name, kind, unit, list(options))]
+        known = [each.id for each in here.seat_fields]
+        at = known.index(field_id) if field_id in known else len(known)
+        fields = [*here.seat_fields[:at], *fresh, *here.seat_fields[at + 1 :]]
+        return await client.premises.revise(space_id, seat_fields=fields, if_match=here.revision)
+
+    done = "is removed from" if remove else "can be told of"
+    show_change(context.run(work, explain), f"{field_id} {done} the seats in {space_id}.")
+
+
+def _format_field(one: SeatField) -> str:
+    kinds = {"number": f"a number{f' in {one.unit}' if one.unit else ''}", "choice": ", ".join(one.options)}
+    return f"{one.id}: {one.name} ({kinds.get(one.kind, 'yes or no')})"
+
+
+def _format_zone(rules: ZoneRules) -> str:
+    whose = ", ".join(each.name for each in rules.groups) or "everybody"
+    approved = f", approved by staff within {rules.approval_minutes} min" if rules.approval_minutes else ""
+    released = f", for everybody {rules.release_minutes} min before" if rules.release_minutes else ""
+    return f"{rules.zone}: for {whose}{released}{', hidden' if rules.hidden else ''}{approved}"
+
+
+def _weekdays(text: str) -> list[str]:
+    first, _, last = text.partition("-")
+    if first not in WEEKDAYS or (last and last not in WEEKDAYS):
+        raise click.UsageError(f"{text!r} is not a weekday such as mon, or several such as mon-fri")
+    begin = WEEKDAYS.index(first)
+    end = WEEKDAYS.index(last) if last else begin
+    return list(WEEKDAYS[begin : end + 1]) if begin <= end else [*WEEKDAYS[begin:], *WEEKDAYS[: end + 1]]
+
+
+def _parsed_hours(text: str) -> Hours:
+    if not _HOURS.fullmatch(text):
+        raise click.UsageError(f"{text!r} is not a time span such as 08:00-22:00, in steps of five minutes")
+    opens, _, closes = text.partition("-")
+    return Hours(opens, closes)
+
+
+def _format_days(days: SpecialDays) -> str:
+    dates = days.first if days.first == days.last else f"{days.first} to {days.last}"
+    hours = f"{days.opens}-{days.closes}" if days.opens else "closed"
+    return f"{dates}  {hours}{f'  ({days.reason})' if days.reason else ''}"
+
+
+for _command in (seat, now, qr, kiosk, closures, holidays, requests, approve, decline, picture):
+    space.add_command(_command)
