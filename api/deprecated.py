@@ -10,10 +10,11 @@ from datetime import UTC, datetime
 from aiohttp import web
 
 from deskraft.api.account.calendar_feed import CalendarBody, open_feed, view_of
-from deskraft.api.core.endpoint import Deprecation, Endpoint
+from deskraft.api.core.endpoint import Deprecation
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import EmptyBody
 from deskraft.statemachine.records.calendar_feed import CalendarFeed, CloseCalendar
 from deskraft.wire.accounts import CalendarView
@@ -22,6 +23,18 @@ _CALENDAR = "/api/v1/me/calendar"
 _DEPRECATED = Deprecation(datetime(2026, 12, 25, tzinfo=UTC), None, "/docs")
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/me/calendar",
+    "A new secret address for my bookings",
+    {201: CalendarView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("too-many-calendars", "no-room"),
+    deprecated=_DEPRECATED,
+)
 async def open_own_feed(context: RequestContext, _: EmptyBody) -> web.Response:
     """Use `POST /api/v1/me/calendars`."""
     answer = await open_feed(context, CalendarBody())
@@ -29,6 +42,13 @@ async def open_own_feed(context: RequestContext, _: EmptyBody) -> web.Response:
     return answer
 
 
+@CALLS.get(
+    "/api/v1/me/calendar",
+    "The secret address of my bookings",
+    {200: CalendarView},
+    problems=("not-found",),
+    deprecated=_DEPRECATED,
+)
 async def get_own_feed(context: RequestContext, _: None) -> web.Response:
     """Use `GET /api/v1/me/calendars`."""
     feed = await _own_feed(context)
@@ -37,6 +57,9 @@ async def get_own_feed(context: RequestContext, _: None) -> web.Response:
     return json_answer(view_of(context, feed), context.index)
 
 
+@CALLS.delete(
+    "/api/v1/me/calendar", "Delete the secret address of my bookings", {204: None}, deprecated=_DEPRECATED
+)
 async def close_own_feed(context: RequestContext, _: None) -> web.Response:
     """Use `DELETE /api/v1/me/calendars/{calendar_id}`."""
     feed = await _own_feed(context)
@@ -50,37 +73,3 @@ async def _own_feed(context: RequestContext) -> CalendarFeed | None:
     state = await context.read_state()
     feeds = state.accounts.calendars.get(context.user_of(state, identity).id, {})
     return next((feed for feed in feeds.values() if not feed.space_id), None)
-
-
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-CALLS = (
-    Endpoint(
-        "POST",
-        _CALENDAR,
-        "A new secret address for my bookings",
-        open_own_feed,
-        {201: CalendarView},
-        body=EmptyBody,
-        body_optional=True,
-        problems=("too-many-calendars", "no-room", *_WRITE_PROBLEMS),
-        deprecated=_DEPRECATED,
-    ),
-    Endpoint(
-        "GET",
-        _CALENDAR,
-        "The secret address of my bookings",
-        get_own_feed,
-        {200: CalendarView},
-        problems=("not-found", "unavailable"),
-        deprecated=_DEPRECATED,
-    ),
-    Endpoint(
-        "DELETE",
-        _CALENDAR,
-        "Delete the secret address of my bookings",
-        close_own_feed,
-        {204: None},
-        problems=_WRITE_PROBLEMS,
-        deprecated=_DEPRECATED,
-    ),
-)

@@ -8,14 +8,23 @@ from __future__ import annotations
 from aiohttp import web
 
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.health import INSIDERS, require_local_or_admin
 from deskraft.node.runtime import machine
 from deskraft.wire.cluster import CertificateView, DiagnosisView
 
+CALLS = Routes()
 
+
+@CALLS.get(
+    "/api/v1/cluster/diagnosis",
+    "What this node finds out about its machine",
+    {200: DiagnosisView},
+    access="node",
+    problems=INSIDERS,
+)
 async def diagnosis(context: RequestContext, _: None) -> web.Response:
     """This node's own measurements; no peer is contacted.
 
@@ -62,16 +71,3 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         damaged_segments=list(statistics.archive_damaged),
     )
     return json_answer(view, replica.applied_index)
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/cluster/diagnosis",
-        "What this node finds out about its machine",
-        diagnosis,
-        {200: DiagnosisView},
-        access="node",
-        problems=INSIDERS,
-    ),
-)

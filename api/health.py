@@ -12,10 +12,10 @@ from msgspec.structs import replace
 from deskraft.api import metrics
 from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.core.client_address import is_from_this_machine
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.services import Services
 from deskraft.api.sso.upkeep import is_seeding
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
@@ -35,6 +35,11 @@ REQUIRE_HEADER = "Deskraft-Require"
 SETUP_MS = 3_000  # after the birth
 
 
+INSIDERS = ("unauthenticated", "not-in-scope", "forbidden", "password-change-needed", "factor-setup-needed")
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/cluster", "The cluster as this node sees it", {200: ClusterStatus}, access="node")
 async def cluster(context: RequestContext, _: None) -> web.Response:
     """The cluster as this node sees it: all of it for administrators and for who has the members' secret, for others what clients need.
 
@@ -93,6 +98,13 @@ def url_of(context: RequestContext, member: MemberStatus) -> str:
     return url.replace("http://", "https://", 1) if context.client.origin.startswith("https:") else url
 
 
+@CALLS.get(
+    "/api/v1/cluster/sightings",
+    "What this node has seen happen to the cluster",
+    {200: SightingsView},
+    access="node",
+    problems=INSIDERS,
+)
 async def sightings(context: RequestContext, _: None) -> web.Response:
     """The cluster events that this node has observed.
 
@@ -107,11 +119,13 @@ async def sightings(context: RequestContext, _: None) -> web.Response:
     return json_answer(SightingsView(services.node_id, seen), services.replica.applied_index)
 
 
+@CALLS.get("/livez", "Whether the process is alive", {200: LiveView}, access="node")
 async def livez(context: RequestContext, _: None) -> web.Response:
     """The process is alive."""
     return json_answer(LiveView("alive"), context.services.replica.applied_index)
 
 
+@CALLS.get("/readyz", "Whether the node can serve", {200: ReadyView}, access="node")
 async def readyz(context: RequestContext, _: None) -> web.Response:
     """The node can serve.
 
@@ -151,6 +165,9 @@ def _is_setting_up(services: Services) -> bool:
     )
 
 
+@CALLS.get(
+    "/metrics", "Prometheus metrics", {200: str}, access="node", problems=INSIDERS, media_type="text/plain"
+)
 async def prometheus(context: RequestContext, _: None) -> web.Response:
     """Counters and gauges."""
     services = context.services
@@ -177,46 +194,3 @@ def require_local_or_admin(context: RequestContext) -> None:
     state = services.replica.state
     if context.user_of(state, context.identity()).role != "admin":
         raise Refusal("forbidden", "Only administrators may see this.")
-
-
-INSIDERS = ("unauthenticated", "not-in-scope", "forbidden", "password-change-needed", "factor-setup-needed")
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/cluster",
-        "The cluster as this node sees it",
-        cluster,
-        {200: ClusterStatus},
-        access="node",
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/cluster/sightings",
-        "What this node has seen happen to the cluster",
-        sightings,
-        {200: SightingsView},
-        access="node",
-        problems=INSIDERS,
-    ),
-    Endpoint("GET", "/livez", "Whether the process is alive", livez, {200: LiveView}, access="node"),
-    Endpoint(
-        "GET",
-        "/readyz",
-        "Whether the node can serve",
-        readyz,
-        {200: ReadyView},
-        access="node",
-        problems=("unavailable", "invalid-parameter"),
-    ),
-    Endpoint(
-        "GET",
-        "/metrics",
-        "Prometheus metrics",
-        prometheus,
-        {200: str},
-        access="node",
-        problems=INSIDERS,
-        media_type="text/plain",
-    ),
-)

@@ -12,10 +12,11 @@ from __future__ import annotations
 from aiohttp import web
 
 from deskraft.api.booking.day_grid import first_instant, instant_of_cell, zone_of
-from deskraft.api.core.endpoint import DATE, Endpoint, Parameter
+from deskraft.api.core.endpoint import DATE, Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import MAX_INDEX_DIGITS, RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.statemachine.records import CELL_SECONDS
 from deskraft.wire.cluster import ReceiptView
 from deskraft.wire.spaces import SeatHistoryView, SlotView
@@ -23,6 +24,35 @@ from deskraft.wire.spaces import SeatHistoryView, SlotView
 MINUTES_PER_DAY = 24 * 60
 
 
+CALLS = Routes()
+
+
+def _index(text: str) -> int | None:
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else None
+
+
+def _parse_as_of(text: str) -> int:
+    index = _index(text)
+    if index is None:
+        raise parameter_refusal("as_of", "must be a log index")
+    return index
+
+
+AS_OF = Parameter(
+    "as_of",
+    "A log index: answer as things stood when that entry had been applied, and the next had not.",
+    {"type": "integer", "minimum": 0},
+    _parse_as_of,
+)
+
+
+@CALLS.get(
+    "/api/v1/cluster/receipts/{index}",
+    "The digest at an index, on this node",
+    {200: ReceiptView},
+    access="node",
+    problems=("not-found", "not-applied-yet", "forgotten"),
+)
 async def receipt(context: RequestContext, _: None) -> web.Response:
     """This node's digest at an index.
 
@@ -42,6 +72,14 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, index)
 
 
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/seats/{seat_id}/day",
+    "When a seat is taken on a day, now or as of an index",
+    {200: SeatHistoryView},
+    access="public",
+    query=(DATE, AS_OF),
+    problems=("not-found", "not-applied-yet", "forgotten"),
+)
 async def seat_day(context: RequestContext, _: None) -> web.Response:
     """When a seat is taken on a local day, now or as it was at an index.
 
@@ -96,44 +134,3 @@ def _out_of_reach(index: int, oldest: int, newest: int) -> Refusal:
     if index > newest:
         return Refusal("not-applied-yet", f"This node has applied {newest}.", members={"newest": newest})
     return Refusal("forgotten", f"This node remembers from {oldest} on.", members={"oldest": oldest})
-
-
-def _index(text: str) -> int | None:
-    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else None
-
-
-def _parse_as_of(text: str) -> int:
-    index = _index(text)
-    if index is None:
-        raise parameter_refusal("as_of", "must be a log index")
-    return index
-
-
-AS_OF = Parameter(
-    "as_of",
-    "A log index: answer as things stood when that entry had been applied, and the next had not.",
-    {"type": "integer", "minimum": 0},
-    _parse_as_of,
-)
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/cluster/receipts/{index}",
-        "The digest at an index, on this node",
-        receipt,
-        {200: ReceiptView},
-        access="node",
-        problems=("not-found", "not-applied-yet", "forgotten"),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/seats/{seat_id}/day",
-        "When a seat is taken on a day, now or as of an index",
-        seat_day,
-        {200: SeatHistoryView},
-        access="public",
-        query=(DATE, AS_OF),
-        problems=("not-found", "invalid-parameter", "not-applied-yet", "forgotten", "unavailable"),
-    ),
-)

@@ -39,6 +39,7 @@ from deskraft.api.core.etags import tagged
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.health import url_of
 from deskraft.api.web_bundle import Bundle, joined_styles, minified, with_styles
 
@@ -231,6 +232,9 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
         text = text.replace(_WORDS_GO_HERE, site.words.get(language, ""))
         return _html(text.replace(_OUTLINE_GOES_HERE, outline))
 
+    calls = Routes()
+
+    @calls.get("/", _PAGES["/"][1], {200: str}, access="node")
     async def page(context: RequestContext, _: None) -> web.Response:
         # Made for each answer: the page may talk to the members that there are now.
         status = context.services.replica.status()
@@ -250,10 +254,12 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
         )
         return _answer(context, file, ASK_EACH_TIME, (policy, ("Vary", "Accept-Language"), *_HEADERS))
 
+    @calls.get("/docs", _PAGES["/docs"][1], {200: str}, access="node")
     async def reader(context: RequestContext, _: None) -> web.Response:
         policy = ("Content-Security-Policy", _policy(context.services.origins.current()))
         return _answer(context, described, ASK_EACH_TIME, (policy, *_HEADERS))
 
+    @calls.get("/web/{file:.+}", "Their files", {200: str}, access="node", problems=("not-found",))
     async def file(context: RequestContext, _: None) -> web.Response:
         name = context.request.match_info["file"]
         found = site.files.get(name) or fetched.get(name)
@@ -267,27 +273,19 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
             return _answer(context, File.of(_LOAD_ANEW, _TYPES[".js"]), "no-store")
         raise Refusal("not-found")
 
+    @calls.get("/manifest.json", "How the page is installed", {200: dict}, access="node")
     async def manifest(context: RequestContext, _: None) -> web.Response:
         return _answer(context, installed, ASK_EACH_TIME)
 
+    @calls.get("/sw.js", "Keeps the page for when no node answers", {200: str}, access="node")
     async def worker(context: RequestContext, _: None) -> web.Response:
         return _answer(context, site.worker, ASK_EACH_TIME)
 
+    @calls.get("/favicon.ico", "Their icon", {200: str}, access="node")
     async def symbol(context: RequestContext, _: None) -> web.Response:
         return _answer(context, site.icon, ASK_EACH_TIME)
 
-    return (
-        Endpoint("GET", "/", _PAGES["/"][1], page, {200: str}, access="node"),
-        Endpoint("GET", "/docs", _PAGES["/docs"][1], reader, {200: str}, access="node"),
-        Endpoint(
-            "GET", "/web/{file:.+}", "Their files", file, {200: str}, access="node", problems=("not-found",)
-        ),
-        Endpoint("GET", "/manifest.json", "How the page is installed", manifest, {200: dict}, access="node"),
-        Endpoint(
-            "GET", "/sw.js", "Keeps the page for when no node answers", worker, {200: str}, access="node"
-        ),
-        Endpoint("GET", "/favicon.ico", "Their icon", symbol, {200: str}, access="node"),
-    )
+    return tuple(calls)
 
 
 def _preloads(context: RequestContext) -> tuple[str, ...]:
@@ -345,10 +343,13 @@ def document_call(document: object) -> Endpoint:
     """`/openapi.json`."""
     file = File.of(msgspec.json.encode(document), _TYPES[".json"])
 
+    calls = Routes()
+
+    @calls.get("/openapi.json", "The API document", {200: dict}, access="node")
     async def serve(context: RequestContext, _: None) -> web.Response:
         return _answer(context, file, ASK_EACH_TIME)
 
-    return Endpoint("GET", "/openapi.json", "The API document", serve, {200: dict}, access="node")
+    return calls[0]
 
 
 def _html(text: str) -> File:

@@ -16,10 +16,10 @@ from typing import Literal, NamedTuple
 
 from aiohttp import web
 
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import EmptyBody
 from deskraft.statemachine.accounts.address_consent import names_unconfirmed
 from deskraft.statemachine.commands.delivery import DeclineAddress
@@ -64,6 +64,17 @@ _HEADERS = (
 )
 
 
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/not-me/{link}",
+    "Ask whether an address should get no more codes",
+    {200: str},
+    access="node",
+    problems=("not-found",),
+    media_type="text/html",
+)
 async def ask(context: RequestContext, _: None) -> web.Response:
     """A page with a button.
 
@@ -75,6 +86,15 @@ async def ask(context: RequestContext, _: None) -> web.Response:
     return _page(context, words.question, button)
 
 
+@CALLS.post(
+    "/not-me/{link}",
+    "Send no more codes to this address",
+    {200: str},
+    access="public",
+    problems=("not-found",),
+    media_type="text/html",
+    keyed=False,
+)
 async def decline(context: RequestContext, _: None) -> web.Response:
     """Mail no more codes there.
 
@@ -119,29 +139,3 @@ def _page(context: RequestContext, text: str, more: str = "") -> web.Response:
     answer = content_answer(body.encode(), "text/html; charset=utf-8", index, extra=_HEADERS)
     answer.headers["Cache-Control"] = "no-store"
     return answer
-
-
-_PATH = "/not-me/{link}"
-CALLS = (
-    Endpoint(
-        "GET",
-        _PATH,
-        "Ask whether an address should get no more codes",
-        ask,
-        {200: str},
-        access="node",
-        problems=("not-found",),
-        media_type="text/html",
-    ),
-    Endpoint(
-        "POST",
-        _PATH,
-        "Send no more codes to this address",
-        decline,
-        {200: str},
-        access="public",
-        problems=("not-found",),
-        media_type="text/html",
-        keyed=False,
-    ),
-)

@@ -22,10 +22,10 @@ from msgspec.structs import replace
 from deskraft.api.account.icalendar import calendar_of, calendar_of_booking
 from deskraft.api.auth.feed_secrets import hash_of
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.history.lookup import visible_booking
 from deskraft.api.schemas.common import Body, EmptyBody, Name
@@ -49,6 +49,18 @@ class CalendarBody(Body, frozen=True, omit_defaults=True):
     names: Annotated[bool, Meta(description="Whose they are. For staff of the space.")] = False
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/me/calendars",
+    "A new secret address for calendars",
+    {201: CalendarView},
+    body=CalendarBody,
+    body_optional=True,
+    problems=("forbidden", "unknown-space", "unknown-seat", "too-many-calendars", "no-room"),
+    example={"space_id": "hq", "seat_id": "A1"},
+)
 async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response:
     """A new address; the one before for the same ends.
 
@@ -65,6 +77,7 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
     return json_answer(view_of(context, outcome.result), context.index, status=201)
 
 
+@CALLS.get("/api/v1/me/calendars", "My secret addresses for calendars", {200: CalendarsView})
 async def list_feeds(context: RequestContext, _: None) -> web.Response:
     """The caller's feed URLs.
 
@@ -76,6 +89,7 @@ async def list_feeds(context: RequestContext, _: None) -> web.Response:
     return json_answer(CalendarsView([view_of(context, feed) for feed in feeds.values()]), context.index)
 
 
+@CALLS.delete("/api/v1/me/calendars/{calendar_id}", "Delete a secret address", {204: None})
 async def close_feed(context: RequestContext, _: None) -> web.Response:
     """One address less."""
     feed_id = context.request.match_info["calendar_id"][: MAX_ID_CHARS + 1]
@@ -83,8 +97,14 @@ async def close_feed(context: RequestContext, _: None) -> web.Response:
     return empty_answer(context.index)
 
 
+@CALLS.get(
+    "/api/v1/bookings/{booking_id}/calendar",
+    "A booking as a file for calendars",
+    {200: str},
+    problems=("booking-not-found",),
+    media_type=MEDIA_TYPE,
+)
 async def get_booking(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/bookings/{booking_id}/calendar`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -95,6 +115,14 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
     return answer
 
 
+@CALLS.get(
+    "/calendar/{secret}.ics",
+    "The bookings behind a secret address",
+    {200: str},
+    access="public",
+    problems=("not-found",),
+    media_type=MEDIA_TYPE,
+)
 async def read_feed(context: RequestContext, _: None) -> web.Response:
     """The bookings behind an address.
 
@@ -137,61 +165,3 @@ def view_of(context: RequestContext, feed: CalendarFeed) -> CalendarView:
         url=None if path is None else f"{context.client.origin}{path}",
         created_at=instant_of_ms(feed.created_at_ms),
     )
-
-
-_MINE = "/api/v1/me/calendars"
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-CALLS = (
-    Endpoint(
-        "POST",
-        _MINE,
-        "A new secret address for calendars",
-        open_feed,
-        {201: CalendarView},
-        body=CalendarBody,
-        body_optional=True,
-        problems=(
-            "forbidden",
-            "unknown-space",
-            "unknown-seat",
-            "too-many-calendars",
-            "no-room",
-            *_WRITE_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "GET",
-        _MINE,
-        "My secret addresses for calendars",
-        list_feeds,
-        {200: CalendarsView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "DELETE",
-        _MINE + "/{calendar_id}",
-        "Delete a secret address",
-        close_feed,
-        {204: None},
-        problems=_WRITE_PROBLEMS,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/bookings/{booking_id}/calendar",
-        "A booking as a file for calendars",
-        get_booking,
-        {200: str},
-        problems=("booking-not-found", "unavailable"),
-        media_type=MEDIA_TYPE,
-    ),
-    Endpoint(
-        "GET",
-        "/calendar/{secret}.ics",
-        "The bookings behind a secret address",
-        read_feed,
-        {200: str},
-        access="public",
-        problems=("not-found", "unavailable"),
-        media_type=MEDIA_TYPE,
-    ),
-)

@@ -9,12 +9,12 @@ from msgspec import Meta
 
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.booking.resolve import carried_out, refusal_of
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, Name
 from deskraft.api.serializers import is_retired
 from deskraft.statemachine.commands.accounts import Follow, SetDeputies, SetFavourites, ShowTo
@@ -61,8 +61,11 @@ class VisibilityBody(Body, frozen=True):
     shown_to: Literal["nobody", "groups", "everybody"]
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/favourites", "The seats I like", {200: FavouritesView})
 async def get_favourites(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/favourites`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -79,16 +82,23 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
     return views
 
 
+@CALLS.put(
+    "/api/v1/me/favourites",
+    "Say which seats I like",
+    {204: None},
+    body=FavouritesBody,
+    problems=("unknown-space", "unknown-seat", "no-room"),
+    example={"seats": [{"space_id": "hq", "seat_id": "A1"}]},
+)
 async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.Response:
-    """`PUT /api/v1/me/favourites`."""
     seats = tuple((each.space_id, each.seat_id) for each in body.seats)
     if len(set(seats)) < len(seats):
         raise Refusal("invalid-body", errors=[("/seats", "a seat is named more than once")])
     return empty_answer((await context.carry_out(SetFavourites(seats), body)).index)
 
 
+@CALLS.get("/api/v1/me/deputies", "Who may book for me, and for whom I may", {200: DeputiesView})
 async def get_deputies(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/deputies`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -112,13 +122,21 @@ def _person(state: State, user_id: str) -> PersonView:
     return PersonView(user_id, state.accounts.users[user_id].login)
 
 
+@CALLS.put(
+    "/api/v1/me/deputies",
+    "Say who may book for me",
+    {204: None},
+    body=DeputiesBody,
+    problems=("user-not-found", "no-room"),
+    example={"logins": ["bob"]},
+)
 async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Response:
-    """`PUT /api/v1/me/deputies`. Exact logins only: registration already reveals whether one exists."""
+    """Exact logins only: registration already reveals whether one exists."""
     return await _name_people(context, body, SetDeputies)
 
 
+@CALLS.get("/api/v1/me/colleagues", "The colleagues I follow, and my followers", {200: ColleaguesView})
 async def get_colleagues(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/colleagues`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -132,8 +150,16 @@ def colleagues_of(state: State, user_id: str) -> list[PersonView]:
     return [_person(state, each) for each in (() if chosen is None else chosen.colleagues)]
 
 
+@CALLS.put(
+    "/api/v1/me/colleagues",
+    "Choose the colleagues I follow",
+    {204: None},
+    body=ColleaguesBody,
+    problems=("user-not-found", "too-many-notifications", "no-room"),
+    example={"logins": ["bob"]},
+)
 async def set_colleagues(context: RequestContext, body: ColleaguesBody) -> web.Response:
-    """`PUT /api/v1/me/colleagues`. A hidden user and an unknown one get the same response.
+    """A hidden user and an unknown one get the same response.
 
     Each must share their location with the caller. Their bookings within five minutes produce one event.
     """
@@ -171,8 +197,8 @@ async def _name_people(
     return empty_answer(outcome.index)
 
 
+@CALLS.get("/api/v1/me/visibility", "Who sees where I sit", {200: VisibilityView})
 async def get_visibility(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/visibility`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -185,81 +211,14 @@ def shown_to(state: State, user_id: str) -> str:
     return (chosen.shown_to if chosen is not None else "") or "nobody"
 
 
+@CALLS.put(
+    "/api/v1/me/visibility",
+    "Say who sees where I sit",
+    {204: None},
+    body=VisibilityBody,
+    problems=("no-room",),
+    example={"shown_to": "groups"},
+)
 async def set_visibility(context: RequestContext, body: VisibilityBody) -> web.Response:
-    """`PUT /api/v1/me/visibility`."""
     command = ShowTo("" if body.shown_to == "nobody" else body.shown_to)
     return empty_answer((await context.carry_out(command, body)).index)
-
-
-_WRITE_PROBLEMS = ("no-room", "key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/me/favourites",
-        "The seats I like",
-        get_favourites,
-        {200: FavouritesView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "PUT",
-        "/api/v1/me/favourites",
-        "Say which seats I like",
-        set_favourites,
-        {204: None},
-        body=FavouritesBody,
-        problems=("unknown-space", "unknown-seat", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/me/deputies",
-        "Who may book for me, and for whom I may",
-        get_deputies,
-        {200: DeputiesView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "PUT",
-        "/api/v1/me/deputies",
-        "Say who may book for me",
-        set_deputies,
-        {204: None},
-        body=DeputiesBody,
-        problems=("user-not-found", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/me/colleagues",
-        "The colleagues I follow, and my followers",
-        get_colleagues,
-        {200: ColleaguesView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "PUT",
-        "/api/v1/me/colleagues",
-        "Choose the colleagues I follow",
-        set_colleagues,
-        {204: None},
-        body=ColleaguesBody,
-        problems=("user-not-found", "too-many-notifications", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/me/visibility",
-        "Who sees where I sit",
-        get_visibility,
-        {200: VisibilityView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "PUT",
-        "/api/v1/me/visibility",
-        "Say who sees where I sit",
-        set_visibility,
-        {204: None},
-        body=VisibilityBody,
-        problems=_WRITE_PROBLEMS,
-    ),
-)

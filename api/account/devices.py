@@ -12,10 +12,10 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.keys.upkeep import store_key
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.node.delivery.transports.factory import can_push
@@ -45,11 +45,12 @@ class DeviceBody(Body, frozen=True):
     language: Literal["ru", "en"] = "en"
 
 
-async def get_devices(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/devices`.
+CALLS = Routes()
 
-    `public_key` is the Web Push `applicationServerKey`; it is null unless `public_url` uses HTTPS.
-    """
+
+@CALLS.get("/api/v1/me/devices", "Browsers that notify me", {200: DevicesView})
+async def get_devices(context: RequestContext, _: None) -> web.Response:
+    """`public_key` is the Web Push `applicationServerKey`; it is null unless `public_url` uses HTTPS."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -67,11 +68,20 @@ def devices_of(state: State, user_id: str) -> list[DeviceView]:
     ]
 
 
+@CALLS.post(
+    "/api/v1/me/devices",
+    "Let a browser notify me",
+    {201: DeviceView},
+    body=DeviceBody,
+    problems=("no-push", "no-room"),
+    example={
+        "endpoint": "https://push.example/send/c1KrmpTuRm",
+        "p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4",
+        "auth": "BTBZMqHH6r4Tts7J_aSIgg",
+    },
+)
 async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
-    """`POST /api/v1/me/devices`.
-
-    Takes the fields of `PushSubscription.toJSON()`. A sixth device replaces the oldest.
-    """
+    """Takes the fields of `PushSubscription.toJSON()`. A sixth device replaces the oldest."""
     services = context.services
     if not can_push(services.config.web.public_url):
         raise Refusal("no-push")
@@ -96,8 +106,8 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
     return json_answer(DeviceView(name, body.endpoint, body.language), outcome.index, status=201)
 
 
+@CALLS.delete("/api/v1/me/devices/{device_id}", "Let a browser notify me no more", {204: None})
 async def remove_device(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/me/devices/{device_id}`."""
     command = RemoveDevice(context.request.match_info["device_id"][: MAX_ID_CHARS + 1])
     return empty_answer((await context.carry_out(command, EmptyBody())).index)
 
@@ -107,34 +117,3 @@ def _is(text: str, judge: Callable[[bytes], bool]) -> bool:
         return judge(to_bytes(text))
     except ValueError:
         return False
-
-
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/me/devices",
-        "Browsers that notify me",
-        get_devices,
-        {200: DevicesView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/me/devices",
-        "Let a browser notify me",
-        add_device,
-        {201: DeviceView},
-        body=DeviceBody,
-        problems=("no-push", "no-room", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "DELETE",
-        "/api/v1/me/devices/{device_id}",
-        "Let a browser notify me no more",
-        remove_device,
-        {204: None},
-        problems=_WRITE_PROBLEMS,
-    ),
-)

@@ -23,12 +23,13 @@ from deskraft.api.booking.day_grid import instant_of_cell, instant_of_ms, zone_o
 from deskraft.api.booking.moves import step_view
 from deskraft.api.booking.series import record_view
 from deskraft.api.booking.waitlist import waiting_view
-from deskraft.api.core.endpoint import CURSOR, Endpoint
+from deskraft.api.core.endpoint import CURSOR
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.history.pages import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.schemas.accounts import ChangePasswordBody, EraseBody
 from deskraft.api.schemas.common import Body, EmptyBody
@@ -60,6 +61,19 @@ FRESH_LOGIN_MS = 5 * 60 * 1000  # how long a single sign-on can replace the pass
 UTC = "UTC"
 
 
+_PASSWORD_PROBLEMS = ("wrong-password", "too-many-attempts", "credentials-changed")
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/me/password",
+    "Change my password",
+    {204: None},
+    body=ChangePasswordBody,
+    problems=("weak-password", "step-up-needed", *_PASSWORD_PROBLEMS),
+    with_one_time_password=True,
+    example={"old_password": "a long pass phrase", "new_password": "a longer pass phrase"},
+)
 async def change_password(context: RequestContext, body: ChangePasswordBody) -> web.Response:
     """Another password. The other sessions end."""
     user = await _verified(context, body.old_password)
@@ -78,17 +92,42 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
     return await _done(context, ChangePassword(verified_hash, new_hash), body)
 
 
+@CALLS.delete(
+    "/api/v1/me",
+    "Erase my account",
+    {204: None},
+    body=EraseBody,
+    problems=("last-administrator", "fresh-login-needed", *_PASSWORD_PROBLEMS),
+    with_one_time_password=True,
+    example={"password": "a long pass phrase"},
+)
 async def erase(context: RequestContext, body: EraseBody) -> web.Response:
     """The end of the account."""
     user = await _verified(context, body.password, or_fresh=True)
     return await _done(context, EraseAccount(user.password_hash if user is not None else ""), body)
 
 
+@CALLS.post(
+    "/api/v1/auth/logout-everywhere",
+    "End all my sessions",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("step-up-needed",),
+    with_one_time_password=True,
+)
 async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Response:
     """End all sessions, this one too."""
     return await _done(context, EndSessions(""), body)
 
 
+@CALLS.delete(
+    "/api/v1/me/sessions/{session_id}",
+    "End one of my sessions",
+    {204: None},
+    problems=("session-not-found", "step-up-needed"),
+    with_one_time_password=True,
+)
 async def end_session(context: RequestContext, _: None) -> web.Response:
     """End one session."""
     session_id = context.request.match_info["session_id"]
@@ -97,6 +136,7 @@ async def end_session(context: RequestContext, _: None) -> web.Response:
     return await _done(context, EndSessions(session_id), EmptyBody())
 
 
+@CALLS.get("/api/v1/me/sessions", "Where I am logged in", {200: SessionsView}, with_one_time_password=True)
 async def sessions(context: RequestContext, _: None) -> web.Response:
     """Where the user is logged in."""
     identity = context.identity()
@@ -105,6 +145,7 @@ async def sessions(context: RequestContext, _: None) -> web.Response:
     return json_answer(SessionsView(_sessions(context, state, user)), context.index)
 
 
+@CALLS.get("/api/v1/me/export", "Export my data", {200: ExportView}, query=(CURSOR,))
 async def export(context: RequestContext, _: None) -> web.Response:
     """All that the cluster keeps of the user.
 
@@ -293,68 +334,3 @@ async def confirm_identity(context: RequestContext, password: str, *, or_fresh: 
 async def _done(context: RequestContext, command: Command, body: Body) -> web.Response:
     outcome = await context.carry_out(command, body)
     return empty_answer(outcome.index)
-
-
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-_PASSWORD_PROBLEMS = ("wrong-password", "too-many-attempts", "credentials-changed", *_WRITE_PROBLEMS)
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/me/password",
-        "Change my password",
-        change_password,
-        {204: None},
-        body=ChangePasswordBody,
-        problems=("weak-password", "step-up-needed", *_PASSWORD_PROBLEMS),
-        with_one_time_password=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/me/sessions",
-        "Where I am logged in",
-        sessions,
-        {200: SessionsView},
-        problems=("unavailable",),
-        with_one_time_password=True,
-    ),
-    Endpoint(
-        "DELETE",
-        "/api/v1/me/sessions/{session_id}",
-        "End one of my sessions",
-        end_session,
-        {204: None},
-        problems=("session-not-found", "step-up-needed", *_WRITE_PROBLEMS),
-        with_one_time_password=True,
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/auth/logout-everywhere",
-        "End all my sessions",
-        log_out_everywhere,
-        {204: None},
-        body=EmptyBody,
-        body_optional=True,
-        problems=("step-up-needed", *_WRITE_PROBLEMS),
-        with_one_time_password=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/me/export",
-        "Export my data",
-        export,
-        {200: ExportView},
-        query=(CURSOR,),
-        problems=("invalid-parameter", "unavailable"),
-    ),
-    Endpoint(
-        "DELETE",
-        "/api/v1/me",
-        "Erase my account",
-        erase,
-        {204: None},
-        body=EraseBody,
-        problems=("last-administrator", "fresh-login-needed", *_PASSWORD_PROBLEMS),
-        with_one_time_password=True,
-    ),
-)

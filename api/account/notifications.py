@@ -12,10 +12,10 @@ import math
 from aiohttp import web
 
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.accounts import ALL_KINDS, MORE_KINDS, CodeBody, NotificationsBody
 from deskraft.api.schemas.common import Body
 from deskraft.node.delivery.address_confirmation import is_address
@@ -27,7 +27,10 @@ from deskraft.statemachine.records.notifications import Notifications
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import NotificationsView
 
+CALLS = Routes()
 
+
+@CALLS.get("/api/v1/me/notifications", "My email notifications", {200: NotificationsView})
 async def get_notifications(context: RequestContext, _: None) -> web.Response:
     """My notification settings."""
     identity = context.identity()
@@ -36,6 +39,27 @@ async def get_notifications(context: RequestContext, _: None) -> web.Response:
     return json_answer(notifications_view(state, user.id), context.index)
 
 
+@CALLS.put(
+    "/api/v1/me/notifications",
+    "Change my email notifications",
+    {200: NotificationsView},
+    body=NotificationsBody,
+    problems=(
+        "too-many-addresses",
+        "too-many-codes",
+        "too-many-from-network",
+        "address-declined",
+        "too-many-notifications",
+        "no-room",
+    ),
+    step_up="log",
+    example={
+        "address": "ada@example.com",
+        "language": "en",
+        "kinds": ["cancelled", "promoted"],
+        "remind_minutes": 60,
+    },
+)
 async def set_notifications(context: RequestContext, body: NotificationsBody) -> web.Response:
     """Replace my notification settings; another address is mailed a code.
 
@@ -58,6 +82,14 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
         raise _with_end(context, refusal, command) from None
 
 
+@CALLS.post(
+    "/api/v1/me/notifications/confirm",
+    "Confirm my address with the code from the email",
+    {200: NotificationsView},
+    body=CodeBody,
+    problems=("not-found", "wrong-code", "address-changed", "no-room"),
+    example={"code": "7K2M9-QX4TD"},
+)
 async def confirm_address(context: RequestContext, body: CodeBody) -> web.Response:
     """Show the code that was mailed to me."""
     identity = context.identity()
@@ -114,44 +146,3 @@ def _view(settings: Notifications, state: State) -> NotificationsView:
 def sends_mail(state: State) -> bool:
     """Whether this cluster sends any."""
     return any(sink.kind == "mail" for sink in state.outbox.sinks.values())
-
-
-_MINE = "/api/v1/me/notifications"
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "GET",
-        _MINE,
-        "My email notifications",
-        get_notifications,
-        {200: NotificationsView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "PUT",
-        _MINE,
-        "Change my email notifications",
-        set_notifications,
-        {200: NotificationsView},
-        body=NotificationsBody,
-        problems=(
-            "too-many-addresses",
-            "too-many-codes",
-            "too-many-from-network",
-            "address-declined",
-            "too-many-notifications",
-            "no-room",
-            *_WRITE_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "POST",
-        _MINE + "/confirm",
-        "Confirm my address with the code from the email",
-        confirm_address,
-        {200: NotificationsView},
-        body=CodeBody,
-        problems=("not-found", "wrong-code", "address-changed", "no-room", *_WRITE_PROBLEMS),
-    ),
-)

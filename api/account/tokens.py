@@ -11,10 +11,10 @@ from msgspec.structs import asdict
 from deskraft.api.auth.access_tokens import text_of
 from deskraft.api.auth.scopes import BY_SPACE, Scope
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.node.config.derived_secrets import hash_of
@@ -40,8 +40,20 @@ class TokenBody(Body, frozen=True, omit_defaults=True):
     ] = ()
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/me/tokens",
+    "Make an access token for a program",
+    {201: NewAccessTokenView},
+    body=TokenBody,
+    problems=("too-many-tokens", "token-not-found", "unknown-space", "no-room", "forbidden"),
+    step_up="log",
+    example={"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
+)
 async def make(context: RequestContext, body: TokenBody) -> web.Response:
-    """`POST /api/v1/me/tokens`. The token is in this answer and in no other; a repeated request gets the same."""
+    """The token is in this answer and in no other; a repeated request gets the same."""
     if body.space_ids and (unbounded := sorted(set(body.scopes) - BY_SPACE)):
         raise Refusal(
             "invalid-body",
@@ -65,15 +77,20 @@ async def make(context: RequestContext, body: TokenBody) -> web.Response:
     return json_answer(view, outcome.index, status=201)
 
 
+@CALLS.get("/api/v1/me/tokens", "My access tokens", {200: AccessTokensView})
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/tokens`."""
     identity = context.identity()
     state = await context.read_state()
     return json_answer(AccessTokensView(tokens_of(state, context.user_of(state, identity).id)), context.index)
 
 
+@CALLS.delete(
+    "/api/v1/me/tokens/{token_id}",
+    "Revoke an access token",
+    {204: None},
+    problems=("token-not-found", "forbidden"),
+)
 async def revoke(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/me/tokens/{token_id}`."""
     token_id = context.request.match_info["token_id"][: MAX_ID_CHARS + 1]
     command = RevokeToken(token_id, service_in_path(context))
     return empty_answer((await context.carry_out(command, EmptyBody())).index)
@@ -101,18 +118,3 @@ def token_view(token: AccessToken) -> AccessTokenView:
         instant_of_ms(token.used_at_ms) if token.used_at_ms else None,
         list(token.space_ids),
     )
-
-
-_MINE = "/api/v1/me/tokens"
-_WRITE_PROBLEMS = ("forbidden", "key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-CALLS = (
-    Endpoint("GET", _MINE, "My access tokens", list_all, {200: AccessTokensView}, problems=("unavailable",)),
-    Endpoint(
-        "POST", _MINE, "Make an access token for a program", make, {201: NewAccessTokenView}, body=TokenBody,
-        problems=("too-many-tokens", "token-not-found", "unknown-space", "no-room", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "DELETE", _MINE + "/{token_id}", "Revoke an access token", revoke, {204: None},
-        problems=("token-not-found", *_WRITE_PROBLEMS),
-    ),
-)  # fmt: skip

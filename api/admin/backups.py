@@ -21,10 +21,10 @@ from aiohttp import web
 from deskraft.api.admin.members import administrator
 from deskraft.api.admin.recorded_actions import noted
 from deskraft.api.core.concurrency_limits import ConcurrencyLimits
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer
+from deskraft.api.core.routes import Routes
 from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup as backups
 from deskraft.node.storage.backup_secret import backup_keys_of
@@ -36,6 +36,19 @@ MEDIA_TYPE = "application/octet-stream"
 audit = logging.getLogger("deskraft.audit")
 
 
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/cluster/backup",
+    "The whole state as an encrypted file",
+    {200: bytes},
+    # Only nodes of earlier releases answer `no-backup-key`.
+    problems=("forbidden", "no-backup-key", "outcome-unknown"),
+    media_type=MEDIA_TYPE,
+    streamed=True,
+    step_up="node",
+)
 async def backup(context: RequestContext, _: None) -> web.Response:
     """The state of the cluster as a file.
 
@@ -81,18 +94,3 @@ async def _paced(concurrency: ConcurrencyLimits, pieces: AsyncIterator[bytes]) -
         raise ConnectionError(f"the backup was cut short: {error}") from None
     finally:
         concurrency.backup = False
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/cluster/backup",
-        "The whole state as an encrypted file",
-        backup,
-        {200: bytes},
-        # Only nodes of earlier releases answer `no-backup-key`.
-        problems=("forbidden", "no-backup-key", "overloaded", "unavailable", "outcome-unknown"),
-        media_type=MEDIA_TYPE,
-        streamed=True,
-    ),
-)

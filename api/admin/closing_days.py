@@ -18,10 +18,11 @@ from deskraft.api.admin.tables.foreign_tables import LineError, Row, read_table
 from deskraft.api.admin.tables.imports import MAX_IMPORT_BYTES
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, local_date
-from deskraft.api.core.endpoint import Endpoint, Parameter, choice
+from deskraft.api.core.endpoint import Parameter, choice
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.spaces import DaysBody
 from deskraft.api.schemas.tables import ClosuresBody
 from deskraft.statemachine.limits import MAX_REASON_CHARS, MAX_SPECIAL_DAYS
@@ -38,10 +39,40 @@ _REGION_CHARACTERS = 50
 Change = Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]]
 
 
-async def close_days(context: RequestContext, body: ClosuresBody) -> web.Response:
-    """`POST /api/v1/admin/spaces/{space_id}/closures`.
+CALLS = Routes()
 
-    Takes CSV with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
+
+def _parse_country(text: str) -> str:
+    if len(text) != _COUNTRY_CHARACTERS or not text.isascii() or not text.isupper():
+        raise parameter_refusal("country", "must be a code of two letters such as RU")
+    return text
+
+
+def _parse_region(text: str) -> str:
+    if len(text) > _REGION_CHARACTERS:
+        raise parameter_refusal("region", "is not one of that country")
+    return text
+
+
+def _parse_year(text: str) -> int:
+    if not (text.isascii() and text.isdigit() and len(text) == 4 and FIRST_YEAR <= int(text) <= LAST_YEAR):
+        raise parameter_refusal("year", f"must be from {FIRST_YEAR} to {LAST_YEAR}")
+    return int(text)
+
+
+@CALLS.post(
+    "/api/v1/admin/spaces/{space_id}/closures",
+    "Close a space on many days: those of a table, or public holidays",
+    {200: SpaceChangeView},
+    body=ClosuresBody,
+    max_body_bytes=MAX_IMPORT_BYTES,
+    query=(DRY_RUN,),
+    problems=("import-refused", *CHANGE_PROBLEMS),
+    matched=True,
+    example={"country": "RU", "year": 2027, "language": "ru"},
+)
+async def close_days(context: RequestContext, body: ClosuresBody) -> web.Response:
+    """Takes CSV with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
     remaining public holidays. Holidays do not replace special hours.
     """
     await administrated(context)
@@ -102,10 +133,35 @@ def _refused(line: int, code: str, detail: str, value: str = "") -> Refusal:
     return Refusal("import-refused", members={"lines": [LineView(line, code, detail, value)]})
 
 
+@CALLS.get(
+    "/api/v1/admin/holidays",
+    "Public holidays of a country, or which countries there are",
+    {200: HolidaysView},
+    query=(
+        Parameter(
+            "country",
+            "ISO 3166-1, such as `RU`. Left out: the answer has the countries. Without a year: it has the regions of this one.",
+            {"type": "string", "pattern": "^[A-Z]{2}$", "examples": ["RU"]},
+            _parse_country,
+        ),
+        Parameter(
+            "region",
+            "One of the regions of the country.",
+            {"type": "string", "maxLength": _REGION_CHARACTERS},
+            _parse_region,
+        ),
+        Parameter(
+            "year",
+            "Whose holidays are asked for.",
+            {"type": "integer", "minimum": FIRST_YEAR, "maximum": LAST_YEAR},
+            _parse_year,
+        ),
+        choice("language", ("en", "ru"), "Of the names, where they are known in it; `en` when left out."),
+    ),
+    problems=("forbidden",),
+)
 async def holidays(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/holidays`.
-
-    Lists days for a country and year, regions for a country, or else all countries. Governments may move holidays at short
+    """Lists days for a country and year, regions for a country, or else all countries. Governments may move holidays at short
     notice.
     """
     await administrated(context)
@@ -124,66 +180,3 @@ async def holidays(context: RequestContext, _: None) -> web.Response:
     return json_answer(
         HolidaysView([], [HolidayView(on.isoformat(), name) for on, name in days]), context.index
     )
-
-
-def _parse_country(text: str) -> str:
-    if len(text) != _COUNTRY_CHARACTERS or not text.isascii() or not text.isupper():
-        raise parameter_refusal("country", "must be a code of two letters such as RU")
-    return text
-
-
-def _parse_region(text: str) -> str:
-    if len(text) > _REGION_CHARACTERS:
-        raise parameter_refusal("region", "is not one of that country")
-    return text
-
-
-def _parse_year(text: str) -> int:
-    if not (text.isascii() and text.isdigit() and len(text) == 4 and FIRST_YEAR <= int(text) <= LAST_YEAR):
-        raise parameter_refusal("year", f"must be from {FIRST_YEAR} to {LAST_YEAR}")
-    return int(text)
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/admin/spaces/{space_id}/closures",
-        "Close a space on many days: those of a table, or public holidays",
-        close_days,
-        {200: SpaceChangeView},
-        body=ClosuresBody,
-        max_body_bytes=MAX_IMPORT_BYTES,
-        query=(DRY_RUN,),
-        problems=("import-refused", *CHANGE_PROBLEMS),
-        matched=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/admin/holidays",
-        "Public holidays of a country, or which countries there are",
-        holidays,
-        {200: HolidaysView},
-        query=(
-            Parameter(
-                "country",
-                "ISO 3166-1, such as `RU`. Left out: the answer has the countries. Without a year: it has the regions of this one.",
-                {"type": "string", "pattern": "^[A-Z]{2}$", "examples": ["RU"]},
-                _parse_country,
-            ),
-            Parameter(
-                "region",
-                "One of the regions of the country.",
-                {"type": "string", "maxLength": _REGION_CHARACTERS},
-                _parse_region,
-            ),
-            Parameter(
-                "year",
-                "Whose holidays are asked for.",
-                {"type": "integer", "minimum": FIRST_YEAR, "maximum": LAST_YEAR},
-                _parse_year,
-            ),
-            choice("language", ("en", "ru"), "Of the names, where they are known in it; `en` when left out."),
-        ),
-        problems=("forbidden", "invalid-parameter", "unavailable"),
-    ),
-)

@@ -9,10 +9,11 @@ from msgspec import Meta
 
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.resolve import carried_out, refusal_of
-from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, EmptyBody, Name
 from deskraft.api.schemas.spaces import GroupId, Title
 from deskraft.statemachine.commands import Command
@@ -44,8 +45,11 @@ class MembersBody(Body, frozen=True, omit_defaults=True):
     remove: Users = ()
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/admin/groups", "All groups", {200: GroupsView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/groups`."""
     state, _user = await administrated(context)
     members = state.accounts.members
     views = [
@@ -55,8 +59,13 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     return json_answer(GroupsView(views), context.index)
 
 
+@CALLS.get(
+    "/api/v1/admin/groups/{group_id}",
+    "A group and who is in it",
+    {200: MembersView},
+    problems=("forbidden", "not-found"),
+)
 async def get(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/groups/{group_id}`."""
     state, _user = await administrated(context)
     group = state.accounts.groups.get(_group_id(context))
     if group is None:
@@ -66,28 +75,52 @@ async def get(context: RequestContext, _: None) -> web.Response:
     return json_answer(MembersView(group.id, group.name, people), context.index)
 
 
+@CALLS.post(
+    "/api/v1/admin/groups",
+    "Make a group",
+    {201: GroupView},
+    body=GroupBody,
+    problems=("group-exists", "too-many-groups", "no-room", "forbidden"),
+    example={"id": "founders", "name": "Founders"},
+)
 async def create(context: RequestContext, body: GroupBody) -> web.Response:
-    """`POST /api/v1/admin/groups`."""
     index = await _decided(context, body, PutGroup(body.id, body.name, new=True))
     location = ("Location", f"/api/v1/admin/groups/{body.id}")
     return json_answer(GroupView(body.id, body.name, 0), index, status=201, extra=(location,))
 
 
+@CALLS.patch(
+    "/api/v1/admin/groups/{group_id}",
+    "Give a group another name",
+    {204: None},
+    body=GroupNameBody,
+    problems=("not-found", "no-room", "forbidden"),
+    example={"name": "Founders of 2019"},
+)
 async def rename(context: RequestContext, body: GroupNameBody) -> web.Response:
-    """`PATCH /api/v1/admin/groups/{group_id}`."""
     return empty_answer(await _decided(context, body, PutGroup(_group_id(context), body.name, new=False)))
 
 
+@CALLS.delete(
+    "/api/v1/admin/groups/{group_id}",
+    "Remove a group",
+    {204: None},
+    problems=("not-found", "group-in-use", "forbidden"),
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/groups/{group_id}`."""
     return empty_answer(await _decided(context, EmptyBody(), RemoveGroup(_group_id(context))))
 
 
+@CALLS.post(
+    "/api/v1/admin/groups/{group_id}/members",
+    "Add people to a group, or take them out",
+    {204: None},
+    body=MembersBody,
+    problems=("not-found", "user-not-found", "too-many-groups", "group-full", "forbidden"),
+    example={"add": [EXAMPLE_ID]},
+)
 async def change_members(context: RequestContext, body: MembersBody) -> web.Response:
-    """`POST /api/v1/admin/groups/{group_id}/members`.
-
-    All changes apply or none. Existing bookings stay.
-    """
+    """All changes apply or none. Existing bookings stay."""
     named = (*body.add, *body.remove)
     if len(set(named)) < len(named):
         raise Refusal("invalid-body", errors=[("/add", "somebody is named more than once")])
@@ -115,30 +148,3 @@ def _group_id(context: RequestContext) -> str:
 
 def _not_there() -> Refusal:
     return Refusal("not-found", "There is no such group.")
-
-
-_PROBLEMS = ("forbidden", "key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-_ALL = "/api/v1/admin/groups"
-_ONE = "/api/v1/admin/groups/{group_id}"
-
-CALLS = (
-    Endpoint("GET", _ALL, "All groups", list_all, {200: GroupsView}, problems=("forbidden", "unavailable")),
-    Endpoint(
-        "POST", _ALL, "Make a group", create, {201: GroupView}, body=GroupBody,
-        problems=("group-exists", "too-many-groups", "no-room", *_PROBLEMS),
-    ),
-    Endpoint(
-        "GET", _ONE, "A group and who is in it", get, {200: MembersView}, problems=("forbidden", "not-found", "unavailable"),
-    ),
-    Endpoint(
-        "PATCH", _ONE, "Give a group another name", rename, {204: None}, body=GroupNameBody,
-        problems=("not-found", "no-room", *_PROBLEMS),
-    ),
-    Endpoint(
-        "DELETE", _ONE, "Remove a group", remove, {204: None}, problems=("not-found", "group-in-use", *_PROBLEMS),
-    ),
-    Endpoint(
-        "POST", _ONE + "/members", "Add people to a group, or take them out", change_members, {204: None}, body=MembersBody,
-        problems=("not-found", "user-not-found", "too-many-groups", "group-full", *_PROBLEMS),
-    ),
-)  # fmt: skip

@@ -14,12 +14,12 @@ from msgspec import Meta
 from deskraft.api.account.notifications import sends_mail
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.factors.passkeys import host_of
 from deskraft.api.schemas.common import Body, EmptyBody, ProvenBody
@@ -76,8 +76,11 @@ class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
     language: Language = "en"
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/auth/options", "How people get in here", {200: AuthOptionsView}, access="public")
 async def options(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/auth/options`."""
     state = await seeded_state(context)
     rule = state.registration.rule
     providers = [ProviderNameView(each.id, each.name) for each in state.sso.providers.values()]
@@ -96,11 +99,24 @@ async def options(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index)
 
 
+@CALLS.post(
+    "/api/v1/auth/invitation",
+    "Have an invitation mailed to me",
+    {202: None},
+    access="public",
+    body=AskForInvitationBody,
+    problems=(
+        "registration-closed",
+        "invitation-needed",
+        "invitation-not-needed",
+        "address-not-welcome",
+        "proof-needed",
+        "no-room",
+    ),
+    example={"address": "ada@example.com", "language": "en"},
+)
 async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Response:
-    """`POST /api/v1/auth/invitation`.
-
-    Returns 202 whether or not a mail is sent. The link creates one account, with this address confirmed, within an hour.
-    """
+    """Returns 202 whether or not a mail is sent. The link creates one account, with this address confirmed, within an hour."""
     _refuse_odd(body.address)
     services = context.services
     state = await context.read_state()
@@ -125,8 +141,27 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
     return empty_answer(outcome.index, status=202)
 
 
+@CALLS.post(
+    "/api/v1/admin/invitations",
+    "Invite somebody to make an account",
+    {201: InvitationView},
+    body=InviteBody,
+    body_optional=True,
+    problems=(
+        "forbidden",
+        "unknown-group",
+        "no-mail",
+        "registration-closed",
+        "too-many-invitations",
+        "too-many-codes",
+        "address-declined",
+        "too-many-notifications",
+        "no-room",
+    ),
+    step_up="log",
+    example={"expires_in_days": 7, "groups": ["founders"], "address": "ada@example.com"},
+)
 async def invite(context: RequestContext, body: InviteBody) -> web.Response:
-    """`POST /api/v1/admin/invitations`."""
     state, _user = await administrated(context)
     if body.uses > 1 and (body.role == "admin" or body.address is not None):
         raise Refusal("invalid-body", errors=[("/uses", "must be 1 for an administrator, and for a mail")])
@@ -152,8 +187,11 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     return json_answer(view, outcome.index, status=201)
 
 
+@CALLS.get(
+    "/api/v1/admin/invitations", "The invitations that work", {200: InvitationsView}, problems=("forbidden",)
+)
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/invitations`. What people have asked for themselves is theirs.
+    """What people have asked for themselves is theirs.
 
     `code` and `url` are null for a mailed invitation.
     """
@@ -166,8 +204,13 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     return json_answer(InvitationsView(views), context.index)
 
 
+@CALLS.delete(
+    "/api/v1/admin/invitations/{invitation_id}",
+    "Withdraw an invitation",
+    {204: None},
+    problems=("forbidden", "invitation-not-found"),
+)
 async def withdraw(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/invitations/{invitation_id}`."""
     invitation_id = context.request.match_info["invitation_id"][: MAX_ID_CHARS + 1]
     return empty_answer((await context.carry_out(WithdrawInvitation(invitation_id), EmptyBody())).index)
 
@@ -192,34 +235,3 @@ def _view(context: RequestContext, state: State, invitation: Invitation) -> Invi
         created_at=instant_of_ms(invitation.created_at_ms),
         expires_at=instant_of_ms(invitation.expires_at_ms),
     )
-
-
-_ALL = "/api/v1/admin/invitations"
-_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-CALLS = (
-    Endpoint(
-        "GET", "/api/v1/auth/options", "How people get in here", options, {200: AuthOptionsView}, access="public",
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "POST", "/api/v1/auth/invitation", "Have an invitation mailed to me", ask, {202: None}, access="public",
-        body=AskForInvitationBody,
-        problems=(
-            "registration-closed", "invitation-needed", "invitation-not-needed", "address-not-welcome", "proof-needed", "no-room", *_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "GET", _ALL, "The invitations that work", list_all, {200: InvitationsView}, problems=("forbidden", "unavailable"),
-    ),
-    Endpoint(
-        "POST", _ALL, "Invite somebody to make an account", invite, {201: InvitationView}, body=InviteBody, body_optional=True,
-        problems=(
-            "forbidden", "unknown-group", "no-mail", "registration-closed", "too-many-invitations", "too-many-codes",
-            "address-declined", "too-many-notifications", "no-room", *_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "DELETE", _ALL + "/{invitation_id}", "Withdraw an invitation", withdraw, {204: None},
-        problems=("forbidden", "invitation-not-found", *_PROBLEMS),
-    ),
-)  # fmt: skip

@@ -7,10 +7,11 @@ from typing import get_args
 from aiohttp import web
 
 from deskraft.api.admin.users import administrated
-from deskraft.api.core.endpoint import SPACE, Endpoint
+from deskraft.api.core.endpoint import SPACE
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.mail_texts import MailTextBody
 from deskraft.node.delivery.mail_content import sample, usual_words, with_footer
 from deskraft.node.delivery.mail_mime import html_of, plain_of
@@ -19,9 +20,17 @@ from deskraft.statemachine.records.mail_texts import MailText, PutMailText, Text
 from deskraft.statemachine.records.notifications import Language
 from deskraft.wire.mail_texts import MailPreviewView, MailTextsView, MailTextView
 
+CALLS = Routes()
 
+
+@CALLS.get(
+    "/api/v1/admin/mail-texts",
+    "What emails say",
+    {200: MailTextsView},
+    query=(SPACE,),
+    problems=("forbidden", "unknown-space"),
+)
 async def mail_texts(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/mail-texts`."""
     state, _user = await administrated(context)
     space_id = context.query.get("space_id", "")
     if space_id and space_id not in state.spaces.by_id:
@@ -41,18 +50,32 @@ async def mail_texts(context: RequestContext, _: None) -> web.Response:
     return json_answer(MailTextsView(space_id or None, views), context.index)
 
 
+@CALLS.put(
+    "/api/v1/admin/mail-texts",
+    "Write an email in your own words, or in the usual ones again",
+    {204: None},
+    body=MailTextBody,
+    problems=("forbidden", "unknown-space", "no-room"),
+    example={"language": "en", "kind": "confirmed", "opening": "{usual} The door code is 4711."},
+)
 async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Response:
-    """`PUT /api/v1/admin/mail-texts`.
-
-    `{seat}`, `{space}`, `{when}` and `{reason}` are filled in, and `{usual}` is the default text. Other braces are refused. An
+    """`{seat}`, `{space}`, `{when}` and `{reason}` are filled in, and `{usual}` is the default text. Other braces are refused. An
     empty field restores the default. A space's text overrides the general one.
     """
     outcome = await context.carry_out(PutMailText(_checked(body)), body)
     return empty_answer(outcome.index)
 
 
+@CALLS.post(
+    "/api/v1/admin/mail-texts/preview",
+    "See an email before it is used",
+    {200: MailPreviewView},
+    body=MailTextBody,
+    keyed=False,
+    problems=("forbidden", "unknown-space"),
+    example={"language": "en", "kind": "confirmed", "opening": "{usual} The door code is 4711."},
+)
 async def preview(context: RequestContext, body: MailTextBody) -> web.Response:
-    """`POST /api/v1/admin/mail-texts/preview`."""
     state, _user = await administrated(context)
     text = _checked(body)
     space = (
@@ -73,46 +96,3 @@ def _checked(body: MailTextBody) -> MailText:
     if errors:
         raise Refusal("invalid-body", errors=errors)
     return MailText(body.space_id or "", body.language, body.kind, body.subject.strip(), body.opening.strip())
-
-
-_PATH = "/api/v1/admin/mail-texts"
-
-CALLS = (
-    Endpoint(
-        "GET",
-        _PATH,
-        "What emails say",
-        mail_texts,
-        {200: MailTextsView},
-        query=(SPACE,),
-        problems=("forbidden", "unknown-space", "invalid-parameter", "unavailable"),
-    ),
-    Endpoint(
-        "PUT",
-        _PATH,
-        "Write an email in your own words, or in the usual ones again",
-        put_mail_text,
-        {204: None},
-        body=MailTextBody,
-        problems=(
-            "forbidden",
-            "unknown-space",
-            "no-room",
-            "key-reused",
-            "too-many-keys",
-            "overloaded",
-            "unavailable",
-            "outcome-unknown",
-        ),
-    ),
-    Endpoint(
-        "POST",
-        _PATH + "/preview",
-        "See an email before it is used",
-        preview,
-        {200: MailPreviewView},
-        body=MailTextBody,
-        keyed=False,
-        problems=("forbidden", "unknown-space", "unavailable"),
-    ),
-)

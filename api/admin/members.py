@@ -18,10 +18,10 @@ import msgspec
 from aiohttp import web
 
 from deskraft.api.admin.recorded_actions import RecordedAction, RecordedTarget, once
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import AddMemberBody, Body, EmptyBody, ReplaceBody, TransferBody, UpgradeBody
 from deskraft.node.config.cluster_file import member_address
 from deskraft.node.config.yaml_source import Mistake
@@ -56,6 +56,25 @@ _RECORDS: dict[ChangeKind, tuple[str, str]] = {
 audit = logging.getLogger("deskraft.audit")
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/cluster/members",
+    "Add a member",
+    {201: ChangeView, 200: ChangeView},
+    body=AddMemberBody,
+    problems=(
+        "member-exists",
+        "address-taken",
+        "too-many-members",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    step_up="node",
+    example={"id": "n4", "raft": "10.0.0.4:7001", "api": "10.0.0.4:8001"},
+)
 async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     """Make a member: a learner at first.
 
@@ -70,18 +89,58 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     return await _change(context, user, body, Change("add", body.id, address.raft, address.api))
 
 
+@CALLS.post(
+    "/api/v1/cluster/members/{id}/promote",
+    "Let a learner vote",
+    {200: ChangeView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=(
+        "unknown-member",
+        "not-caught-up",
+        "too-many-voters",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    step_up="node",
+)
 async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     """Let a learner vote."""
     user = await administrator(context)
     return await _change(context, user, body, Change("promote", context.request.match_info["id"]))
 
 
+@CALLS.delete(
+    "/api/v1/cluster/members/{id}",
+    "Remove a member",
+    {200: ChangeView},
+    problems=("unknown-member", "would-lose-quorum", "change-pending", "change-refused", "forbidden"),
+    step_up="node",
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
     """End a membership."""
     user = await administrator(context)
     return await _change(context, user, EmptyBody(), Change("remove", context.request.match_info["id"]))
 
 
+@CALLS.post(
+    "/api/v1/cluster/members/{id}/replace",
+    "Replace the disk of a member",
+    {200: ChangeView},
+    body=ReplaceBody,
+    body_optional=True,
+    problems=(
+        "unknown-member",
+        "would-lose-quorum",
+        "member-alive",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    step_up="node",
+    example={"incarnation": "0123456789abcdef0123456789abcdef"},
+)
 async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
     """Give up a member's disk and wait for another one.
 
@@ -92,6 +151,23 @@ async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
     return await _change(context, user, body, change)
 
 
+@CALLS.post(
+    "/api/v1/cluster/transfer",
+    "Make another member the leader",
+    {200: LeaderView},
+    body=TransferBody,
+    body_optional=True,
+    problems=(
+        "unknown-member",
+        "not-caught-up",
+        "not-a-voter",
+        "wrong-clock",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    example={"to": "n2"},
+)
 async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     """Have another member lead."""
     user = await administrator(context)
@@ -112,6 +188,14 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     return json_answer(view, context.index)
 
 
+@CALLS.post(
+    "/api/v1/cluster/snapshot",
+    "Write a snapshot on this node",
+    {200: SnapshotView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden",),
+)
 async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:
     """Write a snapshot on this node.
 
@@ -131,6 +215,14 @@ async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:
     return json_answer(view, context.index)
 
 
+@CALLS.post(
+    "/api/v1/cluster/upgrade",
+    "Hold the cluster's version, or let it rise",
+    {200: UpgradeView},
+    body=UpgradeBody,
+    problems=("forbidden",),
+    example={"held": True},
+)
 async def hold(context: RequestContext, body: UpgradeBody) -> web.Response:
     """Keep the cluster's version, or let it rise."""
     await context.carry_out(HoldUpgrades(body.held), body)
@@ -207,105 +299,3 @@ def _note(user: User, change: str, member_id: str, outcome: str, index: int = 0)
         "event=membership change=%s member=%s by=%s outcome=%s index=%d",
         change, member_id, user.login, outcome, index,
     )  # fmt: skip
-
-
-_PROBLEMS = ("forbidden", "unavailable", "outcome-unknown")
-_MEMBER = "/api/v1/cluster/members/{id}"
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/cluster/members",
-        "Add a member",
-        add,
-        {201: ChangeView, 200: ChangeView},
-        body=AddMemberBody,
-        problems=(
-            "member-exists",
-            "address-taken",
-            "too-many-members",
-            "change-pending",
-            "change-refused",
-            *_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "POST",
-        _MEMBER + "/promote",
-        "Let a learner vote",
-        promote,
-        {200: ChangeView},
-        body=EmptyBody,
-        body_optional=True,
-        problems=(
-            "unknown-member",
-            "not-caught-up",
-            "too-many-voters",
-            "change-pending",
-            "change-refused",
-            *_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "DELETE",
-        _MEMBER,
-        "Remove a member",
-        remove,
-        {200: ChangeView},
-        problems=("unknown-member", "would-lose-quorum", "change-pending", "change-refused", *_PROBLEMS),
-    ),
-    Endpoint(
-        "POST",
-        _MEMBER + "/replace",
-        "Replace the disk of a member",
-        replace,
-        {200: ChangeView},
-        body=ReplaceBody,
-        body_optional=True,
-        problems=(
-            "unknown-member",
-            "would-lose-quorum",
-            "member-alive",
-            "change-pending",
-            "change-refused",
-            *_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/cluster/transfer",
-        "Make another member the leader",
-        transfer,
-        {200: LeaderView},
-        body=TransferBody,
-        body_optional=True,
-        problems=(
-            "unknown-member",
-            "not-caught-up",
-            "not-a-voter",
-            "wrong-clock",
-            "change-pending",
-            "change-refused",
-            *_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/cluster/upgrade",
-        "Hold the cluster's version, or let it rise",
-        hold,
-        {200: UpgradeView},
-        body=UpgradeBody,
-        problems=_PROBLEMS,
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/cluster/snapshot",
-        "Write a snapshot on this node",
-        snapshot,
-        {200: SnapshotView},
-        body=EmptyBody,
-        body_optional=True,
-        problems=_PROBLEMS,
-    ),
-)

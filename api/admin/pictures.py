@@ -9,10 +9,11 @@ from msgspec import Meta
 
 from deskraft.api.admin.picture_files import NotAPictureError, cleaned
 from deskraft.api.admin.users import administrated
-from deskraft.api.core.endpoint import Endpoint, Parameter
+from deskraft.api.core.endpoint import Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, empty_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.schemas.spaces import MAX_TITLE_CHARACTERS
 from deskraft.api.serializers import is_retired
@@ -37,6 +38,9 @@ class PictureBody(Body, frozen=True):
     ]  # fmt: skip
 
 
+CALLS = Routes()
+
+
 def _parse_floor(text: str) -> str:
     if len(text) > MAX_TITLE_CHARACTERS:
         raise parameter_refusal("floor", f"must have {MAX_TITLE_CHARACTERS} characters at most")
@@ -59,11 +63,21 @@ REVISION = Parameter(
 )
 
 
+@CALLS.put(
+    "/api/v1/admin/spaces/{space_id}/picture",
+    "Lay a picture behind the plan",
+    {204: None},
+    body=PictureBody,
+    max_body_bytes=MAX_PICTURE_BODY_BYTES,
+    query=(FLOOR,),
+    problems=("unknown-space", "too-many-pictures", "no-room", "forbidden"),
+    example={
+        "content": "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==",
+        "units": 16,
+    },
+)
 async def put(context: RequestContext, body: PictureBody) -> web.Response:
-    """`PUT /api/v1/admin/spaces/{space_id}/picture`.
-
-    A PNG, JPEG or WebP in base64, `units` of the plan wide, with its upper left corner at 0, 0. Metadata is removed.
-    """
+    """A PNG, JPEG or WebP in base64, `units` of the plan wide, with its upper left corner at 0, 0. Metadata is removed."""
     await administrated(context)  # the log would refuse others too, and keep their pictures
     try:
         picture = cleaned(body.content)
@@ -78,17 +92,30 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
     return empty_answer((await context.carry_out(command, body)).index)
 
 
+@CALLS.delete(
+    "/api/v1/admin/spaces/{space_id}/picture",
+    "Take a picture away from the plan",
+    {204: None},
+    query=(FLOOR,),
+    problems=("unknown-space", "forbidden"),
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/spaces/{space_id}/picture`."""
     command = RemovePicture(_space_in_path(context), context.query.get("floor", ""))
     return empty_answer((await context.carry_out(command, EmptyBody())).index)
 
 
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/picture",
+    "The picture behind the plan",
+    {200: str},
+    access="public",
+    query=(FLOOR, REVISION),
+    problems=("not-found",),
+    media_type="image/webp",
+    other_media_types=("image/png", "image/jpeg"),
+)
 async def show(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/picture`.
-
-    With the picture's `revision` in the query, the response may be cached indefinitely.
-    """
+    """With the picture's `revision` in the query, the response may be cached indefinitely."""
     state = await context.read_state()
     space_id = context.request.match_info["space_id"]
     picture = state.spaces.pictures.get(space_id, {}).get(context.query.get("floor", ""))
@@ -106,42 +133,3 @@ def _space_in_path(context: RequestContext) -> str:
     if len(space_id) > MAX_ID_CHARS:
         raise Refusal("unknown-space")  # no id of ours; the log need not see it
     return space_id
-
-
-_ADMIN = "/api/v1/admin/spaces/{space_id}/picture"
-_WRITE_PROBLEMS = ("forbidden", "key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "PUT",
-        _ADMIN,
-        "Lay a picture behind the plan",
-        put,
-        {204: None},
-        body=PictureBody,
-        max_body_bytes=MAX_PICTURE_BODY_BYTES,
-        query=(FLOOR,),
-        problems=("unknown-space", "too-many-pictures", "no-room", "invalid-parameter", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "DELETE",
-        _ADMIN,
-        "Take a picture away from the plan",
-        remove,
-        {204: None},
-        query=(FLOOR,),
-        problems=("unknown-space", "invalid-parameter", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/picture",
-        "The picture behind the plan",
-        show,
-        {200: str},
-        access="public",
-        query=(FLOOR, REVISION),
-        problems=("not-found", "invalid-parameter", "unavailable"),
-        media_type="image/webp",
-        other_media_types=("image/png", "image/jpeg"),
-    ),
-)

@@ -18,10 +18,10 @@ from deskraft.api.admin.members import administrator
 from deskraft.api.admin.recorded_actions import RecordedAction, RecordedTarget, once
 from deskraft.api.admin.webhook_tools import WebhookTools
 from deskraft.api.core.cors import Origins
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.keys.upkeep import maintain_keys
 from deskraft.api.schemas.common import EmptyBody
 from deskraft.api.services import Services
@@ -41,6 +41,9 @@ from deskraft.wire.cluster import ReloadView
 SECRET = "secret"  # noqa: S105 - what a changed secret file is called
 
 log = logging.getLogger("deskraft.node")
+
+
+CALLS = Routes()
 
 
 async def take_up(services: Services) -> ReloadView:
@@ -136,6 +139,15 @@ def reload_on_signal(services: Services) -> None:
     asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, begin)
 
 
+@CALLS.post(
+    "/api/v1/cluster/reload",
+    "Have this node read its configuration again",
+    {200: ReloadView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("change-refused", "forbidden"),
+    step_up="node",
+)
 async def reload(context: RequestContext, body: EmptyBody) -> web.Response:
     """Read this node's files again."""
     await administrator(context)
@@ -146,17 +158,3 @@ async def reload(context: RequestContext, body: EmptyBody) -> web.Response:
     act = RecordedAction("asked-to-reload", "configuration-reloaded", context.services.node_id)
     view = await once(context, body, act, RecordedTarget(), carry_out, ReloadView)
     return json_answer(view, context.index)
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/cluster/reload",
-        "Have this node read its configuration again",
-        reload,
-        {200: ReloadView},
-        body=EmptyBody,
-        body_optional=True,
-        problems=("change-refused", "forbidden", "unavailable", "outcome-unknown"),
-    ),
-)

@@ -10,9 +10,9 @@ from msgspec import Meta
 from deskraft.api.account import tokens
 from deskraft.api.admin.users import administrated
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.serializers import user_view
@@ -30,8 +30,13 @@ class ServiceAccountBody(Body, frozen=True):
     role: Role = "user"
 
 
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/service-accounts", "Service accounts", {200: ServiceAccountsView}, problems=("forbidden",)
+)
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/service-accounts`."""
     state, _user = await administrated(context)
     items = []
     for each in state.accounts.services.values():
@@ -41,8 +46,16 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     return json_answer(ServiceAccountsView(items), context.index)
 
 
+@CALLS.post(
+    "/api/v1/admin/service-accounts",
+    "Add a service account",
+    {201: UserView},
+    body=ServiceAccountBody,
+    problems=("forbidden", "invalid-login", "login-taken", "too-many-users", "no-room"),
+    step_up="log",
+    example={"login": "lobby", "description": "The display in the hall"},
+)
 async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response:
-    """`POST /api/v1/admin/service-accounts`."""
     user_id = uuid7(context.services.replica.now_ms())
     command = AddServiceAccount(user_id, *canonical_login(body.login), body.role, body.description)
     outcome = await context.carry_out(command, body)
@@ -50,31 +63,39 @@ async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response
     return json_answer(user_view(outcome.result), outcome.index, status=201)
 
 
+@CALLS.delete(
+    "/api/v1/admin/service-accounts/{user_id}",
+    "Remove a service account",
+    {204: None},
+    problems=("forbidden", "user-not-found"),
+    step_up="log",
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/service-accounts/{user_id}`.
-
-    Its tokens end and its own bookings are cancelled. Bookings that it made for others stay.
-    """
+    """Its tokens end and its own bookings are cancelled. Bookings that it made for others stay."""
     command = RemoveServiceAccount(tokens.service_in_path(context))
     return empty_answer((await context.carry_out(command, EmptyBody())).index)
 
 
-_ALL = "/api/v1/admin/service-accounts"
-_ONE = _ALL + "/{user_id}"
-_PROBLEMS = ("forbidden", "user-not-found")
-CALLS = (
-    Endpoint("GET", _ALL, "Service accounts", list_all, {200: ServiceAccountsView}, problems=("forbidden",)),
-    Endpoint(
-        "POST", _ALL, "Add a service account", add, {201: UserView}, body=ServiceAccountBody,
-        problems=("forbidden", "invalid-login", "login-taken", "too-many-users", "no-room"),
+CALLS.post(
+    "/api/v1/admin/service-accounts/{user_id}/tokens",
+    "Make a token for a service account",
+    {201: NewAccessTokenView},
+    body=tokens.TokenBody,
+    problems=(
+        "too-many-tokens",
+        "token-not-found",
+        "unknown-space",
+        "person-blocked",
+        "no-room",
+        "forbidden",
+        "user-not-found",
     ),
-    Endpoint("DELETE", _ONE, "Remove a service account", remove, {204: None}, problems=_PROBLEMS),
-    Endpoint(
-        "POST", _ONE + "/tokens", "Make a token for a service account", tokens.make, {201: NewAccessTokenView}, body=tokens.TokenBody,
-        problems=("too-many-tokens", "token-not-found", "unknown-space", "person-blocked", "no-room", *_PROBLEMS),
-    ),
-    Endpoint(
-        "DELETE", _ONE + "/tokens/{token_id}", "Revoke a token of a service account", tokens.revoke, {204: None},
-        problems=("token-not-found", *_PROBLEMS),
-    ),
-)  # fmt: skip
+    step_up="log",
+    example={"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
+)(tokens.make)
+CALLS.delete(
+    "/api/v1/admin/service-accounts/{user_id}/tokens/{token_id}",
+    "Revoke a token of a service account",
+    {204: None},
+    problems=("token-not-found", "forbidden", "user-not-found"),
+)(tokens.revoke)

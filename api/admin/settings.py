@@ -9,10 +9,10 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from deskraft.api.account.notifications import sends_mail
 from deskraft.api.admin.users import administrated
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.statemachine.accounts.registration import asks_for_address
@@ -80,17 +80,28 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
     ] = UNSET
 
 
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/settings", "Settings of the whole cluster", {200: SettingsView}, problems=("forbidden",)
+)
 async def get(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/settings`."""
     state, _user = await administrated(context)
     return json_answer(_view(state), context.index)
 
 
+@CALLS.patch(
+    "/api/v1/admin/settings",
+    "Change settings of the whole cluster",
+    {200: SettingsView},
+    body=SettingsBody,
+    problems=("forbidden", "no-mail"),
+    step_up="log",
+    example={"backups": {"every_minutes": 360, "keep": 28, "folder": "/var/backups/deskraft"}},
+)
 async def change(context: RequestContext, body: SettingsBody) -> web.Response:
-    """`PATCH /api/v1/admin/settings`.
-
-    Omitted fields stay. `backups` cannot be changed together with other fields.
-    """
+    """Omitted fields stay. `backups` cannot be changed together with other fields."""
     state, _user = await administrated(context)
     rule = _rule(state, body)
     wanted = body.backups
@@ -159,18 +170,3 @@ def _view(state: State) -> SettingsView:
         rule.proof_bits,
         rule.lapse_days,
     )
-
-
-_PATH = "/api/v1/admin/settings"
-
-CALLS = (
-    Endpoint(
-        "GET", _PATH, "Settings of the whole cluster", get, {200: SettingsView}, problems=("forbidden", "unavailable")
-    ),
-    Endpoint(
-        "PATCH", _PATH, "Change settings of the whole cluster", change, {200: SettingsView}, body=SettingsBody,
-        problems=(
-            "forbidden", "no-mail", "not-yet", "key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown",
-        ),
-    ),
-)  # fmt: skip

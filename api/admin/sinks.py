@@ -14,10 +14,11 @@ from msgspec import UNSET, Meta, UnsetType
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.bookings import next_link
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Endpoint, Handler
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, story_of
 from deskraft.statemachine.commands import Command
@@ -42,6 +43,10 @@ class LettersBody(Body, frozen=True):
     ids: Annotated[tuple[EventId, ...], Meta(min_length=1, max_length=MAX_LETTERS_NAMED)] | UnsetType = UNSET
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/admin/sinks", "Where events are delivered to", {200: SinksView}, problems=("forbidden",))
 async def sinks(context: RequestContext, _: None) -> web.Response:
     """All sinks."""
     state, _user = await administrated(context)
@@ -50,28 +55,60 @@ async def sinks(context: RequestContext, _: None) -> web.Response:
     )
 
 
+@CALLS.get(
+    "/api/v1/admin/sinks/{sink_id}", "One sink", {200: SinkView}, problems=("sink-not-found", "forbidden")
+)
 async def sink(context: RequestContext, _: None) -> web.Response:
     """One sink."""
     state, _user = await administrated(context)
     return json_answer(sink_view(state, _found(context, state)), context.index)
 
 
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/pause",
+    "Pause a sink",
+    {200: SinkView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+)
 async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
     """Deliver nothing until it is resumed."""
     return _shown(context, await context.carry_out(SetSink(_sink_id(context), "paused"), body))
 
 
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/resume",
+    "Resume a sink",
+    {200: SinkView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+)
 async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
     """Resume from the sink's cursor, after a pause or a 410 response."""
     return _shown(context, await context.carry_out(SetSink(_sink_id(context), "active"), body))
 
 
+@CALLS.delete(
+    "/api/v1/admin/sinks/{sink_id}",
+    "Remove a sink and all that waits for it",
+    {204: None},
+    problems=("forbidden", "sink-not-found"),
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Forget a sink with all that waits for it."""
     await context.carry_out(RemoveSink(_sink_id(context)), EmptyBody())
     return empty_answer(context.index)
 
 
+@CALLS.get(
+    "/api/v1/admin/sinks/{sink_id}/dead-letters",
+    "Events that a sink did not take",
+    {200: LettersView},
+    query=(LIMIT, CURSOR),
+    problems=("sink-not-found", "forbidden"),
+)
 async def letters(context: RequestContext, _: None) -> web.Response:
     """A page of dead letters."""
     state, _user = await administrated(context)
@@ -97,6 +134,15 @@ async def letters(context: RequestContext, _: None) -> web.Response:
     return json_answer(LettersView(items, cursor), context.index, extra=extra)
 
 
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/dead-letters/replay",
+    "Try dead letters again",
+    {200: CountView},
+    body=LettersBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+    example={"ids": ["1204.0"]},
+)
 async def replay(context: RequestContext, body: LettersBody) -> web.Response:
     """Try dead letters again.
 
@@ -105,6 +151,15 @@ async def replay(context: RequestContext, body: LettersBody) -> web.Response:
     return await _to_letters(context, body, lambda places: ReplayLetters(_sink_id(context), places))
 
 
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/dead-letters/drop",
+    "Delete dead letters",
+    {200: CountView},
+    body=LettersBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+    example={"ids": ["1204.0"]},
+)
 async def drop(context: RequestContext, body: LettersBody) -> web.Response:
     """Forget dead letters."""
     return await _to_letters(context, body, lambda places: DropLetters(_sink_id(context), places))
@@ -171,56 +226,3 @@ def _sink_id(context: RequestContext) -> str:
     if not sink_id.isascii() or len(sink_id) > 64:
         raise Refusal("sink-not-found")  # no id of ours; the log need not see it
     return sink_id
-
-
-_READ = ("forbidden", "unavailable")
-_WRITE = ("forbidden", "key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-_SINKS = "/api/v1/admin/sinks"
-_SINK = f"{_SINKS}/{{sink_id}}"
-
-
-def _act(
-    name: str,
-    summary: str,
-    handler: Handler,
-    body: type[Body],
-    answer: type,
-    problems: tuple[str, ...] = (),
-) -> Endpoint:
-    return Endpoint(
-        "POST",
-        f"{_SINK}/{name}",
-        summary,
-        handler,
-        {200: answer},
-        body=body,
-        body_optional=True,
-        problems=("sink-not-found", *problems, *_WRITE),
-    )
-
-
-CALLS = (
-    Endpoint("GET", _SINKS, "Where events are delivered to", sinks, {200: SinksView}, problems=_READ),
-    Endpoint("GET", _SINK, "One sink", sink, {200: SinkView}, problems=("sink-not-found", *_READ)),
-    Endpoint(
-        "DELETE",
-        _SINK,
-        "Remove a sink and all that waits for it",
-        remove,
-        {204: None},
-        problems=("forbidden", "sink-not-found", "overloaded", "unavailable", "outcome-unknown"),
-    ),
-    _act("pause", "Pause a sink", pause, EmptyBody, SinkView),
-    _act("resume", "Resume a sink", resume, EmptyBody, SinkView),
-    Endpoint(
-        "GET",
-        f"{_SINK}/dead-letters",
-        "Events that a sink did not take",
-        letters,
-        {200: LettersView},
-        query=(LIMIT, CURSOR),
-        problems=("sink-not-found", "invalid-parameter", *_READ),
-    ),
-    _act("dead-letters/replay", "Try dead letters again", replay, LettersBody, CountView),
-    _act("dead-letters/drop", "Delete dead letters", drop, LettersBody, CountView),
-)

@@ -27,11 +27,12 @@ from deskraft.api.admin.space_patch import (
 from deskraft.api.booking.day_grid import UnknownZoneError, zone_of
 from deskraft.api.booking.resolve import carried_out, refusal_of
 from deskraft.api.booking.spaces import paced_spaces
-from deskraft.api.core.endpoint import Endpoint, choice
+from deskraft.api.core.endpoint import choice
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body
 from deskraft.api.schemas.spaces import (
     ConsentBody,
@@ -58,6 +59,24 @@ Make = Callable[[State], Command | None]
 DRY_RUN = choice("dry_run", ("true", "false"), "`true` only reports what the change would touch.")
 
 
+_PROBLEMS = ("forbidden", "no-room", "rules-changed")
+CHANGE_PROBLEMS = (
+    "not-found",
+    "unknown-group",
+    "affected-changed",
+    "too-many-affected",
+    "change-too-wide",
+    *_PROBLEMS,
+)
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/spaces",
+    "All spaces, with what is retired",
+    {200: ManagedSpacesView},
+    problems=("forbidden",),
+)
 async def list_all(context: RequestContext, _: None) -> web.Response:
     """All spaces with what is retired."""
     state = await _managed_state(context)
@@ -66,6 +85,12 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     return json_answer(ManagedSpacesView(views, None), context.index)
 
 
+@CALLS.get(
+    "/api/v1/admin/spaces/{space_id}",
+    "A space, with what is retired",
+    {200: ManagedSpaceView},
+    problems=("not-found", "forbidden"),
+)
 async def get(context: RequestContext, _: None) -> web.Response:
     """One space with what is retired."""
     state = await _managed_state(context)
@@ -76,6 +101,22 @@ async def get(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index, extra=(space_etag(view.space, more_seats=view.retired_seats),))
 
 
+@CALLS.post(
+    "/api/v1/admin/spaces",
+    "Create a space",
+    {201: SpaceChangeView},
+    body=NewSpaceBody,
+    problems=("space-exists", "too-many-spaces", *_PROBLEMS),
+    example={
+        "id": "neva",
+        "name": "Neva",
+        "timezone": "Europe/Moscow",
+        "opens": "10:00",
+        "closes": "24:00",
+        "slot_minutes": 60,
+        "seats": [{"id": "W1", "label": "W1 by the window"}],
+    },
+)
 async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
     """Make a space."""
     command = CreateSpace(new_space(body, _sound_zone(body.timezone, "/timezone")))
@@ -83,6 +124,16 @@ async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
     return _answer(context, outcome, status=201)
 
 
+@CALLS.patch(
+    "/api/v1/admin/spaces/{space_id}",
+    "Change a space",
+    {200: SpaceChangeView},
+    body=SpaceChangeBody,
+    query=(DRY_RUN,),
+    problems=CHANGE_PROBLEMS,
+    matched=True,
+    example={"name": "Headquarters", "policy": {"horizon_days": 90, "live_bookings": 5}},
+)
 async def revise(context: RequestContext, body: SpaceChangeBody) -> web.Response:
     """Change a space."""
     zone = body.timezone
@@ -93,6 +144,16 @@ async def revise(context: RequestContext, body: SpaceChangeBody) -> web.Response
     )
 
 
+@CALLS.post(
+    "/api/v1/admin/spaces/{space_id}/days",
+    "Set the hours of some dates",
+    {200: SpaceChangeView},
+    body=DaysBody,
+    query=(DRY_RUN,),
+    problems=CHANGE_PROBLEMS,
+    matched=True,
+    example={"first": "2026-12-31", "last": "2027-01-01", "reason": "New Year"},
+)
 async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
     """Close some dates, give them other hours, or the usual ones again.
 
@@ -101,6 +162,15 @@ async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
     return await shape(context, body, lambda space, rules: ({}, rules_with_days(body, rules)))
 
 
+@CALLS.post(
+    "/api/v1/admin/spaces/{space_id}/seats",
+    "Add a seat",
+    {201: SpaceChangeView},
+    body=NewSeatBody,
+    problems=("not-found", "seat-exists", "too-many-seats", *_PROBLEMS),
+    matched=True,
+    example={"id": "N1", "label": "Nook", "zone": "attic", "attributes": ["quiet"], "x": 3, "y": 4},
+)
 async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
     """Add a seat."""
     space_id = _space_id(context)
@@ -116,6 +186,16 @@ async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
     return await _carry_out(context, body, make, status=201)
 
 
+@CALLS.patch(
+    "/api/v1/admin/spaces/{space_id}/seats/{seat_id}",
+    "Change a seat",
+    {200: SpaceChangeView},
+    body=SeatChangeBody,
+    query=(DRY_RUN,),
+    problems=CHANGE_PROBLEMS,
+    matched=True,
+    example={"label": "By the window", "attributes": ["window", "monitor"]},
+)
 async def revise_seat(context: RequestContext, body: SeatChangeBody) -> web.Response:
     """Change a seat.
 
@@ -279,45 +359,3 @@ def _managed_view(space: Space, state: State, reader_id: str) -> ManagedSpaceVie
     gone = sorted(seat_id for seat_id in state.occupancy.seat_ids(space.id) if seat_id not in listed)
     views = [seat_view(seat_id, seat_id, space, state) for seat_id in gone]
     return ManagedSpaceView(space_view(space, state, reader_id), is_retired(state, space.id), views)
-
-
-_PROBLEMS = (
-    "forbidden",
-    "no-room",
-    "key-reused",
-    "too-many-keys",
-    "overloaded",
-    "unavailable",
-    "outcome-unknown",
-    "rules-changed",
-)
-CHANGE_PROBLEMS = (
-    "not-found", "unknown-group", "revision-changed", "affected-changed", "too-many-affected", "change-too-wide", "invalid-parameter", *_PROBLEMS,
-)  # fmt: skip
-_ALL = "/api/v1/admin/spaces"
-_ONE = "/api/v1/admin/spaces/{space_id}"
-
-CALLS = (
-    Endpoint("GET", _ALL, "All spaces, with what is retired", list_all, {200: ManagedSpacesView}, problems=("forbidden", "unavailable")),
-    Endpoint("GET", _ONE, "A space, with what is retired", get, {200: ManagedSpaceView}, problems=("not-found", "forbidden", "unavailable")),
-    Endpoint(
-        "POST", _ALL, "Create a space", create, {201: SpaceChangeView}, body=NewSpaceBody,
-        problems=("space-exists", "too-many-spaces", *_PROBLEMS),
-    ),
-    Endpoint(
-        "PATCH", _ONE, "Change a space", revise, {200: SpaceChangeView}, body=SpaceChangeBody, query=(DRY_RUN,),
-        problems=CHANGE_PROBLEMS, matched=True,
-    ),
-    Endpoint(
-        "POST", _ONE + "/days", "Set the hours of some dates", set_days, {200: SpaceChangeView}, body=DaysBody, query=(DRY_RUN,),
-        problems=CHANGE_PROBLEMS, matched=True,
-    ),
-    Endpoint(
-        "POST", _ONE + "/seats", "Add a seat", add_seat, {201: SpaceChangeView}, body=NewSeatBody,
-        problems=("not-found", "revision-changed", "seat-exists", "too-many-seats", "invalid-parameter", *_PROBLEMS), matched=True,
-    ),
-    Endpoint(
-        "PATCH", _ONE + "/seats/{seat_id}", "Change a seat", revise_seat, {200: SpaceChangeView}, body=SeatChangeBody,
-        query=(DRY_RUN,), problems=CHANGE_PROBLEMS, matched=True,
-    ),
-)  # fmt: skip

@@ -17,11 +17,12 @@ from deskraft.api.admin.space_patch import narrow_policy
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.booking.bookings import PAGE_PARAMETERS, next_link, page_of
 from deskraft.api.booking.day_grid import LAST_YEAR, instant_of_ms
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Endpoint, Handler, Parameter, choice
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Parameter, choice
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.accounts import BarredBody, LimitsBody, StaffBody
 from deskraft.api.schemas.common import Body, EmptyBody
@@ -50,6 +51,9 @@ ONE_TIME_BYTES = 10  # 16 letters and digits: 80 bits
 EXPORTED_RECORDS = 1_000  # in one answer: a few milliseconds of work
 NDJSON = "application/x-ndjson"
 _MAX_CURSOR_DIGITS = 12
+
+
+CALLS = Routes()
 
 
 def _parse_search(text: str) -> str:
@@ -92,6 +96,13 @@ AFTER = Parameter(
 )
 
 
+@CALLS.get(
+    "/api/v1/admin/users",
+    "Users, in the order in which they registered",
+    {200: ProfilesView},
+    query=(SEARCH, ROLE, BLOCKED, LIMIT, CURSOR),
+    problems=("forbidden",),
+)
 async def users(context: RequestContext, _: None) -> web.Response:
     """A page of users."""
     state, _user = await administrated(context)
@@ -126,12 +137,22 @@ def is_wanted(user: User, state: State, search: str | None, role: str | None, bl
     return (standing is not None and standing.blocked_at_ms > 0) == (blocked == "yes")
 
 
+@CALLS.get(
+    "/api/v1/admin/users/{user_id}", "One user", {200: ProfileView}, problems=("user-not-found", "forbidden")
+)
 async def user(context: RequestContext, _: None) -> web.Response:
     """One user."""
     state, found = await _named(context)
     return json_answer(profile_view(state, found), context.index)
 
 
+@CALLS.get(
+    "/api/v1/admin/users/{user_id}/bookings",
+    "A user's bookings, newest first",
+    {200: BookingsView},
+    query=PAGE_PARAMETERS,
+    problems=("user-not-found", "forbidden"),
+)
 async def bookings(context: RequestContext, _: None) -> web.Response:
     """A page of a user's bookings."""
     state, found = await _named(context)
@@ -147,21 +168,52 @@ async def _named(context: RequestContext) -> tuple[State, User]:
     return state, found
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/block",
+    "Block a user",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found", "last-administrator"),
+)
 async def block(context: RequestContext, body: EmptyBody) -> web.Response:
     """Keep a user out, from now on and everywhere."""
     return await _decided(context, body, SetBlocked(_subject(context), blocked=True))
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/unblock",
+    "Unblock a user",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+)
 async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
     """Let a user in again."""
     return await _decided(context, body, SetBlocked(_subject(context), blocked=False))
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/end-sessions",
+    "Log a user out everywhere",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+)
 async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response:
     """Log a user out everywhere."""
     return await _decided(context, body, EndSessionsOf(_subject(context)))
 
 
+@CALLS.delete(
+    "/api/v1/admin/users/{user_id}",
+    "Delete an account",
+    {204: None},
+    problems=("forbidden", "user-not-found", "last-administrator"),
+    step_up="log",
+)
 async def delete(context: RequestContext, _: None) -> web.Response:
     """Erase another user's account."""
     if _subject(context) == context.identity().user_id:
@@ -169,11 +221,29 @@ async def delete(context: RequestContext, _: None) -> web.Response:
     return await _decided(context, EmptyBody(), DeleteAccount(_subject(context)))
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/promote",
+    "Make a user an administrator",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+    step_up="log",
+)
 async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     """Make a user an administrator."""
     return await _with_role(context, body, "admin")
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/demote",
+    "Remove a user as administrator",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found", "last-administrator"),
+    step_up="log",
+)
 async def demote(context: RequestContext, body: EmptyBody) -> web.Response:
     """Make an administrator a user."""
     return await _with_role(context, body, "user")
@@ -183,6 +253,15 @@ async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> we
     return await _decided(context, body, SetRole(_subject(context), role))
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/staff",
+    "Choose the front desks that a user works at",
+    {204: None},
+    body=StaffBody,
+    problems=("forbidden", "user-not-found", "unknown-space", "person-blocked"),
+    step_up="log",
+    example={"staff_of": ["hq"]},
+)
 async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
     """Set the spaces where a user is staff.
 
@@ -191,6 +270,14 @@ async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
     return await _decided(context, body, SetStaff(_subject(context), body.staff_of))
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/limits",
+    "Give a user limits of their own",
+    {204: None},
+    body=LimitsBody,
+    problems=("forbidden", "user-not-found", "unknown-space", "no-room"),
+    example={"policies": [{"space_id": "hq", "policy": {"weekly_minutes": 2400}}]},
+)
 async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
     """Replace the limits that a user has of their own.
 
@@ -215,6 +302,15 @@ def _cells(barred: BarredBody) -> tuple[int, int]:
     return first, last
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/reset-password",
+    "Give a user a one-time password",
+    {200: OneTimePasswordView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found", "password-changed-since"),
+    step_up="log",
+)
 async def reset_password(context: RequestContext, body: EmptyBody) -> web.Response:
     """Give a user a one-time password.
 
@@ -244,6 +340,13 @@ def _one_time_password(key: bytes, context: RequestContext, subject: str, seed: 
     return "-".join(letters[at : at + 4] for at in range(0, len(letters), 4))
 
 
+@CALLS.get(
+    "/api/v1/admin/audit",
+    "What administrators did, newest first",
+    {200: AuditView},
+    query=(SUBJECT, LIMIT, CURSOR),
+    problems=("forbidden",),
+)
 async def audit(context: RequestContext, _: None) -> web.Response:
     """A page of the audit, newest first."""
     state, _user = await administrated(context)
@@ -264,6 +367,15 @@ async def audit(context: RequestContext, _: None) -> web.Response:
     return json_answer(AuditView(items, forgotten, cursor), context.index, extra=extra)
 
 
+@CALLS.get(
+    "/api/v1/admin/audit/export",
+    "Export the audit log, oldest first",
+    {200: str},
+    query=(AFTER,),
+    problems=("forbidden",),
+    media_type=NDJSON,
+    step_up="node",
+)
 async def export_audit(context: RequestContext, _: None) -> web.Response:
     """The next EXPORTED_RECORDS of the audit, oldest first, one a line."""
     state, _user = await administrated(context)
@@ -323,119 +435,3 @@ def _subject(context: RequestContext) -> str:
 async def _decided(context: RequestContext, body: Body, command: Command) -> web.Response:
     outcome = await context.carry_out(command, body)
     return empty_answer(outcome.index)
-
-
-_PROBLEMS = (
-    "forbidden",
-    "user-not-found",
-    "key-reused",
-    "too-many-keys",
-    "overloaded",
-    "unavailable",
-    "outcome-unknown",
-)
-_READ_PROBLEMS = ("forbidden", "invalid-parameter", "unavailable")
-_USER_PATH = "/api/v1/admin/users/{user_id}"
-
-
-def _act(name: str, summary: str, handler: Handler, problems: tuple[str, ...] = ()) -> Endpoint:
-    return Endpoint(
-        "POST",
-        f"{_USER_PATH}/{name}",
-        summary,
-        handler,
-        {204: None},
-        body=EmptyBody,
-        body_optional=True,
-        problems=(*_PROBLEMS, *problems),
-    )
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/admin/users",
-        "Users, in the order in which they registered",
-        users,
-        {200: ProfilesView},
-        query=(SEARCH, ROLE, BLOCKED, LIMIT, CURSOR),
-        problems=_READ_PROBLEMS,
-    ),
-    Endpoint(
-        "GET",
-        _USER_PATH,
-        "One user",
-        user,
-        {200: ProfileView},
-        problems=("user-not-found", *_READ_PROBLEMS),
-    ),
-    Endpoint(
-        "GET",
-        f"{_USER_PATH}/bookings",
-        "A user's bookings, newest first",
-        bookings,
-        {200: BookingsView},
-        query=PAGE_PARAMETERS,
-        problems=("user-not-found", *_READ_PROBLEMS),
-    ),
-    Endpoint(
-        "DELETE",
-        _USER_PATH,
-        "Delete an account",
-        delete,
-        {204: None},
-        problems=(*_PROBLEMS, "last-administrator"),
-    ),
-    _act("block", "Block a user", block, ("last-administrator",)),
-    _act("unblock", "Unblock a user", unblock),
-    _act("end-sessions", "Log a user out everywhere", end_sessions),
-    _act("promote", "Make a user an administrator", promote),
-    _act("demote", "Remove a user as administrator", demote, ("last-administrator",)),
-    Endpoint(
-        "POST",
-        f"{_USER_PATH}/staff",
-        "Choose the front desks that a user works at",
-        set_staff,
-        {204: None},
-        body=StaffBody,
-        problems=(*_PROBLEMS, "unknown-space", "person-blocked"),
-    ),
-    Endpoint(
-        "POST",
-        f"{_USER_PATH}/limits",
-        "Give a user limits of their own",
-        set_limits,
-        {204: None},
-        body=LimitsBody,
-        problems=(*_PROBLEMS, "unknown-space", "no-room"),
-    ),
-    Endpoint(
-        "POST",
-        f"{_USER_PATH}/reset-password",
-        "Give a user a one-time password",
-        reset_password,
-        {200: OneTimePasswordView},
-        body=EmptyBody,
-        body_optional=True,
-        problems=(*_PROBLEMS, "password-changed-since"),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/admin/audit",
-        "What administrators did, newest first",
-        audit,
-        {200: AuditView},
-        query=(SUBJECT, LIMIT, CURSOR),
-        problems=_READ_PROBLEMS,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/admin/audit/export",
-        "Export the audit log, oldest first",
-        export_audit,
-        {200: str},
-        query=(AFTER,),
-        problems=_READ_PROBLEMS,
-        media_type=NDJSON,
-    ),
-)

@@ -16,10 +16,10 @@ from msgspec import UNSET
 
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.keys.upkeep import store_webhook_key
 from deskraft.api.schemas.common import Body, EmptyBody
@@ -48,6 +48,10 @@ ANSWER_SECONDS = 0.1  # of the budget, reserved to report a test's result
 HOUR_MS = 3_600_000
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/admin/webhooks", "Webhooks", {200: WebhooksView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
     """All webhooks, the oldest first."""
     state, _user = await administrated(context)
@@ -57,6 +61,12 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     return json_answer(WebhooksView(views, None), context.index)
 
 
+@CALLS.get(
+    "/api/v1/admin/webhooks/{webhook_id}",
+    "One webhook",
+    {200: WebhookView},
+    problems=("sink-not-found", "forbidden"),
+)
 async def get(context: RequestContext, _: None) -> web.Response:
     """One webhook."""
     state, _user = await administrated(context)
@@ -64,6 +74,19 @@ async def get(context: RequestContext, _: None) -> web.Response:
     return json_answer(_view(state, sink, webhook), context.index)
 
 
+@CALLS.post(
+    "/api/v1/admin/webhooks",
+    "Create a webhook",
+    {201: WebhookWithSecretView},
+    body=NewWebhookBody,
+    problems=("too-many-sinks", "no-room", "forbidden"),
+    step_up="node",  # an export that outlives the session
+    example={
+        "url": "https://hooks.example.org/deskraft",
+        "description": "Lights on the second floor",
+        "types": ["deskraft.booking.confirmed", "deskraft.booking.cancelled"],
+    },
+)
 async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     """Deliver events somewhere, from now on.
 
@@ -91,6 +114,15 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     return json_answer(_with_secret(context, outcome.result), context.index, status=201, extra=location)
 
 
+@CALLS.patch(
+    "/api/v1/admin/webhooks/{webhook_id}",
+    "Change, pause or resume a webhook",
+    {200: WebhookView},
+    body=WebhookChangeBody,
+    problems=("sink-not-found", "no-room", "forbidden"),
+    step_up="node",
+    example={"state": "paused"},
+)
 async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Response:
     """Change, pause or resume a webhook."""
     state, _user = await administrated(context)
@@ -114,6 +146,16 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
     return _answer(context, outcome)
 
 
+@CALLS.post(
+    "/api/v1/admin/webhooks/{webhook_id}/rotate",
+    "Change the secret of a webhook",
+    {200: WebhookWithSecretView},
+    body=RotateBody,
+    body_optional=True,
+    problems=("sink-not-found", "no-room", "signing-key-lost", "forbidden"),
+    step_up="log",
+    example={"overlap_hours": 24},
+)
 async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
     """Another secret; the one so far signs, too, for some hours."""
     name = await _new_key_name(context)
@@ -123,6 +165,12 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
     return json_answer(_with_secret(context, outcome.result), context.index)
 
 
+@CALLS.delete(
+    "/api/v1/admin/webhooks/{webhook_id}",
+    "Remove a webhook",
+    {204: None},
+    problems=("sink-not-found", "forbidden"),
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Remove a webhook.
 
@@ -132,6 +180,15 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     return empty_answer(context.index)
 
 
+@CALLS.post(
+    "/api/v1/admin/webhooks/{webhook_id}/test",
+    "Send a test event now",
+    {200: WebhookTestView},
+    body=EmptyBody,
+    body_optional=True,
+    keyed=False,
+    problems=("sink-not-found", "signing-key-lost", "forbidden"),
+)
 async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     """Send a test event, whatever the state of the webhook, and return the result."""
     state, _user = await administrated(context)
@@ -272,60 +329,3 @@ def _view(state: State, sink: Sink, webhook: Webhook) -> WebhookView:
 
 
 _PATH = "/api/v1/admin/webhooks"
-_ONE = f"{_PATH}/{{webhook_id}}"
-_READ_PROBLEMS = ("forbidden", "unavailable")
-_WRITE_PROBLEMS = ("forbidden", "key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint("GET", _PATH, "Webhooks", list_all, {200: WebhooksView}, problems=_READ_PROBLEMS),
-    Endpoint(
-        "POST",
-        _PATH,
-        "Create a webhook",
-        create,
-        {201: WebhookWithSecretView},
-        body=NewWebhookBody,
-        problems=("too-many-sinks", "no-room", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "GET", _ONE, "One webhook", get, {200: WebhookView}, problems=("sink-not-found", *_READ_PROBLEMS)
-    ),
-    Endpoint(
-        "PATCH",
-        _ONE,
-        "Change, pause or resume a webhook",
-        revise,
-        {200: WebhookView},
-        body=WebhookChangeBody,
-        problems=("sink-not-found", "no-room", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "DELETE",
-        _ONE,
-        "Remove a webhook",
-        remove,
-        {204: None},
-        problems=("sink-not-found", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "POST",
-        f"{_ONE}/rotate",
-        "Change the secret of a webhook",
-        rotate,
-        {200: WebhookWithSecretView},
-        body=RotateBody,
-        body_optional=True,
-        problems=("sink-not-found", "no-room", "signing-key-lost", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "POST",
-        f"{_ONE}/test",
-        "Send a test event now",
-        test,
-        {200: WebhookTestView},
-        body=EmptyBody,
-        body_optional=True,
-        keyed=False,
-        problems=("sink-not-found", "signing-key-lost", *_READ_PROBLEMS),
-    ),
-)

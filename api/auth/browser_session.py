@@ -28,10 +28,11 @@ from aiohttp import web
 from deskraft.api.auth.login_throttle import DEVICE_MS
 from deskraft.api.auth.sessions import open_session
 from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
-from deskraft.api.core.endpoint import PAGE_HEADER, Endpoint
+from deskraft.api.core.endpoint import PAGE_HEADER
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import EmptyBody, SignInBody
 from deskraft.api.serializers import me_view
 from deskraft.statemachine.commands import RotateSession
@@ -44,6 +45,27 @@ PROLONG_SHARE = (
 )
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/browser",
+    "Sign in from a page",
+    {200: PageTokenView},
+    access="page",
+    body=SignInBody,
+    problems=(
+        "foreign-page",
+        "wrong-credentials",
+        "too-many-attempts",
+        "user-blocked",
+        "factor-needed",
+        "passwords-off",
+        "sso-not-allowed",
+        "one-time-password-ended",
+    ),
+    example={"login": "ada", "password": "a long pass phrase"},
+)
 async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:
     """Open a session that the browser keeps.
 
@@ -67,6 +89,16 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
     )
 
 
+@CALLS.post(
+    "/api/v1/auth/browser/token",
+    "An access token for a page",
+    {200: PageTokenView, 204: None},
+    access="page",
+    body=EmptyBody,
+    body_optional=True,
+    problems=("foreign-page", "unauthenticated"),
+    keyed=False,
+)
 async def token(context: RequestContext, _: EmptyBody) -> web.Response:
     """An access token for the session that the browser keeps.
 
@@ -157,41 +189,3 @@ def set_cookie(
     """The header for a cookie that no script can read."""
     kept = f"Max-Age={lifetime_ms // 1000}; Path=/; HttpOnly; SameSite={same_site}"
     return "Set-Cookie", f"{name}={value}; {kept}{'; Secure' if secure else ''}"
-
-
-_WRITE_PROBLEMS = ("overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/auth/browser",
-        "Sign in from a page",
-        sign_in,
-        {200: PageTokenView},
-        access="page",
-        body=SignInBody,
-        problems=(
-            "foreign-page",
-            "wrong-credentials",
-            "too-many-attempts",
-            "user-blocked",
-            "factor-needed",
-            "passwords-off",
-            "sso-not-allowed",
-            "one-time-password-ended",
-            *_WRITE_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/auth/browser/token",
-        "An access token for a page",
-        token,
-        {200: PageTokenView, 204: None},
-        access="page",
-        body=EmptyBody,
-        body_optional=True,
-        problems=("foreign-page", "unauthenticated", *_WRITE_PROBLEMS),
-        keyed=False,
-    ),
-)

@@ -17,10 +17,10 @@ from msgspec.structs import replace
 from deskraft.api.auth.access_tokens import hash_of_token
 from deskraft.api.auth.scopes import covers
 from deskraft.api.auth.tokens import ACCESS_SECONDS
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.factor_checks import must_enrol
 from deskraft.wire.accounts import ClientTokenView
 
@@ -36,10 +36,21 @@ class ClientCredentials(Struct):
     scope: str = ""
 
 
-async def grant(context: RequestContext, _: None) -> web.Response:
-    """`POST /api/v1/auth/token`, with a form.
+CALLS = Routes()
 
-    RFC 6749, 4.4: the client id is an access token's id, and the client secret is the token, by HTTP Basic or in the form.
+
+@CALLS.post(
+    "/api/v1/auth/token",
+    "OAuth client credentials",
+    {200: ClientTokenView},
+    access="public",
+    keyed=False,
+    form=ClientCredentials,
+    max_body_bytes=MAX_FORM_BYTES,
+    problems=("unauthenticated", "bad-request", "body-too-large", "request-timeout"),
+)
+async def grant(context: RequestContext, _: None) -> web.Response:
+    """RFC 6749, 4.4: the client id is an access token's id, and the client secret is the token, by HTTP Basic or in the form.
     `scope` may narrow it, but must keep one `admin:` scope if the token has any. The JWT lasts 15 minutes and ends with the
     token. Refusals also carry OAuth's `error`.
     """
@@ -96,11 +107,3 @@ def _credentials(authorization: str, form: dict[str, str]) -> tuple[str, str]:
 def _refusal(error: str, detail: str) -> Refusal:
     code = "unauthenticated" if error == "invalid_client" else "bad-request"
     return Refusal(code, detail, members={"error": error, "error_description": detail})
-
-
-CALLS = (
-    Endpoint(
-        "POST", "/api/v1/auth/token", "OAuth client credentials", grant, {200: ClientTokenView}, access="public", keyed=False,
-        form=ClientCredentials, max_body_bytes=MAX_FORM_BYTES, problems=("unauthenticated", "bad-request", "body-too-large", "request-timeout"),
-    ),
-)  # fmt: skip

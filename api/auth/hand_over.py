@@ -15,9 +15,9 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.browser_session import refuse_foreign_page, session_cookie, token_answer
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.wire.accounts import ChallengeView, GrantView, PageTokenView
 
@@ -45,6 +45,19 @@ class HandOverBody(Body, frozen=True):
     ]
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/browser/key",
+    "Bind a browser's key to its session",
+    {200: GrantView, 204: None},
+    access="page",
+    body=PageKeyBody,
+    problems=("foreign-page",),
+    keyed=False,
+    example={"public_key": "04" + "5a" * 64},
+)
 async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
     """A grant for the key; 204 unless the cookie names a session that has just begun.
 
@@ -60,6 +73,16 @@ async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
     return json_answer(GrantView(cookies.seal("grant", f"{session.id}.{body.public_key}")), context.index)
 
 
+@CALLS.post(
+    "/api/v1/auth/browser/challenge",
+    "A text for that key to sign",
+    {200: ChallengeView},
+    access="page",
+    body=EmptyBody,
+    body_optional=True,
+    problems=("foreign-page",),
+    keyed=False,
+)
 async def challenge(context: RequestContext, _: EmptyBody) -> web.Response:
     """A text to sign, which any member takes for a minute."""
     refuse_foreign_page(context)
@@ -68,6 +91,16 @@ async def challenge(context: RequestContext, _: EmptyBody) -> web.Response:
     return json_answer(ChallengeView(text), replica.applied_index)
 
 
+@CALLS.post(
+    "/api/v1/auth/browser/hand-over",
+    "An access token for a page on another host",
+    {200: PageTokenView, 204: None},
+    access="page",
+    body=HandOverBody,
+    problems=("foreign-page", "unauthenticated"),
+    keyed=False,
+    example={"grant": "as it was given", "challenge": "as it was given", "signature": "5a" * 64},
+)
 async def hand_over(context: RequestContext, body: HandOverBody) -> web.Response:
     """An access token, and never a cookie; 204 when the proof fails or the session has ended."""
     refuse_foreign_page(context)
@@ -96,41 +129,3 @@ def _is_signed(public_key: str, body: HandOverBody) -> bool:
     except (InvalidSignature, ValueError):  # the second: not a point of the curve
         return False
     return True
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/auth/browser/key",
-        "Bind a browser's key to its session",
-        bind,
-        {200: GrantView, 204: None},
-        access="page",
-        body=PageKeyBody,
-        problems=("foreign-page", "unavailable"),
-        keyed=False,
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/auth/browser/challenge",
-        "A text for that key to sign",
-        challenge,
-        {200: ChallengeView},
-        access="page",
-        body=EmptyBody,
-        body_optional=True,
-        problems=("foreign-page",),
-        keyed=False,
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/auth/browser/hand-over",
-        "An access token for a page on another host",
-        hand_over,
-        {200: PageTokenView, 204: None},
-        access="page",
-        body=HandOverBody,
-        problems=("foreign-page", "unauthenticated", "overloaded", "unavailable", "outcome-unknown"),
-        keyed=False,
-    ),
-)

@@ -13,10 +13,10 @@ from msgspec import Meta
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.password_hashing import source_of
 from deskraft.api.auth.sessions import names_here
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import MAX_SECRET_CHARACTERS, Body
 from deskraft.node.config.derived_secrets import hash_of
@@ -38,11 +38,19 @@ class ResetBody(Body, frozen=True):
     new_password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]
 
 
-async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
-    """`POST /api/v1/auth/reset`.
+CALLS = Routes()
 
-    Returns 202 for any login. A confirmed address gets a link that works once within 30 minutes, at most five times a day.
-    """
+
+@CALLS.post(
+    "/api/v1/auth/reset",
+    "Have a link mailed for a forgotten password",
+    {202: None},
+    access="public",
+    body=AskResetBody,
+    example={"login": "ada"},
+)
+async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
+    """Returns 202 for any login. A confirmed address gets a link that works once within 30 minutes, at most five times a day."""
     services = context.services
     try:
         _, login_key = canonical_login(body.login)
@@ -63,11 +71,17 @@ async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
     return empty_answer(outcome.index, status=202)
 
 
+@CALLS.post(
+    "/api/v1/auth/reset/confirm",
+    "Choose another password by that link",
+    {204: None},
+    access="public",
+    body=ResetBody,
+    problems=("reset-ended", "weak-password"),
+    example={"code": "NgOBUy2AbRAPosHxUuNyXo7cWpA1qgTfEd2Kb9RsLmZ", "new_password": "a longer pass phrase"},
+)
 async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
-    """`POST /api/v1/auth/reset/confirm`.
-
-    Ends all of the user's sessions and access tokens.
-    """
+    """Ends all of the user's sessions and access tokens."""
     services, key = context.services, context.idempotency_key()
     secret_hash = hash_of(body.code.strip())
     scope, new_hash = f"reset:{secret_hash.hex()}", ""
@@ -92,16 +106,3 @@ async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
     if not outcome.ok:
         raise Refusal(outcome.code)
     return empty_answer(outcome.index)
-
-
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-CALLS = (
-    Endpoint(
-        "POST", "/api/v1/auth/reset", "Have a link mailed for a forgotten password", ask, {202: None}, access="public",
-        body=AskResetBody, problems=_WRITE_PROBLEMS,
-    ),
-    Endpoint(
-        "POST", "/api/v1/auth/reset/confirm", "Choose another password by that link", confirm, {204: None}, access="public",
-        body=ResetBody, problems=("reset-ended", "weak-password", *_WRITE_PROBLEMS),
-    ),
-)  # fmt: skip

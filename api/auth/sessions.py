@@ -15,10 +15,11 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.login_throttle import Attempt
 from deskraft.api.auth.password_hashing import source_of
 from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
-from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.factors.pending import factor_needed
 from deskraft.api.schemas.common import EmptyBody, LoginBody, RefreshBody, RegisterBody, SignInBody
@@ -37,6 +38,29 @@ audit = logging.getLogger("deskraft.audit")
 MAX_LOGIN_ATTEMPTS = 3  # the hash may be renewed by another log-in between verification and the log
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/register",
+    "Register",
+    {201: UserView},
+    access="public",
+    body=RegisterBody,
+    problems=(
+        "login-taken",
+        "registration-closed",
+        "invitation-needed",
+        "invitation-ended",
+        "proof-needed",
+        "too-many-registrations",
+        "invalid-login",
+        "weak-password",
+        "too-many-users",
+        "no-room",
+    ),
+    example={"login": "ada", "password": "a long pass phrase"},
+)
 async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     """Make a user.
 
@@ -80,6 +104,23 @@ def names_here(context: RequestContext, state: State) -> list[str]:
     return [context.services.config.cluster, *(space.name for space in state.spaces.by_id.values())]
 
 
+@CALLS.post(
+    "/api/v1/auth/login",
+    "Log in",
+    {200: TokensView},
+    access="public",
+    body=LoginBody,
+    problems=(
+        "wrong-credentials",
+        "too-many-attempts",
+        "user-blocked",
+        "factor-needed",
+        "passwords-off",
+        "sso-not-allowed",
+        "one-time-password-ended",
+    ),
+    example={"login": "ada", "password": "a long pass phrase"},
+)
 async def log_in(context: RequestContext, body: LoginBody) -> web.Response:
     """Open a session."""
     return tokens_answer(context, await open_session(context, body, body.device_token), new_device=True)
@@ -158,6 +199,15 @@ async def _log_in(context: RequestContext, body: SignInBody, login_key: str, att
     return outcome
 
 
+@CALLS.post(
+    "/api/v1/auth/refresh",
+    "Exchange a refresh token",
+    {200: TokensView},
+    access="public",
+    body=RefreshBody,
+    problems=("refresh-invalid", "refresh-reused", "unauthenticated"),
+    example={"refresh_token": f"{EXAMPLE_ID}.0.HxUuNyXo7cWpA1qgTfEd2Kb9RsLmZv5J"},
+)
 async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
     """Exchange a refresh token for new tokens."""
     session_id, generation = context.services.refresh_tokens.read(body.refresh_token)
@@ -174,12 +224,21 @@ async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
     return tokens_answer(context, _session_of(outcome))
 
 
+@CALLS.post(
+    "/api/v1/auth/logout",
+    "Log out",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    with_one_time_password=True,
+)
 async def log_out(context: RequestContext, body: EmptyBody) -> web.Response:
     """End the session, on every node at once."""
     outcome = await context.carry_out(CloseSession(), body)
     return empty_answer(outcome.index)
 
 
+@CALLS.get("/api/v1/me", "Who is logged in", {200: MeView}, with_one_time_password=True)
 async def me(context: RequestContext, _: None) -> web.Response:
     """The authenticated user."""
     identity = context.identity()
@@ -205,80 +264,3 @@ def tokens_answer(context: RequestContext, session: Session, *, new_device: bool
         device_token=services.device_tokens.issue(session.user_id, session.id) if new_device else "",
     )
     return json_answer(view, context.index)
-
-
-_WRITE_PROBLEMS = ("key-reused", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/auth/register",
-        "Register",
-        register,
-        {201: UserView},
-        access="public",
-        body=RegisterBody,
-        problems=(
-            "login-taken",
-            "registration-closed",
-            "invitation-needed",
-            "invitation-ended",
-            "proof-needed",
-            "too-many-registrations",
-            "invalid-login",
-            "weak-password",
-            "too-many-users",
-            "no-room",
-            *_WRITE_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/auth/login",
-        "Log in",
-        log_in,
-        {200: TokensView},
-        access="public",
-        body=LoginBody,
-        problems=(
-            "wrong-credentials",
-            "too-many-attempts",
-            "user-blocked",
-            "factor-needed",
-            "passwords-off",
-            "sso-not-allowed",
-            "one-time-password-ended",
-            *_WRITE_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/auth/refresh",
-        "Exchange a refresh token",
-        refresh,
-        {200: TokensView},
-        access="public",
-        body=RefreshBody,
-        problems=("refresh-invalid", "refresh-reused", "unauthenticated", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/auth/logout",
-        "Log out",
-        log_out,
-        {204: None},
-        body=EmptyBody,
-        body_optional=True,
-        problems=_WRITE_PROBLEMS,
-        with_one_time_password=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/me",
-        "Who is logged in",
-        me,
-        {200: MeView},
-        problems=("unavailable",),
-        with_one_time_password=True,
-    ),
-)

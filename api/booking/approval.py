@@ -10,11 +10,11 @@ from deskraft.api.booking.bookings import booking_answer
 from deskraft.api.booking.day_grid import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.booking.front_desk import staffed_space
 from deskraft.api.booking.resolve import carried_out, refusal_of
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, EmptyBody, ReasonBody
 from deskraft.statemachine.commands import AnswerRequest
 from deskraft.statemachine.records import OpenRequest, Space
@@ -25,11 +25,18 @@ MAX_REQUESTS_SHOWN = 500  # the first ones; the others come when these are answe
 SCANNED_A_TURN = 5_000
 
 
-async def requests(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/requests`.
+_ANSWER_PROBLEMS = ("forbidden", "booking-not-found", "not-requested")
+CALLS = Routes()
 
-    For staff: the first 500, by start.
-    """
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/requests",
+    "Bookings to approve, for staff",
+    {200: RequestsView},
+    problems=("forbidden", "not-found"),
+)
+async def requests(context: RequestContext, _: None) -> web.Response:
+    """For staff: the first 500, by start."""
     state, space = await staffed_space(context)
     bookings, waiting = state.bookings.by_id, state.requests.open
     here = [
@@ -61,13 +68,28 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
     )
 
 
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/approve",
+    "Approve a booking, as staff",
+    {200: BookingView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=_ANSWER_PROBLEMS,
+)
 async def approve(context: RequestContext, body: EmptyBody) -> web.Response:
-    """`POST /api/v1/bookings/{booking_id}/approve`."""
     return await _answer(context, body, approved=True)
 
 
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/decline",
+    "Decline a booking, as staff",
+    {200: BookingView},
+    body=ReasonBody,
+    body_optional=True,
+    problems=_ANSWER_PROBLEMS,
+    example={"reason": "I stay at home"},
+)
 async def decline(context: RequestContext, body: ReasonBody) -> web.Response:
-    """`POST /api/v1/bookings/{booking_id}/decline`."""
     return await _answer(context, body, approved=False, reason=body.reason)
 
 
@@ -80,46 +102,3 @@ async def _answer(context: RequestContext, body: Body, *, approved: bool, reason
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return booking_answer(context, outcome)
-
-
-_ANSWER_PROBLEMS = (
-    "forbidden",
-    "booking-not-found",
-    "not-requested",
-    "key-reused",
-    "too-many-keys",
-    "overloaded",
-    "unavailable",
-    "outcome-unknown",
-)
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/requests",
-        "Bookings to approve, for staff",
-        requests,
-        {200: RequestsView},
-        problems=("forbidden", "not-found", "unavailable"),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/{booking_id}/approve",
-        "Approve a booking, as staff",
-        approve,
-        {200: BookingView},
-        body=EmptyBody,
-        body_optional=True,
-        problems=_ANSWER_PROBLEMS,
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/{booking_id}/decline",
-        "Decline a booking, as staff",
-        decline,
-        {200: BookingView},
-        body=ReasonBody,
-        body_optional=True,
-        problems=_ANSWER_PROBLEMS,
-    ),
-)

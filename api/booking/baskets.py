@@ -10,9 +10,9 @@ from msgspec import Meta
 
 from deskraft.api.booking.bookings import BOOK_PROBLEMS
 from deskraft.api.booking.resolve import WishBody, booking_command, carried_out, refusal_of, starter
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body
 from deskraft.api.serializers import booking_view
 from deskraft.statemachine.commands import BookSeat, BookTogether
@@ -28,8 +28,23 @@ class BasketBody(Body, frozen=True):
     items: Annotated[list[WishBody], Meta(min_length=1, max_length=MAX_BASKET_ITEMS)]
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/bookings/basket",
+    "Book several seats, all or none",
+    {201: BasketView},
+    body=BasketBody,
+    problems=(*BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
+    example={
+        "items": [
+            {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-01T10:00:00+03:00", "slots": 2},
+            {"space_id": "hq", "seat_id": "A2", "starts_at": "2026-12-01T10:00:00+03:00", "slots": 2},
+        ]
+    },
+)
 async def create(context: RequestContext, body: BasketBody) -> web.Response:
-    """`POST /api/v1/bookings/basket`."""
     starters = [
         starter(item.starts_at, item.date, item.time, f"/items/{number}")
         for number, item in enumerate(body.items)
@@ -56,16 +71,3 @@ def _together(
             return None
         commands.append(booking_command(context, space, item.seat_id, start_of(space), item.slots))
     return BookTogether(tuple(commands))
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/basket",
-        "Book several seats, all or none",
-        create,
-        {201: BasketView},
-        body=BasketBody,
-        problems=(*BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
-    ),
-)

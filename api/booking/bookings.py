@@ -27,12 +27,12 @@ from deskraft.api.core.endpoint import (
     STATUS,
     TO,
     WHEN,
-    Endpoint,
     Parameter,
 )
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import raw_json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.history.lookup import visible_booking
 from deskraft.api.history.pages import bookings_of_user
 from deskraft.api.schemas.common import (
@@ -55,6 +55,42 @@ from deskraft.wire.bookings import BookingsView, BookingView
 MAX_SCANNED_BOOKINGS = 5_000  # for one page; a filter that finds little gives a short page and a cursor
 
 BOOKING_PATH = "/api/v1/bookings/"
+
+
+FOR_OTHERS_PROBLEMS = ("forbidden", "user-not-found", "person-blocked")
+BOOK_PROBLEMS = (
+    "seat-taken",
+    "unknown-space",
+    "unknown-seat",
+    "off-grid",
+    "closed",
+    "past",
+    "out-of-service",
+    "barred",
+    "reserved",
+    "beyond-horizon",
+    "too-long",
+    "too-many-live",
+    "too-many-that-day",
+    "seated-elsewhere",
+    "seated-in-another-space",
+    "too-close",
+    "too-late-to-book",
+    "too-much-that-day",
+    "too-much-that-week",
+    "too-much-that-month",
+    "no-room",
+)
+NOTE_PROBLEMS = ("booking-completed", "forbidden", "booking-not-found", "booking-cancelled")
+CANCEL_PROBLEMS = ("booking-not-found", "booking-completed", "booking-cancelled", "too-late-to-cancel")
+OF_WHOM = Parameter(
+    "user_id",
+    "Of somebody who lets me book for them, instead of mine.",
+    {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
+    lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one matches nothing
+)
+PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
+CALLS = Routes()
 
 
 async def reserve(
@@ -122,8 +158,21 @@ def booking_answer(
     return raw_json_answer(text, outcome.index, status=status, extra=(etag(booking.revision), *extra))
 
 
+@CALLS.post(
+    "/api/v1/bookings",
+    "Book a seat",
+    {201: BookingView},
+    body=BookingBody,
+    problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
+    example={
+        "space_id": "hq",
+        "seat_id": "A1",
+        "starts_at": "2026-12-01T10:00:00+03:00",
+        "slots": 2,
+        "note": "A quiet place, please",
+    },
+)
 async def create(context: RequestContext, body: BookingBody) -> web.Response:
-    """`POST /api/v1/bookings`."""
     start_cell = cell_of_instant(body.starts_at)
     return await reserve(
         context,
@@ -134,13 +183,29 @@ async def create(context: RequestContext, body: BookingBody) -> web.Response:
     )
 
 
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/cancel",
+    "Cancel a booking",
+    {200: BookingView},
+    body=ReasonBody,
+    body_optional=True,
+    problems=CANCEL_PROBLEMS,
+    matched=True,
+    example={"reason": "I stay at home"},
+)
 async def cancel(context: RequestContext, body: ReasonBody) -> web.Response:
-    """`POST /api/v1/bookings/{id}/cancel`."""
     return await give_back(context, body, context.request.match_info["booking_id"], body.reason)
 
 
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/note",
+    "Change the note on a booking",
+    {200: BookingView},
+    body=NoteBody,
+    problems=NOTE_PROBLEMS,
+    example={"note": "comes at noon", "subject": "Interview"},
+)
 async def write_note(context: RequestContext, body: NoteBody) -> web.Response:
-    """`POST /api/v1/bookings/{id}/note`."""
     booking_id = context.request.match_info["booking_id"]
     if not booking_id.isascii() or len(booking_id) > 64:
         raise Refusal("booking-not-found")  # no id of ours; the log need not see it
@@ -152,6 +217,9 @@ async def write_note(context: RequestContext, body: NoteBody) -> web.Response:
     return booking_answer(context, outcome)
 
 
+@CALLS.get(
+    "/api/v1/bookings/{booking_id}", "One of my bookings", {200: BookingView}, problems=("booking-not-found",)
+)
 async def get(context: RequestContext, _: None) -> web.Response:
     """One booking of the user's; staff sees everybody's in its spaces, and administrators all."""
     identity = context.identity()
@@ -164,6 +232,14 @@ async def get(context: RequestContext, _: None) -> web.Response:
     return raw_json_answer(text, context.index, extra=(booking_etag(booking, state, status, user.id),))
 
 
+@CALLS.get(
+    "/api/v1/bookings",
+    "My bookings, newest first",
+    {200: BookingsView},
+    query=(*PAGE_PARAMETERS, OF_WHOM),
+    problems=("forbidden",),
+    compressed=True,
+)
 async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
     """The user's bookings, newest first, a page at a time; or those of a user whose deputy they are."""
     identity = context.identity()
@@ -260,113 +336,3 @@ def next_link(context: RequestContext, cursor: str) -> str:
     request = context.request
     query = [(name, value) for name, value in request.query.items() if name != "cursor"]
     return f'<{request.rel_url.raw_path}?{urlencode([*query, ("cursor", cursor)])}>; rel="next"'
-
-
-FOR_OTHERS_PROBLEMS = ("forbidden", "user-not-found", "person-blocked")
-BOOK_PROBLEMS = (
-    "seat-taken",
-    "unknown-space",
-    "unknown-seat",
-    "off-grid",
-    "closed",
-    "past",
-    "out-of-service",
-    "barred",
-    "reserved",
-    "beyond-horizon",
-    "too-long",
-    "too-many-live",
-    "too-many-that-day",
-    "seated-elsewhere",
-    "seated-in-another-space",
-    "too-close",
-    "too-late-to-book",
-    "too-much-that-day",
-    "too-much-that-week",
-    "too-much-that-month",
-    "no-room",
-    "key-reused",
-    "too-many-keys",
-    "overloaded",
-    "unavailable",
-    "outcome-unknown",
-)
-NOTE_PROBLEMS = (
-    "booking-completed",
-    "forbidden",
-    "booking-not-found",
-    "booking-cancelled",
-    "key-reused",
-    "too-many-keys",
-    "overloaded",
-    "unavailable",
-    "outcome-unknown",
-)
-CANCEL_PROBLEMS = (
-    "booking-not-found",
-    "booking-completed",
-    "booking-cancelled",
-    "too-late-to-cancel",
-    "key-reused",
-    "too-many-keys",
-    "overloaded",
-    "unavailable",
-    "outcome-unknown",
-)
-OF_WHOM = Parameter(
-    "user_id",
-    "Of somebody who lets me book for them, instead of mine.",
-    {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
-    lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one matches nothing
-)
-PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/bookings",
-        "Book a seat",
-        create,
-        {201: BookingView},
-        body=BookingBody,
-        problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/bookings",
-        "My bookings, newest first",
-        page_of_bookings,
-        {200: BookingsView},
-        query=(*PAGE_PARAMETERS, OF_WHOM),
-        problems=("forbidden", "invalid-parameter", "unavailable"),
-        compressed=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/bookings/{booking_id}",
-        "One of my bookings",
-        get,
-        {200: BookingView},
-        problems=("booking-not-found", "unavailable"),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/{booking_id}/cancel",
-        "Cancel a booking",
-        cancel,
-        {200: BookingView},
-        body=ReasonBody,
-        body_optional=True,
-        problems=CANCEL_PROBLEMS,
-        matched=True,
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/{booking_id}/note",
-        "Change the note on a booking",
-        write_note,
-        {200: BookingView},
-        body=NoteBody,
-        problems=NOTE_PROBLEMS,
-    ),
-)

@@ -8,10 +8,10 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.booking.resolve import carried_out, refusal_of
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer, raw_json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.serializers import etag
 from deskraft.statemachine.commands import CheckIn, SetCheckIn
@@ -28,8 +28,24 @@ class GraceBody(Body, frozen=True):
     ]
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/checkin",
+    "Check in",
+    {200: BookingView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=(
+        "booking-not-found",
+        "booking-cancelled",
+        "booking-requested",
+        "booking-completed",
+        "too-early-to-check-in",
+    ),
+)
 async def check_in(context: RequestContext, body: EmptyBody) -> web.Response:
-    """`POST /api/v1/bookings/{booking_id}/checkin`."""
     booking_id = context.request.match_info["booking_id"]
     if not booking_id.isascii() or len(booking_id) > 64:
         raise Refusal("booking-not-found")  # no id of ours; the log need not see it
@@ -44,8 +60,15 @@ async def check_in(context: RequestContext, body: EmptyBody) -> web.Response:
     return raw_json_answer(text, outcome.index, extra=(etag(booking.revision),))
 
 
+@CALLS.post(
+    "/api/v1/admin/spaces/{space_id}/checkin",
+    "Change the check-in rule of a space",
+    {200: CheckInView},
+    body=GraceBody,
+    problems=("forbidden", "not-found", "no-room"),
+    example={"grace_minutes": 15},
+)
 async def set_rule(context: RequestContext, body: GraceBody) -> web.Response:
-    """`POST /api/v1/admin/spaces/{space_id}/checkin`."""
     space_id = context.request.match_info["space_id"]
     outcome = await carried_out(
         context,
@@ -61,8 +84,14 @@ async def set_rule(context: RequestContext, body: GraceBody) -> web.Response:
     return json_answer(view, outcome.index, extra=(etag(rule.revision),))
 
 
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/checkin",
+    "The check-in rule of a space",
+    {200: CheckInView},
+    access="public",
+    problems=("not-found",),
+)
 async def get_rule(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/checkin`."""
     state = await context.read_state()
     space_id = context.request.match_info["space_id"]
     if space_id not in state.spaces.by_id:
@@ -72,44 +101,3 @@ async def get_rule(context: RequestContext, _: None) -> web.Response:
         return json_answer(CheckInView(space_id, 0, None), context.index)
     view = CheckInView(space_id, rule.grace_minutes, rule.revision)
     return json_answer(view, context.index, extra=(etag(rule.revision),))
-
-
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/{booking_id}/checkin",
-        "Check in",
-        check_in,
-        {200: BookingView},
-        body=EmptyBody,
-        body_optional=True,
-        problems=(
-            "booking-not-found",
-            "booking-cancelled",
-            "booking-requested",
-            "booking-completed",
-            "too-early-to-check-in",
-            *_WRITE_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/checkin",
-        "The check-in rule of a space",
-        get_rule,
-        {200: CheckInView},
-        access="public",
-        problems=("not-found", "unavailable"),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/admin/spaces/{space_id}/checkin",
-        "Change the check-in rule of a space",
-        set_rule,
-        {200: CheckInView},
-        body=GraceBody,
-        problems=("forbidden", "not-found", "no-room", *_WRITE_PROBLEMS),
-    ),
-)

@@ -13,12 +13,13 @@ from aiohttp import web
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.booking.day_grid import instant_of_cell, open_cells, zone_of
-from deskraft.api.core.endpoint import DATE, Endpoint
+from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.api.serializers import is_seat_unavailable, staff_of, status_at
 from deskraft.node.replica import Replica
@@ -35,6 +36,9 @@ _WHOLE_DAY = Hours(0, 24 * 60)
 _COLUMNS = ("seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "id")
 
 
+CALLS = Routes()
+
+
 async def staffed_space(context: RequestContext) -> tuple[State, Space]:
     """The state, and the space in the path. Raises `Refusal` for everybody but its staff."""
     identity = context.identity()
@@ -48,11 +52,17 @@ async def staffed_space(context: RequestContext) -> tuple[State, Space]:
     return state, space
 
 
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/day",
+    "Who sits where on a day, for staff",
+    {200: DeskDayView},
+    query=(DATE, FORMAT),
+    problems=("forbidden", "not-found"),
+    other_media_types=(CSV_TYPE,),
+    compressed=True,
+)
 async def day(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/day`.
-
-    For staff. Cancelled and released bookings are listed only if they had begun.
-    """
+    """For staff. Cancelled and released bookings are listed only if they had begun."""
     state, space = await staffed_space(context)
     on: date = context.query["date"]
     zone, now_ms = zone_of(space.timezone), context.services.replica.now_ms()
@@ -118,8 +128,14 @@ def _row(item: DeskItemView) -> tuple[str | None, ...]:
     return item.seat_id, *times, item.status, here, login, guest, item.note, item.id
 
 
+@CALLS.get(
+    "/api/v1/people/{login}",
+    "Whom a login belongs to, for staff",
+    {200: PersonView},
+    problems=("forbidden", "user-not-found"),
+)
 async def person(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/people/{login}`. Exact logins only: registration already reveals whether one exists."""
+    """Exact logins only: registration already reveals whether one exists."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -132,26 +148,3 @@ async def person(context: RequestContext, _: None) -> web.Response:
     if found is None:
         raise Refusal("user-not-found")
     return json_answer(PersonView(found.id, found.login), context.index)
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/day",
-        "Who sits where on a day, for staff",
-        day,
-        {200: DeskDayView},
-        query=(DATE, FORMAT),
-        problems=("forbidden", "not-found", "invalid-parameter", "unavailable"),
-        other_media_types=(CSV_TYPE,),
-        compressed=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/people/{login}",
-        "Whom a login belongs to, for staff",
-        person,
-        {200: PersonView},
-        problems=("forbidden", "user-not-found", "unavailable"),
-    ),
-)

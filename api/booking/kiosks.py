@@ -17,11 +17,11 @@ from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.booking.day_grid import instant_of_ms
 from deskraft.api.booking.now import now_view
 from deskraft.api.booking.qr_codes import page_address, qr_code
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import Body, EmptyBody, Name
 from deskraft.api.serializers import is_retired
@@ -47,8 +47,16 @@ class KioskBody(Body, frozen=True, omit_defaults=True):
     ] = False
 
 
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/kiosks",
+    "The kiosks of a space, for staff",
+    {200: KiosksView},
+    problems=("forbidden", "not-found"),
+)
 async def list_kiosks(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/kiosks`."""
     identity = context.identity()
     state = await context.read_state()
     user, space_id = context.user_of(state, identity), context.request.match_info["space_id"]
@@ -61,11 +69,16 @@ async def list_kiosks(context: RequestContext, _: None) -> web.Response:
     return json_answer(KiosksView(items), context.index)
 
 
+@CALLS.post(
+    "/api/v1/spaces/{space_id}/kiosks",
+    "Set up a kiosk",
+    {201: KioskView},
+    body=KioskBody,
+    problems=("forbidden", "unknown-space", "unknown-seat", "too-many-kiosks", "no-room"),
+    example={"name": "Lobby"},
+)
 async def add(context: RequestContext, body: KioskBody) -> web.Response:
-    """`POST /api/v1/spaces/{space_id}/kiosks`.
-
-    The key gives read-only access without a log-in. Only administrators may allow `initials`, which is audited.
-    """
+    """The key gives read-only access without a log-in. Only administrators may allow `initials`, which is audited."""
     services = context.services
     kiosk_id = uuid7(services.replica.now_ms())
     secret_hash = hash_of(services.feed_secrets.new(kiosk_id))
@@ -78,15 +91,26 @@ async def add(context: RequestContext, body: KioskBody) -> web.Response:
     return json_answer(view, outcome.index, status=201, extra=location)
 
 
+@CALLS.delete(
+    "/api/v1/spaces/{space_id}/kiosks/{kiosk_id}",
+    "Take a kiosk away",
+    {204: None},
+    problems=("forbidden", "unknown-space"),
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/spaces/{space_id}/kiosks/{kiosk_id}`."""
     kiosk_id = context.request.match_info["kiosk_id"][: MAX_ID_CHARS + 1]
     outcome = await context.carry_out(RemoveKiosk(_space_in_path(context), kiosk_id), EmptyBody())
     return empty_answer(outcome.index)
 
 
+@CALLS.get(
+    "/api/v1/kiosks/{key}",
+    "What a kiosk shows",
+    {200: KioskNowView},
+    access="public",
+    problems=("not-found",),
+)
 async def show(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/kiosks/{key}`."""
     key = context.request.match_info["key"]
     state = await context.read_state()
     kiosk = state.spaces.kiosks_by_hash.get(hash_of(key)) if _KEY.fullmatch(key) else None
@@ -116,51 +140,3 @@ def _view(context: RequestContext, kiosk: Kiosk) -> KioskView:
         key=key,
         link=None if key is None else qr_code(page_address(context, "door/kiosk", key=key)),
     )
-
-
-_OF_SPACE = "/api/v1/spaces/{space_id}/kiosks"
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "GET",
-        _OF_SPACE,
-        "The kiosks of a space, for staff",
-        list_kiosks,
-        {200: KiosksView},
-        problems=("forbidden", "not-found", "unavailable"),
-    ),
-    Endpoint(
-        "POST",
-        _OF_SPACE,
-        "Set up a kiosk",
-        add,
-        {201: KioskView},
-        body=KioskBody,
-        problems=(
-            "forbidden",
-            "unknown-space",
-            "unknown-seat",
-            "too-many-kiosks",
-            "no-room",
-            *_WRITE_PROBLEMS,
-        ),
-    ),
-    Endpoint(
-        "DELETE",
-        _OF_SPACE + "/{kiosk_id}",
-        "Take a kiosk away",
-        remove,
-        {204: None},
-        problems=("forbidden", "unknown-space", *_WRITE_PROBLEMS),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/kiosks/{key}",
-        "What a kiosk shows",
-        show,
-        {200: KioskNowView},
-        access="public",
-        problems=("not-found", "unavailable"),
-    ),
-)

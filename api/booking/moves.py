@@ -11,10 +11,10 @@ from msgspec import Meta
 from deskraft.api.booking.bookings import BOOK_PROBLEMS
 from deskraft.api.booking.day_grid import grid_for, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.booking.resolve import LocalDate, LocalTime, carried_out, refusal_of, starter
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer, raw_json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.history.lookup import visible_booking
 from deskraft.api.schemas.common import Body, Name, SlotCount
 from deskraft.api.serializers import booking_etag, etag, status_at
@@ -37,8 +37,31 @@ class MoveBody(Body, frozen=True, omit_defaults=True):
     slots: SlotCount | None = None
 
 
+MOVE_PROBLEMS = (
+    *BOOK_PROBLEMS,
+    "nonexistent-time",
+    "ambiguous-time",
+    "booking-not-found",
+    "booking-completed",
+    "booking-cancelled",
+    "booking-begun",
+    "booking-changed",
+    "too-late-to-cancel",
+    "too-many-changes",
+)
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/move",
+    "Move a booking",
+    {200: BookingView},
+    body=MoveBody,
+    problems=MOVE_PROBLEMS,
+    matched=True,
+    example={"seat_id": "A2", "starts_at": "2026-12-01T12:00:00+03:00"},
+)
 async def move(context: RequestContext, body: MoveBody) -> web.Response:
-    """`POST /api/v1/bookings/{booking_id}/move`."""
     booking_id = context.request.match_info["booking_id"]
     if body == MoveBody():
         raise Refusal("invalid-body", errors=[("", "says nothing that would change")])
@@ -94,8 +117,13 @@ def slots_of(length: int, space: Space) -> int:
     return slots
 
 
+@CALLS.get(
+    "/api/v1/bookings/{booking_id}/history",
+    "The history of a booking",
+    {200: StepsView},
+    problems=("booking-not-found",),
+)
 async def history(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/bookings/{booking_id}/history`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -128,40 +156,3 @@ def step_view(step: BookingChange, state: State) -> StepView:
         ends_at=instant_of_cell(step.end_cell, zone),
         revision=step.revision or None,
     )
-
-
-MOVE_PROBLEMS = (
-    *BOOK_PROBLEMS,
-    "nonexistent-time",
-    "ambiguous-time",
-    "invalid-parameter",
-    "booking-not-found",
-    "booking-completed",
-    "booking-cancelled",
-    "booking-begun",
-    "booking-changed",
-    "too-late-to-cancel",
-    "too-many-changes",
-    "revision-changed",
-)
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/{booking_id}/move",
-        "Move a booking",
-        move,
-        {200: BookingView},
-        body=MoveBody,
-        problems=MOVE_PROBLEMS,
-        matched=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/bookings/{booking_id}/history",
-        "The history of a booking",
-        history,
-        {200: StepsView},
-        problems=("booking-not-found", "unavailable"),
-    ),
-)

@@ -13,10 +13,10 @@ from typing import Literal, NamedTuple
 from aiohttp import web
 
 from deskraft.api.booking.day_grid import instant_of_cell, local_date, window_of, zone_of
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.serializers import is_retired, seats_shown
 from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
@@ -29,11 +29,19 @@ DAYS_AHEAD = 14  # in which the next opening is looked for
 _WORD = re.compile(r"[^\W_]+")
 
 
-async def get_now(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/now`.
+CALLS = Routes()
 
-    `until` is null when nothing changes for two weeks.
-    """
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/now",
+    "Which seats are free at this moment",
+    {200: NowView},
+    access="optional",
+    with_one_time_password=True,
+    problems=("not-found",),
+)
+async def get_now(context: RequestContext, _: None) -> web.Response:
+    """`until` is null when nothing changes for two weeks."""
     identity = context.identity_if_given()
     state = await context.read_state()
     reader_id = context.user_of(state, identity).id if identity else ""
@@ -138,17 +146,3 @@ def _initials_of(state: State, booking: Booking) -> str | None:
     user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
     name = user.login if user is not None else details.guest if details is not None else ""
     return " ".join(f"{word[0].upper()}." for word in _WORD.findall(name)[:2]) or None
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/now",
-        "Which seats are free at this moment",
-        get_now,
-        {200: NowView},
-        access="optional",
-        with_one_time_password=True,
-        problems=("not-found", "unavailable"),
-    ),
-)

@@ -12,10 +12,11 @@ from urllib.parse import urlencode
 import segno
 from aiohttp import web
 
-from deskraft.api.core.endpoint import Endpoint, Parameter
+from deskraft.api.core.endpoint import Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import MAX_NAME_CHARACTERS
 from deskraft.api.serializers import is_retired
 from deskraft.wire.door import QrCodeView
@@ -23,6 +24,9 @@ from deskraft.wire.door import QrCodeView
 MAX_REMEMBERED_CODES = 1_024  # beyond it: QR codes are regenerated
 # Scanners accept any of the eight masks. Choosing the best would block the event loop for 20 ms instead of 4.
 MASK = 3
+
+
+CALLS = Routes()
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_CODES)
@@ -60,10 +64,16 @@ SEAT = Parameter(
 )
 
 
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/qr",
+    "The QR code of a space or seat",
+    {200: QrCodeView},
+    access="public",
+    query=(SEAT,),
+    problems=("not-found",),
+)
 async def get_code(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/qr`.
-
-    Draw `path` in an SVG of `size` by `size`, with a white border of four squares. The link begins with `public_url`, or else the
+    """Draw `path` in an SVG of `size` by `size`, with a white border of four squares. The link begins with `public_url`, or else the
     requested address.
     """
     state = await context.read_state()
@@ -76,17 +86,3 @@ async def get_code(context: RequestContext, _: None) -> web.Response:
     if all(seat.id != seat_id for seat in space.seats):
         raise Refusal("not-found", "There is no such seat.")
     return json_answer(qr_code(page_address(context, "door", space=space.id, seat=seat_id)), context.index)
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/qr",
-        "The QR code of a space or seat",
-        get_code,
-        {200: QrCodeView},
-        access="public",
-        query=(SEAT,),
-        problems=("not-found", "invalid-parameter", "unavailable"),
-    ),
-)

@@ -38,10 +38,12 @@ from deskraft.api.booking.resolve import (
     parse_time,
     refusal_of,
 )
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Endpoint, choice
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, choice
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.history.lookup import find_bookings, visible_series
 from deskraft.api.history.pages import ALL_SERIES, series_of_user
@@ -135,8 +137,25 @@ class DaysOffBody(ReasonBody, frozen=True, kw_only=True, omit_defaults=True):
     last: Annotated[LocalDate | None, Meta(description="The same as `first` when left out.")] = None
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/series",
+    "Book a series",
+    {201: PlannedView},
+    body=SeriesBody,
+    problems=(*BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
+    example={
+        "space_id": "hq",
+        "seat_id": "A1",
+        "date": "2026-12-01",
+        "time": "10:00",
+        "rrule": "FREQ=WEEKLY;BYDAY=TU,TH;COUNT=10",
+        "mode": "all",
+    },
+)
 async def create(context: RequestContext, body: SeriesBody) -> web.Response:
-    """`POST /api/v1/series`."""
     rule = parse_rule(body.rrule)
     start_cell = local = None
     if body.starts_at is not None:
@@ -192,6 +211,9 @@ def _local(space: Space, cell: int) -> tuple[date, time]:
     return shown.date(), shown.time()
 
 
+@CALLS.get(
+    "/api/v1/series/{series_id}", "One of my series", {200: SeriesView}, problems=("series-not-found",)
+)
 async def get(context: RequestContext, _: None) -> web.Response:
     """One series of the user's; an administrator sees anybody's."""
     identity = context.identity()
@@ -209,6 +231,9 @@ async def get(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index, extra=(etag(series.revision, shown),))
 
 
+@CALLS.get(
+    "/api/v1/series", "My series, newest first", {200: SeriesPageView}, query=(SERIES_WHEN, LIMIT, CURSOR)
+)
 async def mine(context: RequestContext, _: None) -> web.Response:
     """The user's series, newest first, a page at a time."""
     identity = context.identity()
@@ -240,8 +265,16 @@ def _is_past(state: State, series: Series, now_ms: int) -> bool:
     return all(each.status not in LIVE or each.end_cell * CELL_MS <= now_ms for each in bookings)
 
 
+@CALLS.post(
+    "/api/v1/series/{series_id}/cancel",
+    "Cancel the rest of a series",
+    {200: GivenUpView},
+    body=RestBody,
+    body_optional=True,
+    problems=("series-not-found", *CANCEL_PROBLEMS),
+    example={"from_booking_id": EXAMPLE_ID, "reason": "The project is over"},
+)
 async def cancel(context: RequestContext, body: RestBody) -> web.Response:
-    """`POST /api/v1/series/{series_id}/cancel`."""
     series_id = context.request.match_info["series_id"]
     if not series_id.isascii() or len(series_id) > 64:
         raise Refusal("series-not-found")  # no id of ours; the log need not see it
@@ -265,8 +298,15 @@ def _given_up(context: RequestContext, outcome: Outcome) -> web.Response:
     return json_answer(GivenUpView(cancelled, kept), outcome.index)
 
 
+@CALLS.post(
+    "/api/v1/series/{series_id}/move",
+    "Move the rest of a series",
+    {200: SeriesMovedView},
+    body=MoveSeriesBody,
+    problems=("series-not-found", *MOVE_PROBLEMS),
+    example={"seat_id": "A2", "time": "11:00"},
+)
 async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
-    """`POST /api/v1/series/{series_id}/move`."""
     series_id = context.request.match_info["series_id"]
     if body.seat_id is None and body.time is None and body.slots is None:
         raise Refusal("invalid-body", errors=[("", "says nothing that would change")])
@@ -332,8 +372,15 @@ def _move_of(state: State, booking: Booking, body: MoveSeriesBody, at: time | No
     return MoveBooking(booking.revision, BookSeat(booking.id, space.id, seat_id, start_cell, slots, grid))
 
 
+@CALLS.post(
+    "/api/v1/bookings/cancel-days",
+    "Cancel all I have on some days",
+    {200: GivenUpView},
+    body=DaysOffBody,
+    problems=("too-many-affected",),
+    example={"first": "2026-12-28", "last": "2027-01-08", "reason": "Holiday"},
+)
 async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Response:
-    """`POST /api/v1/bookings/cancel-days`."""
     first, last = parse_date(body.first), parse_date(body.last or body.first)
     if first is None or last is None or not first <= last < first + timedelta(MAX_DAYS_GIVEN_UP):
         name = "/first" if first is None else "/last"
@@ -355,68 +402,3 @@ async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Respon
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return _given_up(context, outcome)
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/bookings/cancel-days",
-        "Cancel all I have on some days",
-        give_up_days,
-        {200: GivenUpView},
-        body=DaysOffBody,
-        problems=(
-            "too-many-affected",
-            "key-reused",
-            "too-many-keys",
-            "overloaded",
-            "unavailable",
-            "outcome-unknown",
-        ),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/series/{series_id}/move",
-        "Move the rest of a series",
-        move,
-        {200: SeriesMovedView},
-        body=MoveSeriesBody,
-        problems=("series-not-found", *(each for each in MOVE_PROBLEMS if each != "revision-changed")),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/series",
-        "Book a series",
-        create,
-        {201: PlannedView},
-        body=SeriesBody,
-        problems=(*BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/series",
-        "My series, newest first",
-        mine,
-        {200: SeriesPageView},
-        query=(SERIES_WHEN, LIMIT, CURSOR),
-        problems=("invalid-parameter", "unavailable"),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/series/{series_id}",
-        "One of my series",
-        get,
-        {200: SeriesView},
-        problems=("series-not-found", "unavailable"),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/series/{series_id}/cancel",
-        "Cancel the rest of a series",
-        cancel,
-        {200: GivenUpView},
-        body=RestBody,
-        body_optional=True,
-        problems=("series-not-found", *CANCEL_PROBLEMS),
-    ),
-)

@@ -22,16 +22,27 @@ from deskraft.api.booking.bookings import (
 from deskraft.api.booking.day_grid import cell_of_local
 from deskraft.api.booking.day_parts import slots_of_part
 from deskraft.api.booking.resolve import local_of
-from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import BookBody, CancelBody
 from deskraft.api.serializers import is_retired
 from deskraft.statemachine.records import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingsView, BookingView
 
+CALLS = Routes()
 
+
+@CALLS.post(
+    "/book",
+    "Book a seat by local date and time",
+    {201: BookingView},
+    body=BookBody,
+    problems=("nonexistent-time", "ambiguous-time", "space-needed", *FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
+    example={"seat": "A1", "date": "2026-12-01", "time": "10:00", "space": "hq", "slots": 2},
+)
 async def book(context: RequestContext, body: BookBody) -> web.Response:
     """Book a seat by its local date and time, or for a part of that day."""
     nowhere = "unknown-seat" if body.space is None else "unknown-space"
@@ -56,6 +67,15 @@ def _time(context: RequestContext, body: BookBody) -> Callable[[State, Space], t
     return lambda state, space: slots_of_part(space, state.spaces.rules.get(space.id), day, part, now_ms())
 
 
+@CALLS.post(
+    "/cancel",
+    "Cancel a booking",
+    {200: BookingView},
+    body=CancelBody,
+    problems=CANCEL_PROBLEMS,
+    matched=True,
+    example={"booking_id": EXAMPLE_ID},
+)
 async def cancel(context: RequestContext, body: CancelBody) -> web.Response:
     """Cancel the booking named in the body."""
     return await give_back(context, body, body.booking_id)
@@ -78,33 +98,6 @@ def _space_of(state: State, body: BookBody) -> Space | None:
     return having[0] if having else None
 
 
-CALLS = (
-    Endpoint(
-        "POST",
-        "/book",
-        "Book a seat by local date and time",
-        book,
-        {201: BookingView},
-        body=BookBody,
-        problems=("nonexistent-time", "ambiguous-time", "space-needed", *FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
-    ),
-    Endpoint(
-        "POST",
-        "/cancel",
-        "Cancel a booking",
-        cancel,
-        {200: BookingView},
-        body=CancelBody,
-        problems=CANCEL_PROBLEMS,
-        matched=True,
-    ),
-    Endpoint(
-        "GET",
-        "/history",
-        "All my bookings, newest first",
-        page_of_bookings,
-        {200: BookingsView},
-        query=PAGE_PARAMETERS,
-        problems=("invalid-parameter", "unavailable"),
-    ),
+CALLS.get("/history", "All my bookings, newest first", {200: BookingsView}, query=PAGE_PARAMETERS)(
+    page_of_bookings
 )

@@ -12,12 +12,13 @@ from deskraft.api.booking.availability import ALL_SEATS, Wanted
 from deskraft.api.booking.day_grid import UnknownZoneError, local_date, window_of
 from deskraft.api.booking.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.api.core.content import FOR_EVER, Content
-from deskraft.api.core.endpoint import DATE, Endpoint, Parameter
+from deskraft.api.core.endpoint import DATE, Parameter
 from deskraft.api.core.json_encoding import encode, pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer, raw_json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.spaces import MAX_TITLE_CHARACTERS
 from deskraft.api.serializers import is_retired, space_etag, space_view
 from deskraft.statemachine.booking.policies import closed_zones
@@ -31,6 +32,9 @@ from deskraft.wire.spaces import AvailabilityView, OutageView, SpacesView, Space
 ATTRIBUTES: tuple[Attribute, ...] = get_args(Attribute)
 SEATS_A_TURN = 2_000
 FIRST_DAYS = 14  # that the page offers at first
+
+
+CALLS = Routes()
 
 
 def _parse_attributes(text: str) -> tuple[Attribute, ...]:
@@ -89,6 +93,14 @@ def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
     return Wanted(query.get("zone", ""), query.get("attributes", ()), conditions)
 
 
+@CALLS.get(
+    "/api/v1/spaces",
+    "List the spaces",
+    {200: SpacesView},
+    access="optional",
+    with_one_time_password=True,
+    compressed=True,
+)
 async def list_spaces(context: RequestContext, _: None) -> web.Response:
     """All spaces that can be booked, in the order of their making."""
     state, reader_id = await _read(context)
@@ -129,6 +141,14 @@ def _outages(view: SpaceView) -> Iterator[OutageView]:
     return (outage for seat in view.seats for outage in seat.outages)
 
 
+@CALLS.get(
+    "/api/v1/spaces/{space_id}",
+    "One space",
+    {200: SpaceView},
+    access="optional",
+    with_one_time_password=True,
+    problems=("not-found",),
+)
 async def get_space(context: RequestContext, _: None) -> web.Response:
     """One space."""
     state, reader_id = await _read(context)
@@ -136,6 +156,15 @@ async def get_space(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index, extra=(space_etag(view),))
 
 
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/availability",
+    "Free and taken slots of a day",
+    {200: AvailabilityView},
+    access="optional",
+    query=(DATE, WITH_ATTRIBUTES, IN_ZONE, FITTING),
+    problems=("not-found",),
+    compressed=True,
+)
 async def availability(context: RequestContext, _: None) -> web.Response:
     """A day of a space, seat by seat and slot by slot."""
     state, reader_id = await _read(context)
@@ -184,39 +213,3 @@ def _space_in_path(context: RequestContext, state: State) -> Space:
     if space is None or is_retired(state, space.id):
         raise Refusal("not-found", "There is no such space.")
     return space
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/spaces",
-        "List the spaces",
-        list_spaces,
-        {200: SpacesView},
-        access="optional",
-        with_one_time_password=True,
-        problems=("unavailable",),
-        compressed=True,
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}",
-        "One space",
-        get_space,
-        {200: SpaceView},
-        access="optional",
-        with_one_time_password=True,
-        problems=("not-found", "unavailable"),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/availability",
-        "Free and taken slots of a day",
-        availability,
-        {200: AvailabilityView},
-        access="optional",
-        query=(DATE, WITH_ATTRIBUTES, IN_ZONE, FITTING),
-        problems=("not-found", "invalid-parameter", "unavailable"),
-        compressed=True,
-    ),
-)

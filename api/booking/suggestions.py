@@ -21,10 +21,11 @@ from deskraft.api.booking.day_grid import MAX_SLOTS, cell_of_local, grid_for, in
 from deskraft.api.booking.day_parts import slots_of_part
 from deskraft.api.booking.resolve import parse_time
 from deskraft.api.booking.spaces import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
-from deskraft.api.core.endpoint import DATE, SPACE, Endpoint, Parameter
+from deskraft.api.core.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.history.pages import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.schemas.spaces import MAX_TITLE_CHARACTERS
 from deskraft.api.serializers import is_retired
@@ -41,6 +42,9 @@ MAX_SUGGESTED = 10
 MAX_SCANNED = 20_000  # seats, of all spaces together
 BOOKINGS_SCANNED = 50  # the last of a user, to know their habits
 HABIT = 2  # bookings of a seat that make it a usual one
+
+
+CALLS = Routes()
 
 
 def _parse_clock(text: str) -> time:
@@ -148,8 +152,23 @@ def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int
     return Habits(usual, {seat: place for place, seat in enumerate(favourites)}, last)
 
 
+@CALLS.get(
+    "/api/v1/suggestions",
+    "The best free seats for a time",
+    {200: SuggestionsView},
+    access="optional",
+    query=(DATE, TIME, SLOTS, PART, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),
+    problems=(
+        "unknown-space",
+        "off-grid",
+        "closed",
+        "past",
+        "nonexistent-time",
+        "ambiguous-time",
+        "invalid-body",
+    ),
+)
 async def suggest(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/suggestions`."""
     identity = context.identity_if_given()
     state = await context.read_state()
     reader_id = context.user_of(state, identity).id if identity else ""
@@ -268,27 +287,3 @@ def free_seats(
         taken = cells_between(days, start_cell, end_cell)
         if not taken and not state.occupancy.out_of_service(space.id, seat.id, start_cell, end_cell):
             yield seat
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/suggestions",
-        "The best free seats for a time",
-        suggest,
-        {200: SuggestionsView},
-        access="optional",
-        query=(DATE, TIME, SLOTS, PART, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),
-        problems=(
-            "unknown-space",
-            "off-grid",
-            "closed",
-            "past",
-            "nonexistent-time",
-            "ambiguous-time",
-            "invalid-body",
-            "invalid-parameter",
-            "unavailable",
-        ),
-    ),
-)

@@ -19,10 +19,10 @@ from deskraft.api.booking.resolve import (
     starter,
 )
 from deskraft.api.booking.seat_fields import Conditions, NoSuchConditionError, conditions_of, text_of
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.common import Body, EmptyBody, Name, SlotCount
 from deskraft.api.schemas.spaces import Attributes
@@ -58,8 +58,25 @@ class JoinBody(Body, frozen=True, omit_defaults=True):
     slots: SlotCount = 1
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/waitlist",
+    "Join a waitlist",
+    {201: WaitingView},
+    body=JoinBody,
+    problems=(
+        *BOOK_PROBLEMS,
+        "nonexistent-time",
+        "ambiguous-time",
+        "too-many-waiting",
+        "waitlist-full",
+        "booked-already",
+    ),
+    example={"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-01T10:00:00+03:00"},
+)
 async def join(context: RequestContext, body: JoinBody) -> web.Response:
-    """`POST /api/v1/waitlist`."""
     if body.seat_id is not None and (body.attributes or body.fields):
         pointer = "/attributes" if body.attributes else "/fields"
         raise Refusal("invalid-body", errors=[(pointer, "stands beside seat_id")])
@@ -118,8 +135,8 @@ def waiting_view(state: State, waiter: WaitlistEntry) -> WaitingView:
     )
 
 
+@CALLS.get("/api/v1/waitlist", "What I am waiting for", {200: WaitingsView})
 async def mine(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/waitlist`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -129,8 +146,13 @@ async def mine(context: RequestContext, _: None) -> web.Response:
     return json_answer(WaitingsView(items), context.index)
 
 
+@CALLS.get(
+    "/api/v1/waitlist/{waiting_id}",
+    "One of my places on a waitlist",
+    {200: WaitingView},
+    problems=("waiting-not-found",),
+)
 async def get(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/waitlist/{waiting_id}`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -142,8 +164,15 @@ async def get(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index, extra=(etag(waiter.revision, shown),))
 
 
+@CALLS.post(
+    "/api/v1/waitlist/{waiting_id}/leave",
+    "Leave a waitlist",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("waiting-not-found",),
+)
 async def leave(context: RequestContext, body: EmptyBody) -> web.Response:
-    """`POST /api/v1/waitlist/{waiting_id}/leave`."""
     waiting_id = context.request.match_info["waiting_id"]
     if not waiting_id.isascii() or len(waiting_id) > 64:
         raise Refusal("waiting-not-found")  # no id of ours; the log need not see it
@@ -151,51 +180,3 @@ async def leave(context: RequestContext, body: EmptyBody) -> web.Response:
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return empty_answer(outcome.index)
-
-
-_WRITE_PROBLEMS = ("key-reused", "too-many-keys", "overloaded", "unavailable", "outcome-unknown")
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/waitlist",
-        "Join a waitlist",
-        join,
-        {201: WaitingView},
-        body=JoinBody,
-        problems=(
-            *BOOK_PROBLEMS,
-            "nonexistent-time",
-            "ambiguous-time",
-            "too-many-waiting",
-            "waitlist-full",
-            "booked-already",
-        ),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/waitlist",
-        "What I am waiting for",
-        mine,
-        {200: WaitingsView},
-        problems=("unavailable",),
-    ),
-    Endpoint(
-        "GET",
-        "/api/v1/waitlist/{waiting_id}",
-        "One of my places on a waitlist",
-        get,
-        {200: WaitingView},
-        problems=("waiting-not-found", "unavailable"),
-    ),
-    Endpoint(
-        "POST",
-        "/api/v1/waitlist/{waiting_id}/leave",
-        "Leave a waitlist",
-        leave,
-        {204: None},
-        body=EmptyBody,
-        body_optional=True,
-        problems=("waiting-not-found", *_WRITE_PROBLEMS),
-    ),
-)

@@ -8,23 +8,31 @@ from aiohttp import web
 
 from deskraft.api.booking.day_grid import instant_of_cell, zone_of
 from deskraft.api.booking.front_desk import bookings_on
-from deskraft.api.core.endpoint import DATE, Endpoint
+from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.serializers import is_retired
 from deskraft.statemachine.accounts.own_choices import is_shown
 from deskraft.statemachine.spaces import rules_of
 from deskraft.wire.bookings import WhoIsInView, WhoView
 
+CALLS = Routes()
 
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/people",
+    "Who is in on a day",
+    {200: WhoIsInView},
+    query=(DATE,),
+    problems=("not-found",),
+    compressed=True,
+)
 async def who_is_in(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/spaces/{space_id}/people`.
-
-    Lists other users who share their location with the caller; nobody in an `anonymous` space.
-    """
+    """Lists other users who share their location with the caller; nobody in an `anonymous` space."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -49,17 +57,3 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
         times = instant_of_cell(booking.start_cell, zone), instant_of_cell(booking.end_cell, zone)
         items.append(pre_encoded(WhoView(who.login, booking.seat_id, *times)))
     return json_answer(WhoIsInView(space.id, on.isoformat(), space.timezone, items), context.index)
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/spaces/{space_id}/people",
-        "Who is in on a day",
-        who_is_in,
-        {200: WhoIsInView},
-        query=(DATE,),
-        problems=("not-found", "invalid-parameter", "unavailable"),
-        compressed=True,
-    ),
-)

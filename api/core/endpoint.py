@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from email.utils import format_datetime
 from functools import cached_property
@@ -13,7 +13,6 @@ from aiohttp import web
 
 from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, parse_date
 from deskraft.api.core.problems import parameter_refusal
-from deskraft.api.factors.step_up_calls import JUDGED_BY_NODE
 from deskraft.api.schemas.common import MAX_NAME_CHARACTERS, Body
 
 DEFAULT_LIMIT = 50
@@ -24,6 +23,15 @@ MAX_BODY_BYTES = 64 * 1024  # the default for an endpoint
 
 Handler = Callable[..., Awaitable[web.Response]]
 """Takes the `RequestContext` and the decoded body (None for an endpoint without one)."""
+
+Method = Literal["GET", "POST", "PUT", "PATCH", "DELETE"]
+
+StepUp = Literal["node", "log"]
+"""Who checks that a user with a second factor has presented it recently.
+
+node: the node that is asked. Access tokens pass: creating one needed a step-up, and backups run unattended.
+log: the rule of the command, so the route only documents it. Access tokens do not pass.
+"""
 
 Access = Literal["public", "optional", "user", "node", "page"]
 """public: no log-in. optional: a token adds to the answer. user: needs one. node: no log-in, never waits for others. page: for
@@ -65,7 +73,7 @@ class Deprecation:
 
 
 @dataclass(frozen=True, eq=False)
-class Endpoint:
+class Route:
     """One method on one path. `answers` maps a status to the type of its body (None: no body).
 
     A body that may be left out is then `body()`. `keyed` is false for a write that keeps no `Idempotency-Key`. `matched` is true for a
@@ -76,17 +84,18 @@ class Endpoint:
     `external`: a step of a protocol with others, who may add parameters. Those are ignored, and the answer is never cached or stale.
     """
 
-    method: Literal["GET", "POST", "PUT", "PATCH", "DELETE"]
+    method: Method
     path: str
     summary: str
-    handler: Handler
     answers: dict[int, Any]
     access: Access = "user"
     body: type[Body] | None = None
     body_optional: bool = False
     form: type | None = None  # for the OpenAPI document: a URL-encoded body that the handler reads itself
     query: tuple[Parameter, ...] = ()
-    problems: tuple[str, ...] = ()
+    problems: tuple[str, ...] = ()  # its own error codes; `problems_of` adds the implied ones
+    step_up: StepUp | None = None
+    example: dict[str, Any] | None = None  # of the body; an `EmptyBody` needs none
     media_type: str = "application/json"
     other_media_types: tuple[str, ...] = ()  # that the first status may have instead, as text
     keyed: bool = True
@@ -112,7 +121,7 @@ class Endpoint:
     @cached_property
     def checks_step_up(self) -> bool:
         """Whether the node asks for a fresh second factor; for commands the log does."""
-        return f"{self.method} {self.path}" in JUDGED_BY_NODE
+        return self.step_up == "node"
 
     @cached_property
     def paged(self) -> bool:
@@ -124,6 +133,13 @@ class Endpoint:
         """The allowed query parameters, by name."""
         reads = self.method == "GET" and self.access != "node" and not self.external
         return {parameter.name: parameter for parameter in (*self.query, *((CONSISTENCY,) if reads else ()))}
+
+
+@dataclass(frozen=True, eq=False)
+class Endpoint(Route):
+    """A route with its handler. Declare one with a decorator of `Routes`."""
+
+    handler: Handler = field(kw_only=True)
 
 
 def _choice(name: str, values: tuple[str, ...]) -> Callable[[str], str]:

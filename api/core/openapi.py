@@ -15,7 +15,7 @@ import msgspec
 from deskraft.api.core import openapi_examples, problems
 from deskraft.api.core.endpoint import PAGE_HEADER, Endpoint, Parameter
 from deskraft.api.core.request_context import IF_MATCH_PATTERN, MAX_INDEX_DIGITS, MAX_KEY_CHARACTERS
-from deskraft.api.factors.step_up_calls import JUDGED_BY_LOG
+from deskraft.api.schemas.common import EmptyBody
 from deskraft.wire.fields import OPEN_ENUM
 from deskraft.wire.problems import ProblemView
 
@@ -161,7 +161,8 @@ def _operation(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any
         operation["security"] = [{}, {"cookie": []}]
     if call.body is not None:
         content: dict[str, Any] = {"schema": reference_of[call.body]}
-        if (example := openapi_examples.BODIES.get(call.body.__name__)) is not None:
+        example = {} if call.body is EmptyBody else call.example
+        if example is not None:
             content["example"] = example
         operation["requestBody"] = {
             "required": not call.body_optional, "content": {"application/json": content},
@@ -291,9 +292,7 @@ def problems_of(call: Endpoint) -> dict[int, list[str]]:
     asked = call.access in ("user", "optional") and not call.with_one_time_password
     codes += ["password-change-needed"] if asked else []
     codes += ["factor-setup-needed"] if asked and not call.for_enrolment else []
-    codes += (
-        ["step-up-needed"] if call.checks_step_up or f"{call.method} {call.path}" in JUDGED_BY_LOG else []
-    )
+    codes += ["step-up-needed"] if call.step_up else []
     by_status: dict[int, list[str]] = {}
     for code in dict.fromkeys(codes):
         by_status.setdefault(problems.KINDS[code].status, []).append(code)

@@ -14,10 +14,11 @@ from msgspec import Struct
 
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.tokens import Identity
-from deskraft.api.core.endpoint import LIMIT, Endpoint, Parameter
+from deskraft.api.core.endpoint import LIMIT, Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import INDEX_HEADER, content_answer, raw_json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.events.encoder import EventFilter
 from deskraft.api.events.hub import Stream, first_message
 from deskraft.api.serializers import staff_of
@@ -40,6 +41,58 @@ _HEADERS = content_answer(b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no")
 _HEADERS["Cache-Control"] = "no-store"
 
 
+CALLS = Routes()
+
+
+def _parse_place(text: str) -> EventPosition:
+    place = place_from(text)
+    if place is None:
+        raise parameter_refusal("after", "must be the id of an event, `index.position`, or 0")
+    return place
+
+
+def _words(name: str) -> Parameter:
+    def parse(text: str) -> tuple[str, ...]:
+        words = tuple(dict.fromkeys(text.split(",")))
+        if not all(words) or len(words) > MAX_FILTER_WORDS or len(text) > MAX_FILTER_CHARACTERS:
+            raise parameter_refusal(name, f"must be 1 to {MAX_FILTER_WORDS} words with commas between them")
+        return tuple(sorted(words))
+
+    if name == "space":
+        description = "Only what happens in these spaces: ids with commas between them."
+    else:
+        description = (
+            "Only these types, each whole or as it begins (`deskraft.booking`), with commas between them."
+        )
+    return Parameter(name, description, {"type": "string", "maxLength": MAX_FILTER_CHARACTERS}, parse)
+
+
+@CALLS.get(
+    "/api/v1/events",
+    "What has happened: live, or page by page",
+    {200: EventsView},
+    access="optional",
+    query=(
+        Parameter(
+            "after",
+            "A page of what came after this event, as JSON. `0`: from the beginning.",
+            {"type": "string", "pattern": "^(0|[0-9]{1,16}\\.[0-9]{1,10})$"},
+            _parse_place,
+        ),
+        LIMIT,
+        _words("space"),
+        _words("type"),
+        Parameter(
+            "last_event_id",
+            "The same as the header `Last-Event-ID`, for a stream that goes on at another node.",
+            {"type": "string", "maxLength": 100},
+            str,
+        ),
+    ),
+    problems=("unknown-space",),
+    other_media_types=(MEDIA_TYPE,),
+    streamed=True,
+)
 async def events(context: RequestContext, _: None) -> web.Response:
     """Events, as a live stream or as a page."""
     query = context.query
@@ -159,58 +212,3 @@ def _page(context: RequestContext, state: State, view: EventFilter) -> web.Respo
         path = f"{request.rel_url.raw_path}?{urlencode([*rest, ('after', text)])}"
         extra = [("Link", f'<{path}>; rel="next"')]
     return raw_json_answer(body, context.index, extra=extra)
-
-
-def _parse_place(text: str) -> EventPosition:
-    place = place_from(text)
-    if place is None:
-        raise parameter_refusal("after", "must be the id of an event, `index.position`, or 0")
-    return place
-
-
-def _words(name: str) -> Parameter:
-    def parse(text: str) -> tuple[str, ...]:
-        words = tuple(dict.fromkeys(text.split(",")))
-        if not all(words) or len(words) > MAX_FILTER_WORDS or len(text) > MAX_FILTER_CHARACTERS:
-            raise parameter_refusal(name, f"must be 1 to {MAX_FILTER_WORDS} words with commas between them")
-        return tuple(sorted(words))
-
-    if name == "space":
-        description = "Only what happens in these spaces: ids with commas between them."
-    else:
-        description = (
-            "Only these types, each whole or as it begins (`deskraft.booking`), with commas between them."
-        )
-    return Parameter(name, description, {"type": "string", "maxLength": MAX_FILTER_CHARACTERS}, parse)
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/events",
-        "What has happened: live, or page by page",
-        events,
-        {200: EventsView},
-        access="optional",
-        query=(
-            Parameter(
-                "after",
-                "A page of what came after this event, as JSON. `0`: from the beginning.",
-                {"type": "string", "pattern": r"^(0|[0-9]{1,16}\.[0-9]{1,10})$"},
-                _parse_place,
-            ),
-            LIMIT,
-            _words("space"),
-            _words("type"),
-            Parameter(
-                "last_event_id",
-                "The same as the header `Last-Event-ID`, for a stream that goes on at another node.",
-                {"type": "string", "maxLength": 100},
-                str,
-            ),
-        ),
-        problems=("invalid-parameter", "unknown-space", "overloaded", "unavailable"),
-        other_media_types=(MEDIA_TYPE,),
-        streamed=True,
-    ),
-)

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 from deskraft.api.auth.browser_session import session_cookie, signed_in
 from deskraft.api.auth.sessions import tokens_answer
 from deskraft.api.auth.tokens import idle_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.factors import codes, passkeys
 from deskraft.api.factors.pending import PENDING_MS, PendingLogIn
@@ -62,8 +62,26 @@ class FactorOptionsBody(Body, frozen=True, omit_defaults=True):
     ticket: LogInTicket = ""
 
 
+_PROOF_PROBLEMS = ("wrong-factor", "too-many-attempts")
+_LOG_IN_PROBLEMS = (
+    *_PROOF_PROBLEMS, "ticket-ended", "credentials-changed", "user-blocked", "one-time-password-ended", "passwords-off", "sso-failed",
+    "sso-not-allowed",
+)  # fmt: skip
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/factor/options",
+    "Which factors a log-in can use",
+    {200: FactorOptionsView},
+    access="public",
+    body=FactorOptionsBody,
+    body_optional=True,
+    problems=("ticket-ended", "no-passkeys"),
+    keyed=False,
+    example={"ticket": "NgOBUy2AbRAPos"},
+)
 async def options(context: RequestContext, body: FactorOptionsBody) -> web.Response:
-    """`POST /api/v1/auth/factor/options`."""
     state = await context.read_state()
     if not body.ticket and passkeys.host_of(context) is None:
         raise Refusal("no-passkeys")
@@ -72,16 +90,30 @@ async def options(context: RequestContext, body: FactorOptionsBody) -> web.Respo
     )
 
 
+@CALLS.post(
+    "/api/v1/auth/factor",
+    "Log in with a second factor or a passkey",
+    {200: TokensView},
+    access="public",
+    body=FactorLogInBody,
+    problems=_LOG_IN_PROBLEMS,
+    example={"ticket": "NgOBUy2AbRAPos", "code": "287082"},
+)
 async def log_in(context: RequestContext, body: FactorLogInBody) -> web.Response:
-    """`POST /api/v1/auth/factor`.
-
-    Takes `ticket` with `code` or `passkey`, or `passkey` alone. `code` is an app's code or a recovery code.
-    """
+    """Takes `ticket` with `code` or `passkey`, or `passkey` alone. `code` is an app's code or a recovery code."""
     return tokens_answer(context, await _open_session(context, body), new_device=True)
 
 
+@CALLS.post(
+    "/api/v1/auth/browser/factor",
+    "Sign in from a page with a second factor or a passkey",
+    {200: PageTokenView},
+    access="page",
+    body=FactorLogInBody,
+    problems=("foreign-page", *_LOG_IN_PROBLEMS),
+    example={"ticket": "NgOBUy2AbRAPos", "code": "287082"},
+)
 async def sign_in(context: RequestContext, body: FactorLogInBody) -> web.Response:
-    """`POST /api/v1/auth/browser/factor`."""
     services, cookie = context.services, session_cookie(context)  # refuses a foreign page
     session = await _open_session(context, body)
     if cookie and services.config.web.authentication.strict_step_up:
@@ -95,13 +127,28 @@ async def sign_in(context: RequestContext, body: FactorLogInBody) -> web.Respons
     return signed_in(context, session)
 
 
+@CALLS.post(
+    "/api/v1/auth/step-up/options",
+    "Which factors a step-up can use",
+    {200: FactorOptionsView},
+    body=EmptyBody,
+    body_optional=True,
+    keyed=False,
+    problems=("fresh-login-needed",),
+)
 async def step_up_options(context: RequestContext, _: EmptyBody) -> web.Response:
-    """`POST /api/v1/auth/step-up/options`."""
     return _options(context, await _own(context), context.identity().session_id)
 
 
+@CALLS.post(
+    "/api/v1/auth/step-up",
+    "Show a second factor again",
+    {204: None},
+    body=ProofBody,
+    problems=("fresh-login-needed", "wrong-factor", "too-many-attempts"),
+    example={"code": "287082"},
+)
 async def step_up(context: RequestContext, body: ProofBody) -> web.Response:
-    """`POST /api/v1/auth/step-up`."""
     own = await _own(context)
     proof = (
         NO_PROOF
@@ -213,33 +260,3 @@ async def _verified(
     if proof.method != "totp" and not is_valid(own, proof):
         raise Refusal("wrong-factor")
     return proof
-
-
-_AUTH = "/api/v1/auth"
-_PROOF_PROBLEMS = ("wrong-factor", "too-many-attempts")
-_LOG_IN_PROBLEMS = (
-    *_PROOF_PROBLEMS, "ticket-ended", "credentials-changed", "user-blocked", "one-time-password-ended", "passwords-off", "sso-failed",
-    "sso-not-allowed",
-)  # fmt: skip
-CALLS = (
-    Endpoint(
-        "POST", f"{_AUTH}/factor/options", "Which factors a log-in can use", options, {200: FactorOptionsView}, access="public",
-        body=FactorOptionsBody, body_optional=True, problems=("ticket-ended", "no-passkeys"), keyed=False,
-    ),
-    Endpoint(
-        "POST", f"{_AUTH}/factor", "Log in with a second factor or a passkey", log_in, {200: TokensView}, access="public",
-        body=FactorLogInBody, problems=_LOG_IN_PROBLEMS,
-    ),
-    Endpoint(
-        "POST", f"{_AUTH}/browser/factor", "Sign in from a page with a second factor or a passkey", sign_in, {200: PageTokenView}, access="page",
-        body=FactorLogInBody, problems=("foreign-page", *_LOG_IN_PROBLEMS),
-    ),
-    Endpoint(
-        "POST", f"{_AUTH}/step-up/options", "Which factors a step-up can use", step_up_options, {200: FactorOptionsView}, body=EmptyBody,
-        body_optional=True, keyed=False, problems=("fresh-login-needed",),
-    ),
-    Endpoint(
-        "POST", f"{_AUTH}/step-up", "Show a second factor again", step_up, {204: None}, body=ProofBody,
-        problems=("fresh-login-needed", *_PROOF_PROBLEMS),
-    ),
-)  # fmt: skip

@@ -12,10 +12,10 @@ from msgspec import Meta
 from deskraft.api.account.me import confirm_identity, factors_of
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.qr_codes import qr_code
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.factors import codes, passkeys
 from deskraft.api.factors.login import ProofBody, is_repeated
 from deskraft.api.schemas.accounts import GivenPassword
@@ -69,8 +69,11 @@ class FactorPolicyBody(Body, frozen=True):
     required_of: RequiredOf
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/factors", "My second factors", {200: FactorsView}, for_enrolment=True)
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/factors`."""
     state = await context.read_state()
     user = context.user_of(state, context.identity())
     own = state.accounts.factors.get(user.id)
@@ -87,8 +90,19 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index)
 
 
+@CALLS.post(
+    "/api/v1/me/factor-setup",
+    "Begin to add a second factor",
+    {200: FactorSetupView},
+    body=FactorSetupBody,
+    keyed=False,
+    problems=("wrong-password", "too-many-attempts", "fresh-login-needed", "no-passkeys"),
+    for_enrolment=True,
+    step_up="node",
+    example={"kind": "totp", "password": "a long pass phrase"},
+)
 async def begin(context: RequestContext, body: FactorSetupBody) -> web.Response:
-    """`POST /api/v1/me/factor-setup`. Nothing is kept until `add` has seen the factor work.
+    """Nothing is kept until `add` has seen the factor work.
 
     The first factor needs `password`. The ticket is valid for 15 minutes.
     """
@@ -118,11 +132,18 @@ async def begin(context: RequestContext, body: FactorSetupBody) -> web.Response:
     return json_answer(FactorSetupView(ticket, codes.secret_text(random), qr), context.index)
 
 
+@CALLS.post(
+    "/api/v1/me/factors",
+    "Add a second factor",
+    {200: RecoveryCodesView},
+    body=NewFactorBody,
+    problems=("ticket-ended", "wrong-factor", "too-many-factors"),
+    for_enrolment=True,
+    step_up="log",
+    example={"ticket": "NgOBUy2AbRAPos", "name": "Phone", "code": "287082"},
+)
 async def add(context: RequestContext, body: NewFactorBody) -> web.Response:
-    """`POST /api/v1/me/factors`.
-
-    The first factor returns ten recovery codes, and ends the user's other sessions and access tokens.
-    """
+    """The first factor returns ten recovery codes, and ends the user's other sessions and access tokens."""
     user = context.user_of(await context.read_state(), context.identity())
     factor = Factor("", "", b"", None) if is_repeated(context, user.id) else await _verified(context, body)
     return await _with_recovery_codes(context, body, factor)
@@ -148,6 +169,14 @@ async def _verified(context: RequestContext, body: NewFactorBody) -> Factor:
     )
 
 
+@CALLS.post(
+    "/api/v1/me/recovery-codes",
+    "Replace my recovery codes",
+    {200: RecoveryCodesView},
+    body=EmptyBody,
+    body_optional=True,
+    step_up="log",
+)
 async def _with_recovery_codes(
     context: RequestContext, body: Body, factor: Factor | None = None
 ) -> web.Response:
@@ -166,55 +195,53 @@ async def _with_recovery_codes(
     return json_answer(RecoveryCodesView(taken), outcome.index)
 
 
+@CALLS.delete(
+    "/api/v1/me/factors/{factor_id}",
+    "Remove a second factor",
+    {204: None},
+    problems=("factor-not-found", "last-factor"),
+    step_up="log",
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/me/factors/{factor_id}`.
-
-    The recovery codes are deleted with the last factor.
-    """
+    """The recovery codes are deleted with the last factor."""
     return empty_answer(
         (await context.carry_out(RemoveFactor(in_path(context, "factor_id")), EmptyBody())).index
     )
 
 
+@CALLS.get(
+    "/api/v1/admin/factor-policy",
+    "Who needs a second factor",
+    {200: FactorPolicyView},
+    problems=("forbidden",),
+)
 async def policy(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/factor-policy`."""
     state, _user = await administrated(context)
     return json_answer(FactorPolicyView(next(iter(state.accounts.factor_policy), "nobody")), context.index)
 
 
+@CALLS.put(
+    "/api/v1/admin/factor-policy",
+    "Choose who needs a second factor",
+    {204: None},
+    body=FactorPolicyBody,
+    problems=("forbidden",),
+    step_up="log",
+    example={"required_of": "admins"},
+)
 async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Response:
-    """`PUT /api/v1/admin/factor-policy`."""
     return empty_answer((await context.carry_out(RequireFactors(body.required_of), body)).index)
 
 
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/reset-factors",
+    "Remove all second factors of a user",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+    step_up="log",
+)
 async def reset(context: RequestContext, body: EmptyBody) -> web.Response:
-    """`POST /api/v1/admin/users/{user_id}/reset-factors`.
-
-    Also ends the user's sessions and access tokens. Not for the caller's own account.
-    """
+    """Also ends the user's sessions and access tokens. Not for the caller's own account."""
     return empty_answer((await context.carry_out(ResetFactors(in_path(context, "user_id")), body)).index)
-
-
-_ME, _POLICY = "/api/v1/me", "/api/v1/admin/factor-policy"
-CALLS = (
-    Endpoint("GET", f"{_ME}/factors", "My second factors", list_all, {200: FactorsView}, for_enrolment=True),
-    Endpoint(
-        "POST", f"{_ME}/factor-setup", "Begin to add a second factor", begin, {200: FactorSetupView}, body=FactorSetupBody, keyed=False,
-        problems=("wrong-password", "too-many-attempts", "fresh-login-needed", "no-passkeys"), for_enrolment=True,
-    ),
-    Endpoint(
-        "POST", f"{_ME}/factors", "Add a second factor", add, {200: RecoveryCodesView}, body=NewFactorBody,
-        problems=("ticket-ended", "wrong-factor", "too-many-factors"), for_enrolment=True,
-    ),
-    Endpoint("DELETE", _ME + "/factors/{factor_id}", "Remove a second factor", remove, {204: None}, problems=("factor-not-found", "last-factor")),
-    Endpoint(
-        "POST", f"{_ME}/recovery-codes", "Replace my recovery codes", _with_recovery_codes, {200: RecoveryCodesView}, body=EmptyBody,
-        body_optional=True,
-    ),
-    Endpoint("GET", _POLICY, "Who needs a second factor", policy, {200: FactorPolicyView}, problems=("forbidden",)),
-    Endpoint("PUT", _POLICY, "Choose who needs a second factor", set_policy, {204: None}, body=FactorPolicyBody, problems=("forbidden",)),
-    Endpoint(
-        "POST", "/api/v1/admin/users/{user_id}/reset-factors", "Remove all second factors of a user", reset, {204: None}, body=EmptyBody,
-        body_optional=True, problems=("forbidden", "user-not-found"),
-    ),
-)  # fmt: skip

@@ -9,10 +9,10 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.admin.members import administrator
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body
 from deskraft.node.archive.segments import name_of
 from deskraft.node.errors import ArchiveUnavailableError
@@ -33,6 +33,18 @@ class GiveUpSegmentBody(Body, frozen=True):
     force: Annotated[bool, Meta(description="Also if an unreachable member may have a sound copy.")] = False
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/cluster/archive/give-up",
+    "Give up a damaged segment of the archive",
+    {200: GivenUpSegmentView},
+    body=GiveUpSegmentBody,
+    problems=("forbidden", "segment-not-lost"),
+    step_up="node",  # before it asks other members; the log checks again
+    example={"segment": 7},
+)
 async def give_up(context: RequestContext, body: GiveUpSegmentBody) -> web.Response:
     """Drop all bookings of a segment from history, reports and later backups, on every member. It cannot be undone.
 
@@ -81,16 +93,3 @@ async def _is_sound_here(replica: Replica, segment: int) -> bool:
     except ArchiveUnavailableError:
         return False
     return True
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/cluster/archive/give-up",
-        "Give up a damaged segment of the archive",
-        give_up,
-        {200: GivenUpSegmentView},
-        body=GiveUpSegmentBody,
-        problems=("forbidden", "segment-not-lost", "not-yet", "unavailable", "outcome-unknown"),
-    ),
-)

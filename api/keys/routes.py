@@ -10,9 +10,9 @@ from msgspec import Meta
 
 from deskraft.api.admin.users import administrated
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.keys.upkeep import new_signing_key
 from deskraft.api.schemas.common import Body
 from deskraft.api.services import Services
@@ -35,8 +35,11 @@ class RotateKeyBody(Body, frozen=True):
     revoke: bool = False
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/.well-known/jwks.json", "The public keys of access tokens", {200: JwksView}, access="public")
 async def jwks(context: RequestContext, _: None) -> web.Response:
-    """`GET /.well-known/jwks.json`."""
     state, services = await context.read_state(), context.services
     keys = [
         JwkView(
@@ -55,8 +58,8 @@ async def jwks(context: RequestContext, _: None) -> web.Response:
     return json_answer(JwksView(keys), context.index)
 
 
+@CALLS.get("/api/v1/admin/keys", "Signing keys and data keys", {200: KeysView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/keys`."""
     state, _user = await administrated(context)
     services, now_ms = context.services, context.services.replica.now_ms()
     view = KeysView(
@@ -66,8 +69,17 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index)
 
 
+@CALLS.post(
+    "/api/v1/admin/keys/rotate",
+    "Rotate the signing key",
+    {204: None},
+    body=RotateKeyBody,
+    body_optional=True,
+    problems=("forbidden",),
+    step_up="log",
+    example={"algorithm": "EdDSA", "max_age_days": 90},
+)
 async def rotate(context: RequestContext, body: RotateKeyBody) -> web.Response:
-    """`POST /api/v1/admin/keys/rotate`."""
     state, _user = await administrated(context)
     before = (
         state.signing_keys[-1]
@@ -97,13 +109,3 @@ def _data_view(secret: Keyring, key: DataKey) -> DataKeyView:
     if unseal(secret, key.wrapped, key.id) is None:
         status = "lost"
     return DataKeyView(key.id, status, bool(key.wrapped.recipients))
-
-
-CALLS = (
-    Endpoint("GET", "/.well-known/jwks.json", "The public keys of access tokens", jwks, {200: JwksView}, access="public"),
-    Endpoint("GET", "/api/v1/admin/keys", "Signing keys and data keys", list_all, {200: KeysView}, problems=("forbidden",)),
-    Endpoint(
-        "POST", "/api/v1/admin/keys/rotate", "Rotate the signing key", rotate, {204: None}, body=RotateKeyBody, body_optional=True,
-        problems=("forbidden",),
-    ),
-)  # fmt: skip

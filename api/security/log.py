@@ -9,11 +9,12 @@ from aiohttp import web
 from deskraft.api.admin.users import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, administrated
 from deskraft.api.booking.bookings import next_link
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Endpoint
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import MAX_INDEX_DIGITS, RequestContext
 from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import EmptyBody
 from deskraft.api.security.views import security_view
 from deskraft.api.sso.login import text_parameter
@@ -22,20 +23,31 @@ from deskraft.statemachine.records.security_log import DisownRecord
 from deskraft.statemachine.state import State
 from deskraft.wire.security_log import ChainHeadView, SecurityLogView, SecurityReceiptView
 
+_WORD = "[!-~]{1,64}"
+_WHAT = text_parameter("what", "Only records of this kind, such as `log-in-failed`.", _WORD)
+_USER = text_parameter("user_id", "Only what this user did, and what was done to them.", _WORD)
+_ADDRESS = text_parameter("address", "Only what came from this IP address.", _WORD)
+CALLS = Routes()
 
+
+@CALLS.get("/api/v1/me/security-log", "My security log", {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR))
 async def own(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/security-log`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
     return _page(context, state, user.id, user.id)
 
 
+@CALLS.post(
+    "/api/v1/me/security-log/{number}/not-me",
+    "This was not me",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("not-found", "forbidden", "step-up-needed"),
+)
 async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
-    """`POST /api/v1/me/security-log/{number}/not-me`.
-
-    Ends the user's other sessions, access tokens and calendar feeds.
-    """
+    """Ends the user's other sessions, access tokens and calendar feeds."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -45,14 +57,28 @@ async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
     return empty_answer((await context.carry_out(DisownRecord(number), body)).index)
 
 
+@CALLS.get(
+    "/api/v1/admin/security-log",
+    "The security log",
+    {200: SecurityLogView},
+    query=(_USER, _WHAT, _ADDRESS, LIMIT, CURSOR),
+    problems=("forbidden",),
+)
 async def whole(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/security-log`."""
     state, _user = await administrated(context)
     return _page(context, state, context.query.get("user_id", ""), "")
 
 
+@CALLS.get(
+    "/api/v1/admin/security-log/export",
+    "Export the security log",
+    {200: str},
+    query=(AFTER,),
+    problems=("forbidden",),
+    media_type=NDJSON,
+    step_up="node",
+)
 async def export(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/security-log/export`."""
     state, _user = await administrated(context)
     records = state.security.records
     numbers = list(records)
@@ -63,8 +89,13 @@ async def export(context: RequestContext, _: None) -> web.Response:
     return answer
 
 
+@CALLS.get(
+    "/api/v1/admin/security-log/receipt",
+    "A receipt for the security log",
+    {200: SecurityReceiptView},
+    problems=("forbidden",),
+)
 async def receipt(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/security-log/receipt`."""
     state, _user = await administrated(context)
     heads = [
         ChainHeadView(each.chain, each.number, instant_of_ms(each.at_ms), each.hash.hex())
@@ -97,23 +128,3 @@ def _page(context: RequestContext, state: State, party: str, reader_id: str) -> 
 def _number(text: str) -> int:
     """Parse a record number; 0, which no record has, for invalid input."""
     return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else 0
-
-
-_OWN, _ALL = "/api/v1/me/security-log", "/api/v1/admin/security-log"
-_WORD = "[!-~]{1,64}"
-_WHAT = text_parameter("what", "Only records of this kind, such as `log-in-failed`.", _WORD)
-_USER = text_parameter("user_id", "Only what this user did, and what was done to them.", _WORD)
-_ADDRESS = text_parameter("address", "Only what came from this IP address.", _WORD)
-_READ = ("invalid-parameter", "unavailable")
-_ADMIN = ("forbidden", *_READ)
-
-CALLS = (
-    Endpoint("GET", _OWN, "My security log", own, {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR), problems=_READ),
-    Endpoint(
-        "POST", _OWN + "/{number}/not-me", "This was not me", disown, {204: None}, body=EmptyBody, body_optional=True,
-        problems=("not-found", "forbidden", "step-up-needed"),
-    ),
-    Endpoint("GET", _ALL, "The security log", whole, {200: SecurityLogView}, query=(_USER, _WHAT, _ADDRESS, LIMIT, CURSOR), problems=_ADMIN),
-    Endpoint("GET", _ALL + "/export", "Export the security log", export, {200: str}, query=(AFTER,), problems=_ADMIN, media_type=NDJSON),
-    Endpoint("GET", _ALL + "/receipt", "A receipt for the security log", receipt, {200: SecurityReceiptView}, problems=_ADMIN),
-)  # fmt: skip

@@ -7,9 +7,9 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body
 from deskraft.statemachine.commands.accounts import EndAllSessions
 
@@ -22,23 +22,20 @@ class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):
     ] = False
 
 
-async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Response:
-    """`POST /api/v1/admin/end-sessions`.
+CALLS = Routes()
 
-    Ends every session but the caller's. `tokens` also ends all access tokens and reset links. Open event streams end within about
+
+@CALLS.post(
+    "/api/v1/admin/end-sessions",
+    "Log everybody out",
+    {204: None},
+    body=EndAllSessionsBody,
+    problems=("forbidden",),
+    step_up="log",
+    example={"tokens": True},
+)
+async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Response:
+    """Ends every session but the caller's. `tokens` also ends all access tokens and reset links. Open event streams end within about
     15 seconds.
     """
     return empty_answer((await context.carry_out(EndAllSessions(body.tokens), body)).index)
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/admin/end-sessions",
-        "Log everybody out",
-        end_all,
-        {204: None},
-        body=EndAllSessionsBody,
-        problems=("forbidden",),
-    ),
-)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from aiohttp import web
 
 from deskraft.api.account.me import confirm_identity, identities_of
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.accounts import GivenPassword
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.sso import tickets
@@ -24,8 +24,11 @@ class LinkBody(Body, frozen=True):
     password: GivenPassword
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/identities", "My links to identity providers", {200: IdentitiesView})
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/me/identities`."""
     state = await context.read_state()
     user = context.user_of(state, context.identity())
     providers = [ProviderNameView(each.id, each.name) for each in state.sso.providers.values()]
@@ -35,11 +38,17 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     )
 
 
+@CALLS.post(
+    "/api/v1/me/identities/{provider}",
+    "Begin to link my account",
+    {200: LinkView},
+    body=LinkBody,
+    keyed=False,
+    problems=("provider-not-found", "wrong-password", "too-many-attempts", "fresh-login-needed"),
+    example={"password": "a long pass phrase"},
+)
 async def link(context: RequestContext, body: LinkBody) -> web.Response:
-    """`POST /api/v1/me/identities/{provider}`.
-
-    The password may be empty within five minutes of a single sign-on. The browser must open `path` within a minute.
-    """
+    """The password may be empty within five minutes of a single sign-on. The browser must open `path` within a minute."""
     provider, services = await provider_in_path(context), context.services
     await confirm_identity(context, body.password, or_fresh=True)
     ticket = tickets.LinkTicket(
@@ -50,21 +59,14 @@ async def link(context: RequestContext, body: LinkBody) -> web.Response:
     )
 
 
+@CALLS.delete(
+    "/api/v1/me/identities/{provider}",
+    "Unlink my account",
+    {204: None},
+    problems=("forbidden", "last-way-in"),
+    step_up="log",
+)
 async def unlink(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/me/identities/{provider}`.
-
-    Ends the sessions opened through it. Only links that the user created can be removed.
-    """
+    """Ends the sessions opened through it. Only links that the user created can be removed."""
     command = UnlinkIdentity(context.identity().user_id, in_path(context, "provider"))
     return empty_answer((await context.carry_out(command, EmptyBody())).index)
-
-
-_MINE = "/api/v1/me/identities"
-CALLS = (
-    Endpoint("GET", _MINE, "My links to identity providers", list_all, {200: IdentitiesView}),
-    Endpoint(
-        "POST", _MINE + "/{provider}", "Begin to link my account", link, {200: LinkView}, body=LinkBody, keyed=False,
-        problems=("provider-not-found", "wrong-password", "too-many-attempts", "fresh-login-needed"),
-    ),
-    Endpoint("DELETE", _MINE + "/{provider}", "Unlink my account", unlink, {204: None}, problems=("forbidden", "last-way-in")),
-)  # fmt: skip

@@ -23,10 +23,11 @@ from msgspec import Meta
 from deskraft.api.auth.browser_session import cookie_name, set_cookie
 from deskraft.api.auth.sessions import tokens_answer
 from deskraft.api.auth.tokens import ADMINISTRATOR_IDLE_MS, idle_ms
-from deskraft.api.core.endpoint import Endpoint, Parameter
+from deskraft.api.core.endpoint import Parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.factors.pending import factor_needed
 from deskraft.api.schemas.common import Body, EmptyBody
@@ -59,6 +60,36 @@ class ProgramCodeBody(Body, frozen=True):
     verifier: Annotated[str, Meta(min_length=43, max_length=128)]
 
 
+def text_parameter(name: str, description: str, pattern: str = "[ -~]*") -> Parameter:
+    """A parameter of printable ASCII; the limit of a request's first line bounds it."""
+
+    def parse(text: str) -> str:
+        if not re.fullmatch(pattern, text):
+            raise parameter_refusal(name, f"must match {pattern}")
+        return text
+
+    return Parameter(name, description, {"type": "string", "pattern": f"^{pattern}$"}, parse)
+
+
+ISS = text_parameter("iss", "The issuer.")
+_START = (
+    text_parameter("next", "The route of the page afterwards, such as `#/mine`. Anything else is ignored."),
+    text_parameter("port", "For a program: where it listens on 127.0.0.1.", "[1-9][0-9]{3,4}"),
+    text_parameter("challenge", "For a program: SHA-256 of its verifier, in base64url.", "[A-Za-z0-9_-]{43}"),
+    text_parameter("link", "The ticket for linking an account."),
+    text_parameter("fresh", "Ask the provider to authenticate the person again."),
+    text_parameter("retry", "Set by the page when it tries again by itself."),
+    text_parameter("moved", "Set by a node that sends the browser to `public_url`."),
+)
+_CALLBACK = (
+    text_parameter("code", "The authorization code."),
+    text_parameter("state", "As it was sent."),
+    text_parameter("error", "Why the provider gives no code."),
+    ISS,
+)
+CALLS = Routes()
+
+
 def public_origin(context: RequestContext) -> str:
     """Where providers send people back to."""
     return context.services.config.web.public_url or context.client.origin
@@ -72,10 +103,17 @@ async def provider_in_path(context: RequestContext) -> Provider:
     return provider
 
 
+@CALLS.get(
+    "/api/v1/auth/oidc/{provider}/start",
+    "Send a browser to an identity provider",
+    {302: None},
+    access="public",
+    query=_START,
+    problems=("provider-not-found",),
+    external=True,
+)
 async def start(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/auth/oidc/{provider}/start`.
-
-    Redirects to the provider, with the flow in a cookie; nothing is written to the log. A program passes its loopback `port` and
+    """Redirects to the provider, with the flow in a cookie; nothing is written to the log. A program passes its loopback `port` and
     a `challenge`, the base64url SHA-256 of a random verifier.
     """
     query, services, origin = context.query, context.services, public_origin(context)
@@ -137,11 +175,17 @@ async def start(context: RequestContext, _: None) -> web.Response:
     return _redirect(context, f"{endpoint}{'&' if '?' in endpoint else '?'}{urlencode(request)}", cookie)
 
 
+@CALLS.get(
+    "/api/v1/auth/oidc/{provider}/callback",
+    "Where the provider sends it back",
+    {302: None},
+    access="public",
+    query=_CALLBACK,
+    problems=("outcome-unknown",),
+    external=True,
+)
 async def callback(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/auth/oidc/{provider}/callback`.
-
-    Works on any node. Redirects to the page, or to the program's port with `state` and `code` or `error`.
-    """
+    """Works on any node. Redirects to the page, or to the program's port with `state` and `code` or `error`."""
     services, secure = context.services, _is_secure(context)
     flow = tickets.read(services, context.request.cookies.get(_flow_cookie(context), ""), Flow)
     if flow is None or not hmac.compare_digest(flow.state, context.query.get("state", "")):
@@ -180,11 +224,24 @@ async def callback(context: RequestContext, _: None) -> web.Response:
     return _redirect(context, location, *cookies)
 
 
+@CALLS.post(
+    "/api/v1/auth/oidc/token",
+    "Finish a program's single sign-on",
+    {200: TokensView},
+    access="public",
+    body=ProgramCodeBody,
+    problems=(
+        "sso-failed",
+        "sso-not-allowed",
+        "sso-approval-needed",
+        "user-blocked",
+        "too-many-users",
+        "factor-needed",
+    ),
+    example={"code": "NgOBUy2AbRAPos", "verifier": "NgOBUy2AbRAPosHxUuNyXo7cWpA1qgTfEd2Kb9RsLmZ"},
+)
 async def token(context: RequestContext, body: ProgramCodeBody) -> web.Response:
-    """`POST /api/v1/auth/oidc/token`.
-
-    The code works once, within a minute.
-    """
+    """The code works once, within a minute."""
     ticket = tickets.read(context.services, body.code, ProgramTicket)
     if ticket is None or not hmac.compare_digest(ticket.challenge, s256(body.verifier)):
         raise Refusal("sso-failed")
@@ -368,46 +425,3 @@ def _is_secure(context: RequestContext) -> bool:
 
 def _flow_cookie(context: RequestContext) -> str:
     return cookie_name(f"deskraft-sso-{context.services.config.cluster}", _is_secure(context))
-
-
-def text_parameter(name: str, description: str, pattern: str = "[ -~]*") -> Parameter:
-    """A parameter of printable ASCII; the limit of a request's first line bounds it."""
-
-    def parse(text: str) -> str:
-        if not re.fullmatch(pattern, text):
-            raise parameter_refusal(name, f"must match {pattern}")
-        return text
-
-    return Parameter(name, description, {"type": "string", "pattern": f"^{pattern}$"}, parse)
-
-
-ISS = text_parameter("iss", "The issuer.")
-_START = (
-    text_parameter("next", "The route of the page afterwards, such as `#/mine`. Anything else is ignored."),
-    text_parameter("port", "For a program: where it listens on 127.0.0.1.", "[1-9][0-9]{3,4}"),
-    text_parameter("challenge", "For a program: SHA-256 of its verifier, in base64url.", "[A-Za-z0-9_-]{43}"),
-    text_parameter("link", "The ticket for linking an account."),
-    text_parameter("fresh", "Ask the provider to authenticate the person again."),
-    text_parameter("retry", "Set by the page when it tries again by itself."),
-    text_parameter("moved", "Set by a node that sends the browser to `public_url`."),
-)
-_CALLBACK = (
-    text_parameter("code", "The authorization code."),
-    text_parameter("state", "As it was sent."),
-    text_parameter("error", "Why the provider gives no code."),
-    ISS,
-)
-CALLS = (
-    Endpoint(
-        "GET", PATH + "/{provider}/start", "Send a browser to an identity provider", start, {302: None}, access="public", query=_START,
-        problems=("provider-not-found",), external=True,
-    ),
-    Endpoint(
-        "GET", PATH + "/{provider}/callback", "Where the provider sends it back", callback, {302: None}, access="public", query=_CALLBACK,
-        problems=("outcome-unknown",), external=True,
-    ),
-    Endpoint(
-        "POST", PATH + "/token", "Finish a program's single sign-on", token, {200: TokensView}, access="public", body=ProgramCodeBody,
-        problems=("sso-failed", "sso-not-allowed", "sso-approval-needed", "user-blocked", "too-many-users", "factor-needed"),
-    ),
-)  # fmt: skip

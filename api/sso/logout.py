@@ -12,13 +12,13 @@ from urllib.parse import parse_qs
 import jwt
 from aiohttp import web
 
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import EmptyBody
 from deskraft.api.sso.claims import identifier
-from deskraft.api.sso.login import ISS, PATH, log_failure, provider_in_path, text_parameter
+from deskraft.api.sso.login import ISS, log_failure, provider_in_path, text_parameter
 from deskraft.api.sso.relying_party import Json, ProviderDownError, SsoError
 from deskraft.api.sso.tickets import s256
 from deskraft.statemachine.records.sso import ProviderLogOut
@@ -26,11 +26,25 @@ from deskraft.statemachine.records.sso import ProviderLogOut
 LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"
 
 
-async def back_channel(context: RequestContext, _: None) -> web.Response:
-    """`POST /api/v1/auth/oidc/{provider}/backchannel-logout`, with the form field `logout_token`.
+CALLS = Routes()
 
-    Ends the sessions with the token's `sid`, or without one all that its `sub` opened through this provider.
-    """
+
+@CALLS.post(
+    "/api/v1/auth/oidc/{provider}/backchannel-logout",
+    "A provider ends sessions",
+    {200: None},
+    access="public",
+    keyed=False,
+    problems=(
+        "provider-not-found",
+        "provider-unavailable",
+        "bad-request",
+        "body-too-large",
+        "request-timeout",
+    ),
+)
+async def back_channel(context: RequestContext, _: None) -> web.Response:
+    """Ends the sessions with the token's `sid`, or without one all that its `sub` opened through this provider."""
     form = parse_qs((await context.read_bytes()).decode("ascii", "replace"))
     provider, services = await provider_in_path(context), context.services
     token = form.get("logout_token", [""])[0]
@@ -48,8 +62,16 @@ async def back_channel(context: RequestContext, _: None) -> web.Response:
     return await _done(context, None if command.token_id in services.replica.state.sso.used else command)
 
 
+@CALLS.get(
+    "/api/v1/auth/oidc/{provider}/frontchannel-logout",
+    "A provider's page ends a session",
+    {200: None},
+    access="public",
+    query=(ISS, text_parameter("sid", "The provider's session.")),
+    external=True,
+    problems=("provider-not-found", "outcome-unknown", "deadline-passed"),
+)
 async def front_channel(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/auth/oidc/{provider}/frontchannel-logout`."""
     provider, sid = await provider_in_path(context), context.query.get("sid", "")
     known = (
         context.query.get("iss", provider.issuer) == provider.issuer
@@ -83,16 +105,3 @@ async def _done(context: RequestContext, command: ProviderLogOut | None) -> web.
     if command is not None:
         await context.execute(command, scope="sso", key=None, body=EmptyBody(), session_id="")
     return empty_answer(context.index, status=200)
-
-
-CALLS = (
-    Endpoint(
-        "POST", PATH + "/{provider}/backchannel-logout", "A provider ends sessions", back_channel, {200: None}, access="public", keyed=False,
-        problems=("provider-not-found", "provider-unavailable", "bad-request", "body-too-large", "request-timeout"),
-    ),
-    Endpoint(
-        "GET", PATH + "/{provider}/frontchannel-logout", "A provider's page ends a session", front_channel, {200: None}, access="public",
-        query=(ISS, text_parameter("sid", "The provider's session.")), external=True,
-        problems=("provider-not-found", "overloaded", "outcome-unknown", "deadline-passed"),
-    ),
-)  # fmt: skip

@@ -10,10 +10,10 @@ from msgspec import Meta
 from deskraft.api.admin.users import administrated
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.booking.day_grid import instant_of_ms
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.schemas.common import Body, EmptyBody
 from deskraft.api.sso.login import PATH, public_origin
 from deskraft.node.config import oidc
@@ -77,8 +77,11 @@ class AdmitBody(Body, frozen=True, omit_defaults=True):
     ] = False
 
 
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/admin/sso", "The settings of single sign-on", {200: SsoView}, problems=("forbidden",))
 async def show(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/sso`."""
     state, _user = await administrated(context)
     applicants = [
         ApplicantView(
@@ -102,11 +105,17 @@ async def show(context: RequestContext, _: None) -> web.Response:
     )
 
 
+@CALLS.put(
+    "/api/v1/admin/sso/providers/{provider}",
+    "Add or change an identity provider",
+    {200: ProviderView},
+    body=ProviderBody,
+    problems=("forbidden", "too-many-providers", "issuer-changed", "unknown-group"),
+    step_up="log",
+    example={"name": "Example", "issuer": "https://id.example.org", "client_id": "deskraft"},
+)
 async def put(context: RequestContext, body: ProviderBody) -> web.Response:
-    """`PUT /api/v1/admin/sso/providers/{provider}`.
-
-    Omitted settings get their defaults, but an omitted secret is kept.
-    """
+    """Omitted settings get their defaults, but an omitted secret is kept."""
     state, _user = await administrated(context)
     provider_id = in_path(context, "provider")
     if not oidc.PROVIDER_ID.fullmatch(provider_id):
@@ -132,27 +141,43 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
     return json_answer(_view(context, provider), outcome.index)
 
 
+@CALLS.delete(
+    "/api/v1/admin/sso/providers/{provider}",
+    "Remove an identity provider",
+    {204: None},
+    problems=("forbidden", "provider-not-found", "last-way-in"),
+    step_up="log",
+)
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/sso/providers/{provider}`.
-
-    Its links and sessions end; accounts stay.
-    """
+    """Its links and sessions end; accounts stay."""
     return await _done(context, RemoveProvider(in_path(context, "provider")), EmptyBody())
 
 
+@CALLS.delete(
+    "/api/v1/admin/sso/providers/{provider}/users/{user_id}",
+    "Unlink somebody's account",
+    {204: None},
+    problems=("forbidden", "last-way-in"),
+    step_up="log",
+)
 async def unlink(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/sso/providers/{provider}/users/{user_id}`."""
     await administrated(context)
     return await _done(
         context, UnlinkIdentity(in_path(context, "user_id"), in_path(context, "provider")), EmptyBody()
     )
 
 
+@CALLS.put(
+    "/api/v1/admin/sso/break-glass",
+    "Switch passwords off or on",
+    {204: None},
+    body=BreakGlassBody,
+    problems=("forbidden", "invalid-login", "user-not-found", "last-way-in"),
+    step_up="log",
+    example={"logins": []},
+)
 async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.Response:
-    """`PUT /api/v1/admin/sso/break-glass`.
-
-    Only the listed administrators can log in by password. An empty list allows everybody.
-    """
+    """Only the listed administrators can log in by password. An empty list allows everybody."""
     state, _user = await administrated(context)
     ids = tuple(state.accounts.users_by_login.get(canonical_login(each)[1], "") for each in body.logins)
     if not all(ids):
@@ -160,16 +185,37 @@ async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.
     return await _done(context, SetBreakGlass(ids), body)
 
 
+@CALLS.post(
+    "/api/v1/admin/sso/applicants/{applicant_id}/approve",
+    "Let an applicant in",
+    {204: None},
+    body=AdmitBody,
+    problems=(
+        "forbidden",
+        "invalid-login",
+        "user-not-found",
+        "login-taken",
+        "identity-taken",
+        "too-many-users",
+    ),
+    step_up="log",
+    example={"login": "ada"},
+)
 async def approve(context: RequestContext, body: AdmitBody) -> web.Response:
-    """`POST /api/v1/admin/sso/applicants/{applicant_id}/approve`."""
     command = AnswerApplicant(
         in_path(context, "applicant_id"), True, *canonical_login(body.login), body.existing
     )
     return await _done(context, command, body)
 
 
+@CALLS.delete(
+    "/api/v1/admin/sso/applicants/{applicant_id}",
+    "Decline an applicant",
+    {204: None},
+    problems=("forbidden", "user-not-found"),
+    step_up="log",
+)
 async def decline(context: RequestContext, _: None) -> web.Response:
-    """`DELETE /api/v1/admin/sso/applicants/{applicant_id}`."""
     return await _done(
         context, AnswerApplicant(in_path(context, "applicant_id"), False, "", "", False), EmptyBody()
     )
@@ -199,25 +245,3 @@ def _view(context: RequestContext, it: Provider) -> ProviderView:
         it.required_group, {each: name for each, name in it.groups if each in groups}, it.first_login, it.session_hours,
         f"{base}/callback", f"{base}/backchannel-logout", f"{base}/frontchannel-logout",
     )  # fmt: skip
-
-
-_SSO = "/api/v1/admin/sso"
-_PROVIDER, _APPLICANT = _SSO + "/providers/{provider}", _SSO + "/applicants/{applicant_id}"
-CALLS = (
-    Endpoint("GET", _SSO, "The settings of single sign-on", show, {200: SsoView}, problems=("forbidden",)),
-    Endpoint(
-        "PUT", _PROVIDER, "Add or change an identity provider", put, {200: ProviderView}, body=ProviderBody,
-        problems=("forbidden", "too-many-providers", "issuer-changed", "unknown-group"),
-    ),
-    Endpoint("DELETE", _PROVIDER, "Remove an identity provider", remove, {204: None}, problems=("forbidden", "provider-not-found", "last-way-in")),
-    Endpoint("DELETE", _PROVIDER + "/users/{user_id}", "Unlink somebody's account", unlink, {204: None}, problems=("forbidden", "last-way-in")),
-    Endpoint(
-        "PUT", _SSO + "/break-glass", "Switch passwords off or on", set_break_glass, {204: None}, body=BreakGlassBody,
-        problems=("forbidden", "invalid-login", "user-not-found", "last-way-in"),
-    ),
-    Endpoint(
-        "POST", _APPLICANT + "/approve", "Let an applicant in", approve, {204: None}, body=AdmitBody,
-        problems=("forbidden", "invalid-login", "user-not-found", "login-taken", "identity-taken", "too-many-users"),
-    ),
-    Endpoint("DELETE", _APPLICANT, "Decline an applicant", decline, {204: None}, problems=("forbidden", "user-not-found")),
-)  # fmt: skip

@@ -11,7 +11,6 @@ from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
 from deskraft.api.app import API_CALLS, SERVICES
-from deskraft.api.core import openapi_examples
 from deskraft.api.core.dispatcher import Dispatcher
 from deskraft.api.core.endpoint import Deprecation, Endpoint
 from deskraft.api.core.openapi import document, operation_id
@@ -20,6 +19,7 @@ from deskraft.api.core.responses import json_answer
 from deskraft.statemachine.store import idempotency
 from deskraft.wire.cluster import LiveView
 from tests.api.conftest import Node, expect_problem
+from tests.api.examples import example_of
 
 BOOKINGS = "/api/v1/bookings"
 HQ = "/api/v1/admin/spaces/hq"
@@ -49,7 +49,7 @@ async def ids_of(node: Node, admin: str) -> dict[str, str]:
     calendar = await (await node.post("/api/v1/me/calendars", None, admin)).json()
     kiosk = await (await node.post("/api/v1/spaces/hq/kiosks", {"name": "Lobby"}, admin)).json()
     hook = await (await node.post("/api/v1/admin/webhooks", {"url": "https://8.8.8.8/hook"}, admin)).json()
-    picture = openapi_examples.BODIES["PictureBody"]
+    picture = example_of("PUT", "/api/v1/admin/spaces/{space_id}/picture")
     assert (await node.put("/api/v1/admin/spaces/hq/picture", picture, admin)).status == 204
     group = {"id": "founders", "name": "Founders"}
     assert (await node.post("/api/v1/admin/groups", group, admin)).status == 201
@@ -233,7 +233,9 @@ async def test_a_call_that_will_go_says_so(node: Node) -> None:
     going = Deprecation(
         datetime(2027, 1, 1, tzinfo=UTC), datetime(2028, 1, 1, tzinfo=UTC), "https://example.org/why"
     )
-    call = Endpoint("GET", "/old", "An old call", live, {200: LiveView}, access="node", deprecated=going)
+    call = Endpoint(
+        "GET", "/old", "An old call", {200: LiveView}, access="node", deprecated=going, handler=live
+    )
     old = web.Application()
     old.router.add_route("*", "/old", Dispatcher(app[SERVICES], "/old", (call,)).handle)
     async with TestClient(TestServer(old)) as client:

@@ -9,13 +9,13 @@ import pytest
 from aiohttp.test_utils import TestClient
 
 from deskraft.api.app import build_app
-from deskraft.api.core.openapi_examples import BODIES
 from deskraft.node.delivery.transports.push_encryption import POINT_BYTES, to_bytes
 from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, expect_problem, give_birth
+from tests.api.examples import example_of
 from tests.api.fake_replica import FakeReplica
 
 DEVICES = "/api/v1/me/devices"
-BODY = BODIES["DeviceBody"]
+BODY = example_of("POST", "/api/v1/me/devices")
 
 
 @pytest.fixture

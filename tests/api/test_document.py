@@ -77,8 +77,9 @@ def test_every_parameter_of_a_path_is_told() -> None:
     assert named == set(openapi_examples.PATHS)
 
 
-def test_no_example_is_left_over() -> None:
-    assert set(openapi_examples.BODIES) == {call.body.__name__ for call in API_CALLS if call.body is not None}
+def test_exactly_the_routes_with_a_body_have_an_example() -> None:
+    for call in API_CALLS:
+        assert (call.example is not None) == (call.body not in (None, EmptyBody)), call.path
 
 
 def test_what_is_made_leads_on() -> None:

@@ -13,13 +13,13 @@ from click.testing import CliRunner
 from yarl import URL
 
 from deskraft.api.app import SERVICES
-from deskraft.api.core.openapi_examples import BODIES
 from deskraft.api.factors import operator_codes
 from deskraft.console import main
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.model.derived import differences
 from tests.api import test_passkeys as passkeys
 from tests.api.conftest import PASSWORD, SECRET_LINE, Node, expect_problem
+from tests.api.examples import example_of
 from tests.api.identity_provider import Visitor, identity_provider
 from tests.api.test_factors import AUTH, ME, USERS, administrator, enrol, log_in, next_code, ticket_of, told
 
@@ -74,7 +74,7 @@ async def test_a_forgotten_key_does_not_renew_codes_to_the_same_ones(node: Node)
 
 async def test_of_the_notifications_only_the_address_needs_a_step_up(node: Node) -> None:
     alice, path = await enrol(node, await node.user()), f"{ME}/notifications"
-    body = BODIES["NotificationsBody"]
+    body = example_of("PUT", "/api/v1/me/notifications")
     await told(await node.put(path, body, alice.token))
     node.replica.advance(300)
     await told(await node.put(path, body | {"language": "ru"}, alice.token))

@@ -16,9 +16,7 @@ from click.testing import CliRunner
 from yarl import URL
 
 from deskraft.api.app import API_CALLS, SERVICES
-from deskraft.api.core.openapi_examples import BODIES
 from deskraft.api.factors import codes
-from deskraft.api.factors.step_up_calls import JUDGED_BY_LOG, JUDGED_BY_NODE
 from deskraft.api.keys.upkeep import maintain_keys
 from deskraft.client._async_client import Client
 from deskraft.console import main
@@ -231,17 +229,19 @@ async def test_every_sensitive_call_needs_a_step_up(node: Node) -> None:
     program = await access_token(node, alice.token, "admin:people", "admin:reports")
     setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp"}, alice.token))
     node.replica.advance(300)
-    bodies = BODIES | {
+    bodies = {
         "NewFactorBody": {"ticket": setup["ticket"], "name": "x", "code": next_code(node, setup["secret"])},
         "SettingsBody": {"backups": None},
     }
-    calls = {f"{call.method} {call.path}": call for call in API_CALLS}
+    calls = {f"{call.method} {call.path}": call for call in API_CALLS if call.step_up}
+    assert len(calls) >= 40
     answers = {}
-    for name in JUDGED_BY_LOG | JUDGED_BY_NODE:
-        call = calls[name]
+    for name, call in calls.items():
         path = re.sub(r"\{\w+\}", "n2", call.path.replace("{user_id}", bob))
         body = (
-            {"role": "admin"} if path.endswith("/invitations") else call.body and bodies[call.body.__name__]
+            {"role": "admin"}
+            if path.endswith("/invitations")
+            else call.body and bodies.get(call.body.__name__, call.example or {})
         )
         query = {each.name: each.schema["enum"][0] for each in call.query if each.required}
         answer = await node.client.request(

@@ -10,8 +10,8 @@ from aiohttp.test_utils import TestClient
 from playwright.async_api import expect
 
 from deskraft.api.app import build_app
-from deskraft.api.core.openapi_examples import BODIES
 from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, give_birth
+from tests.api.examples import example_of
 from tests.api.fake_replica import FakeReplica
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen
@@ -19,7 +19,7 @@ from tests.browser.pages import assert_accessible
 
 FULL_BROWSER = True
 
-BODY = BODIES["DeviceBody"]
+BODY = example_of("POST", "/api/v1/me/devices")
 CARDBOARD = f"""
     let made = null;
     const subscription = {{

@@ -8,10 +8,11 @@ from aiohttp import web
 
 from deskraft.api.admin.reports.utilisation import MAX_REPORT_DAYS, span_of
 from deskraft.api.admin.users import administrated
-from deskraft.api.core.endpoint import SPACE, Endpoint, choice, day_parameter
+from deskraft.api.core.endpoint import SPACE, choice, day_parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.node.booking_figures import LATER, LEADS, Figures, figures_of
 from deskraft.statemachine.records import Space
@@ -21,10 +22,25 @@ from deskraft.wire.spaces import BookingFiguresView, BookingReportView
 BY = ("day", "seat", "zone", "group", "space", "lead")
 
 
-async def booking_report(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/reports/bookings`.
+CALLS = Routes()
 
-    `cancelled` and `no_shows` are not part of `bookings`. `people` counts each user once and a guest per booking. `lead_hours` is
+
+@CALLS.get(
+    "/api/v1/admin/reports/bookings",
+    "How many booked and came, and how far ahead",
+    {200: BookingReportView},
+    query=(
+        SPACE,
+        day_parameter("from", "The first day, local to the space.", required=True),
+        day_parameter("to", "The last day, included.", required=True),
+        choice("by", BY, "What a row is; `day` when left out."),
+        FORMAT,
+    ),
+    problems=("forbidden", "unknown-space"),
+    other_media_types=(CSV_TYPE,),
+)
+async def booking_report(context: RequestContext, _: None) -> web.Response:
+    """`cancelled` and `no_shows` are not part of `bookings`. `people` counts each user once and a guest per booking. `lead_hours` is
     the median. Zones and groups are today's.
     """
     state, _user = await administrated(context)
@@ -83,23 +99,3 @@ def _row(key: str, label: str, figures: Figures) -> BookingFiguresView:
         figures.no_shows,
         figures.median_lead_hours,
     )
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/admin/reports/bookings",
-        "How many booked and came, and how far ahead",
-        booking_report,
-        {200: BookingReportView},
-        query=(
-            SPACE,
-            day_parameter("from", "The first day, local to the space.", required=True),
-            day_parameter("to", "The last day, included.", required=True),
-            choice("by", BY, "What a row is; `day` when left out."),
-            FORMAT,
-        ),
-        problems=("forbidden", "unknown-space", "invalid-parameter", "overloaded", "unavailable"),
-        other_media_types=(CSV_TYPE,),
-    ),
-)

@@ -13,11 +13,12 @@ from aiohttp import web
 from deskraft.api.admin.members import administrator
 from deskraft.api.admin.reports.utilisation_tally import HOURS, Count, Tally, tally_of
 from deskraft.api.booking.day_grid import first_instant, zone_of
-from deskraft.api.core.endpoint import Endpoint, Parameter, choice, day_parameter
+from deskraft.api.core.endpoint import Parameter, choice, day_parameter
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_figures import Span, minutes_by_group
@@ -29,6 +30,35 @@ MAX_REPORT_DAYS = 366  # beyond it: 422 invalid-parameter
 MAX_REPORT_SEAT_DAYS = 1_000_000  # seats times days: some tenths of a second of counting
 
 
+CALLS = Routes()
+
+
+def _parse_space(text: str) -> str:
+    if not text:
+        raise parameter_refusal("space_id", "must not be empty")
+    return text
+
+
+@CALLS.get(
+    "/api/v1/admin/reports/occupancy",
+    "How much of the open time of seats is taken",
+    {200: OccupancyView},
+    query=(
+        Parameter(
+            "space_id", "One space; may be left out when `by` is `space`.", {"type": "string"}, _parse_space
+        ),
+        day_parameter("from", "The first day, local to the space.", required=True),
+        day_parameter("to", "The last day, included.", required=True),
+        choice(
+            "by",
+            ("hour", "day", "seat", "zone", "group", "space", "weekday-hour"),
+            "What a row is; `day` when left out.",
+        ),
+        FORMAT,
+    ),
+    problems=("forbidden", "unknown-space", "report-too-large"),
+    other_media_types=(CSV_TYPE,),
+)
 async def occupancy(context: RequestContext, _: None) -> web.Response:
     """How seats were used.
 
@@ -152,45 +182,3 @@ def _sum(counts: list[Count]) -> Count:
         total.taken_minutes += count.taken_minutes
         total.open_minutes += count.open_minutes
     return total
-
-
-def _parse_space(text: str) -> str:
-    if not text:
-        raise parameter_refusal("space_id", "must not be empty")
-    return text
-
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/admin/reports/occupancy",
-        "How much of the open time of seats is taken",
-        occupancy,
-        {200: OccupancyView},
-        query=(
-            Parameter(
-                "space_id",
-                "One space; may be left out when `by` is `space`.",
-                {"type": "string"},
-                _parse_space,
-            ),
-            day_parameter("from", "The first day, local to the space.", required=True),
-            day_parameter("to", "The last day, included.", required=True),
-            choice(
-                "by",
-                ("hour", "day", "seat", "zone", "group", "space", "weekday-hour"),
-                "What a row is; `day` when left out.",
-            ),
-            FORMAT,
-        ),
-        problems=(
-            "forbidden",
-            "unknown-space",
-            "invalid-parameter",
-            "report-too-large",
-            "overloaded",
-            "unavailable",
-        ),
-        other_media_types=(CSV_TYPE,),
-    ),
-)

@@ -23,11 +23,11 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, cell_of_instant, cell_of_local, grid_for
 from deskraft.api.booking.resolve import carried_out, refusal_of
 from deskraft.api.booking.seat_fields import NoSuchConditionError, conditions_of
-from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import KINDS, Refusal
 from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.schemas.spaces import MAX_TITLE_CHARACTERS
 from deskraft.api.schemas.tables import ImportBody
@@ -77,8 +77,20 @@ class Made(NamedTuple):
 Find = Callable[[State, slice], Made]  # what these rows of a table come to in a state
 
 
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/admin/import",
+    "Import people, seats or bookings",
+    {200: ImportView},
+    body=ImportBody,
+    max_body_bytes=MAX_IMPORT_BYTES,
+    query=(DRY_RUN,),
+    problems=("forbidden", "import-refused", "no-room", "rules-changed"),
+    example={"what": "people", "csv": "login,groups\nada,founders\n"},
+)
 async def import_table(context: RequestContext, body: ImportBody) -> web.Response:
-    """`POST /api/v1/admin/import`."""
     await administrated(context)
     dry_run = context.query.get("dry_run") == "true"
     try:
@@ -393,29 +405,3 @@ def _seat_id(state: State, space: Space, name: str) -> str | None:
 
 def _error_view(error: LineError) -> LineView:
     return LineView(error.line, error.code, error.detail, error.value)
-
-
-CALLS = (
-    Endpoint(
-        "POST",
-        "/api/v1/admin/import",
-        "Import people, seats or bookings",
-        import_table,
-        {200: ImportView},
-        body=ImportBody,
-        max_body_bytes=MAX_IMPORT_BYTES,
-        query=(DRY_RUN,),
-        problems=(
-            "forbidden",
-            "import-refused",
-            "invalid-parameter",
-            "no-room",
-            "key-reused",
-            "too-many-keys",
-            "overloaded",
-            "unavailable",
-            "outcome-unknown",
-            "rules-changed",
-        ),
-    ),
-)

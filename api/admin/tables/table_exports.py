@@ -14,10 +14,11 @@ from aiohttp import web
 from deskraft.api.admin.users import BLOCKED, ROLE, SEARCH, administrated, is_wanted
 from deskraft.api.booking.day_grid import first_instant, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.booking.seat_fields import text_of
-from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, Endpoint, choice
+from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, choice
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.request_context import RequestContext
+from deskraft.api.core.routes import Routes
 from deskraft.api.core.spreadsheet import CSV_TYPE, csv_answer, csv_of
 from deskraft.api.serializers import status_at
 from deskraft.node.archive.reader import scan
@@ -46,8 +47,20 @@ Cells = tuple[Any, ...]
 WHAT = replace(choice("what", tuple(COLUMNS), "Which table."), required=True)
 
 
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/export",
+    "Export people, seats, bookings or closures as CSV",
+    {200: str},
+    query=(WHAT, SPACE, FROM, TO, STATUS, SEARCH, ROLE, BLOCKED),
+    problems=("forbidden", "unknown-space", "report-too-large"),
+    media_type=CSV_TYPE,
+    compressed=True,
+    step_up="node",
+)
 async def export(context: RequestContext, _: None) -> web.Response:
-    """`GET /api/v1/admin/export`."""
     state, _user = await administrated(context)
     what, space_id = context.query["what"], context.query.get("space_id")
     if space_id is not None and space_id not in state.spaces.by_id:
@@ -164,24 +177,3 @@ def _yes(true: bool) -> str:
 
 
 _ROWS = {"people": _people, "seats": _seats, "bookings": _bookings, "closures": _closures}
-
-CALLS = (
-    Endpoint(
-        "GET",
-        "/api/v1/admin/export",
-        "Export people, seats, bookings or closures as CSV",
-        export,
-        {200: str},
-        query=(WHAT, SPACE, FROM, TO, STATUS, SEARCH, ROLE, BLOCKED),
-        problems=(
-            "forbidden",
-            "unknown-space",
-            "invalid-parameter",
-            "report-too-large",
-            "overloaded",
-            "unavailable",
-        ),
-        media_type=CSV_TYPE,
-        compressed=True,
-    ),
-)

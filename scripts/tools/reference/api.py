@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterator
 from functools import cache
 from typing import Any, get_args
@@ -27,7 +26,6 @@ BOUNDS = {
     "maxItems": "≤ {} items",
     "format": "{}",
 }
-ROUTE_IN_DOCSTRING = re.compile(r"^`[A-Z]+ /\S*`(?:, [^.]*)?\.\s*")
 
 
 @cache
@@ -79,7 +77,7 @@ def _access(call: Any) -> str:
 def _endpoint(call: Any) -> Iterator[str]:
     operation = _document()["paths"][call.path][call.method.lower()]
     yield f"### {call.method} {call.path}"
-    yield f"**{call.summary}.** {ROUTE_IN_DOCSTRING.sub('', docstring(call.handler))}".strip()
+    yield f"**{call.summary}.** {docstring(call.handler)}".strip()
     facts = {"Access": _access(call)}
     for media_type, content in operation.get("requestBody", {}).get("content", {}).items():
         facts["Body"] = _type(content["schema"], "types.md")
