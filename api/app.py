@@ -7,51 +7,62 @@ from collections.abc import AsyncIterator, Iterable
 
 from aiohttp import web
 
-from deskraft.api import deprecated, diagnosis, health, receipts
-from deskraft.api.account import address_refusal, calendar_feed, choices, devices, me, notifications, tokens
-from deskraft.api.admin import (
-    backups,
-    closing_days,
+from deskraft.api.accounts import (
+    audit,
+    choices,
+    client_credentials,
     groups,
-    invitations,
-    mail_texts,
-    members,
-    pictures,
-    reload,
+    password_recovery,
+    registration,
     service_accounts,
-    settings,
-    sinks,
-    users,
-    webhooks,
+    sso_settings,
+    tokens,
 )
-from deskraft.api.admin import spaces as shaping
-from deskraft.api.admin.reports import booking_report, utilisation
-from deskraft.api.admin.tables import imports, table_exports
-from deskraft.api.admin.webhook_tools import WebhookTools
-from deskraft.api.auth import browser_session, client_credentials, hand_over, password_recovery, sessions
+from deskraft.api.accounts.factors import login as factor_login
+from deskraft.api.accounts.factors import manage as factors
+from deskraft.api.accounts.security_log import routes as security_log
+from deskraft.api.accounts.sessions import admin as all_sessions
+from deskraft.api.accounts.sessions import browser as browser_session
+from deskraft.api.accounts.sessions import hand_over
+from deskraft.api.accounts.sessions import routes as sessions
+from deskraft.api.accounts.sso import identities, login, logout
+from deskraft.api.accounts.sso.relying_party import RelyingParty
+from deskraft.api.accounts.users import admin as users
+from deskraft.api.accounts.users import me
 from deskraft.api.auth.access_tokens import TokenUses
+from deskraft.api.auth.failures import FailureRecorder
 from deskraft.api.auth.feed_secrets import FeedSecrets
 from deskraft.api.auth.login_throttle import DeviceTokens, LoginThrottle
 from deskraft.api.auth.password_hashing import Cost, PasswordHasher
+from deskraft.api.auth.services import Services
+from deskraft.api.auth.signing_keys import SigningRing
 from deskraft.api.auth.tokens import AccessTokens, BrowserCookies, MemberTokens, RefreshTokens
 from deskraft.api.booking import (
     approval,
     baskets,
-    bookings,
     checkin,
     front_desk,
-    kiosks,
     moves,
-    now,
-    qr_codes,
-    series,
-    short_routes,
-    spaces,
     suggestions,
     waitlist,
     who_is_in,
 )
-from deskraft.api.booking.availability import DayPages
+from deskraft.api.booking.bookings import routes as bookings
+from deskraft.api.booking.bookings import short_routes
+from deskraft.api.booking.reports import booking_report, utilisation
+from deskraft.api.booking.series import routes as series
+from deskraft.api.cluster import (
+    backups,
+    diagnosis,
+    health,
+    keys,
+    lost_segments,
+    receipts,
+    reload,
+    settings,
+    upgrades,
+)
+from deskraft.api.cluster.members import routes as members
 from deskraft.api.core.access_log import AccessLog
 from deskraft.api.core.concurrency_limits import ConcurrencyLimits
 from deskraft.api.core.content import KeptAnswers
@@ -59,23 +70,28 @@ from deskraft.api.core.cors import Origins
 from deskraft.api.core.deadlines import Deadlines
 from deskraft.api.core.dispatcher import BUDGET_SECONDS, REQUEST_SECONDS, Dispatcher
 from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.metrics import RequestMetrics
 from deskraft.api.core.openapi import document
-from deskraft.api.events import routes
-from deskraft.api.events.hub import EventHub
-from deskraft.api.factors import login as factor_login
-from deskraft.api.factors import manage as factors
-from deskraft.api.history import giving_up
-from deskraft.api.keys import routes as keys
-from deskraft.api.keys.signing import SigningRing
-from deskraft.api.metrics import RequestMetrics
-from deskraft.api.security import log as security_log
-from deskraft.api.security import sessions as all_sessions
-from deskraft.api.security.origins import FailureRecorder
-from deskraft.api.serializers import BookingTexts
-from deskraft.api.services import Services
-from deskraft.api.sso import identities, login, logout
-from deskraft.api.sso import settings as sso_settings
-from deskraft.api.sso.relying_party import RelyingParty
+from deskraft.api.core.serializers import BookingTexts
+from deskraft.api.delivery import address_consent
+from deskraft.api.delivery.calendars import deprecated
+from deskraft.api.delivery.calendars import routes as calendar_feed
+from deskraft.api.delivery.events import routes as events
+from deskraft.api.delivery.events.hub import EventHub
+from deskraft.api.delivery.mail_texts import routes as mail_texts
+from deskraft.api.delivery.notifications import devices
+from deskraft.api.delivery.notifications import routes as notifications
+from deskraft.api.delivery.sinks import routes as sinks
+from deskraft.api.delivery.sinks import webhooks
+from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
+from deskraft.api.spaces import kiosks, now, qr_codes
+from deskraft.api.spaces.closing_days import routes as closing_days
+from deskraft.api.spaces.imports import exports
+from deskraft.api.spaces.imports import routes as imports
+from deskraft.api.spaces.pictures import routes as pictures
+from deskraft.api.spaces.spaces import admin as spaces_admin
+from deskraft.api.spaces.spaces import routes as spaces
+from deskraft.api.spaces.spaces.availability import DayPages
 from deskraft.api.static_site import document_call, site_calls
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.derived_secrets import INVITATION, RESET, TOKEN, DerivedSecrets
@@ -101,19 +117,20 @@ API_CALLS = (
     *sso_settings.CALLS,
     *me.CALLS,
     *notifications.CALLS,
-    *address_refusal.CALLS,
+    *address_consent.CALLS,
     *choices.CALLS,
     *tokens.CALLS,
     *service_accounts.CALLS,
     *client_credentials.CALLS,
     *devices.CALLS,
     *users.CALLS,
+    *audit.CALLS,
     *groups.CALLS,
-    *invitations.CALLS,
+    *registration.CALLS,
     *security_log.CALLS,
     *all_sessions.CALLS,
     *spaces.CALLS,
-    *shaping.CALLS,
+    *spaces_admin.CALLS,
     *pictures.CALLS,
     *suggestions.CALLS,
     *bookings.CALLS,
@@ -132,7 +149,8 @@ API_CALLS = (
     *health.CALLS,
     *diagnosis.CALLS,
     *members.CALLS,
-    *giving_up.CALLS,
+    *upgrades.CALLS,
+    *lost_segments.CALLS,
     *reload.CALLS,
     *keys.CALLS,
     *receipts.CALLS,
@@ -143,9 +161,9 @@ API_CALLS = (
     *imports.CALLS,
     *closing_days.CALLS,
     *mail_texts.CALLS,
-    *table_exports.CALLS,
+    *exports.CALLS,
     *calendar_feed.CALLS,
-    *routes.CALLS,
+    *events.CALLS,
     *webhooks.CALLS,
     *sinks.CALLS,
     *deprecated.CALLS,

@@ -32,15 +32,15 @@ import aiohttp
 import msgspec
 from aiohttp import web
 
-from deskraft.api.booking.spaces import first_reads, listed_spaces
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.cluster.health import url_of
 from deskraft.api.core.compression import takes_gzip
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import content_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.health import url_of
+from deskraft.api.spaces.spaces.routes import first_reads, listed_spaces
 from deskraft.api.web_bundle import Bundle, joined_styles, minified, with_styles
 
 FOREVER = "public, max-age=31536000, immutable"

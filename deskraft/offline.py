@@ -568,9 +568,9 @@ def recovery_code(login: str, secret_file: Path) -> None:
     Example:
       deskraft cluster recovery-code admin --secret-file /etc/deskraft/secret
     """
+    from deskraft.api.accounts.factors import operator_codes
     from deskraft.api.auth.login_names import canonical_login
     from deskraft.api.core.problems import Refusal
-    from deskraft.api.factors import operator_codes
     from deskraft.node.config.keyring import Keyring, SecretError
 
     try:

@@ -21,7 +21,7 @@ log = logging.getLogger("deskraft.commands")
 
 
 class Measurements:
-    """Of one process; `api.metrics` says what each means."""
+    """Of one process; `api.cluster.metrics` says what each means."""
 
     def __init__(self) -> None:
         self.queue = Histogram()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.api.serializers import staff_of
+from deskraft.api.core.serializers import staff_of
 from deskraft.statemachine.records import Booking, Session, User
 from deskraft.statemachine.state import State
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from deskraft.api.auth.booking_lookup import find_bookings, find_series
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
-from deskraft.api.history.lookup import find_bookings, find_series
-from deskraft.api.schemas.common import Body
 from deskraft.node.replica import Replica
 
 _ABOUT_NO_SPACE = frozenset(

@@ -4,7 +4,7 @@ An **access token** is a JWT (RFC 7519), 15 minutes long. It names a session and
 replicated state (by `RequestContext.user_of` for reads, by `State._decide` for writes), so that a log-out takes effect on every node
 at once. So does a refresh: earlier tokens expire REFRESH_GRACE_MS later, when in-flight requests have arrived. Verifying one costs
 more than the rest of a request, so a verified token is cached for 30 seconds; its `exp` is checked every time. It is signed by a key
-of the ring (`api.keys.signing`), or without one by the secret file (HS256). The key decides the algorithm, never the token. An EdDSA
+of the ring (`api.auth.signing_keys`), or without one by the secret file (HS256). The key decides the algorithm, never the token. An EdDSA
 signature is checked once; after that only whether its key is still valid.
 
 A **refresh token** is `session.generation.mac`. Nothing secret is stored: the mac is keyed with the cluster's secret, so a lost
@@ -30,8 +30,8 @@ from typing import Any, NamedTuple
 
 import jwt
 
+from deskraft.api.auth.signing_keys import OpenKey, SigningRing
 from deskraft.api.core.problems import Refusal
-from deskraft.api.keys.signing import OpenKey, SigningRing
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.limits import REFRESH_GRACE_MS
 from deskraft.statemachine.records import Session

@@ -6,16 +6,17 @@ import heapq
 
 from aiohttp import web
 
-from deskraft.api.booking.bookings import booking_answer
-from deskraft.api.booking.day_grid import instant_of_cell, instant_of_ms, zone_of
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.routes import booking_answer
+from deskraft.api.booking.bookings.schemas import ReasonBody
 from deskraft.api.booking.front_desk import staffed_space
-from deskraft.api.booking.resolve import carried_out, refusal_of
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.schemas.common import Body, EmptyBody, ReasonBody
 from deskraft.statemachine.commands import AnswerRequest
 from deskraft.statemachine.records import OpenRequest, Space
 from deskraft.statemachine.state import State

@@ -8,13 +8,14 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.booking.bookings import BOOK_PROBLEMS
-from deskraft.api.booking.resolve import WishBody, booking_command, carried_out, refusal_of, starter
-from deskraft.api.core.request_context import RequestContext
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.resolve import WishBody, booking_command, starter
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
+from deskraft.api.core.bodies import Body
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.schemas.common import Body
-from deskraft.api.serializers import booking_view
+from deskraft.api.core.serializers import booking_view
 from deskraft.statemachine.commands import BookSeat, BookTogether
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
 from deskraft.statemachine.records import BasketResult, Space

@@ -7,13 +7,13 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.booking.resolve import carried_out, refusal_of
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer, raw_json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.schemas.common import Body, EmptyBody
-from deskraft.api.serializers import etag
+from deskraft.api.core.serializers import etag
 from deskraft.statemachine.commands import CheckIn, SetCheckIn
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
 from deskraft.statemachine.records import Booking, CheckInRule

@@ -11,17 +11,17 @@ from datetime import date, tzinfo
 from aiohttp import web
 
 from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
-from deskraft.api.booking.day_grid import instant_of_cell, open_cells, zone_of
 from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.local_time import instant_of_cell, open_cells, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import is_seat_unavailable, staff_of, status_at
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
-from deskraft.api.serializers import is_seat_unavailable, staff_of, status_at
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import was_used
 from deskraft.statemachine.booking.history import is_checked_in

@@ -8,16 +8,17 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.booking.bookings import BOOK_PROBLEMS
-from deskraft.api.booking.day_grid import grid_for, instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.booking.resolve import LocalDate, LocalTime, carried_out, refusal_of, starter
+from deskraft.api.auth.booking_lookup import visible_booking
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, starter
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
+from deskraft.api.core.bodies import Body, Name, SlotCount
+from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer, raw_json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.history.lookup import visible_booking
-from deskraft.api.schemas.common import Body, Name, SlotCount
-from deskraft.api.serializers import booking_etag, etag, status_at
+from deskraft.api.core.serializers import booking_etag, etag, status_at
 from deskraft.statemachine.archive.answers import too_late
 from deskraft.statemachine.booking.moves import at_its_time
 from deskraft.statemachine.commands import BookSeat, MoveBooking

@@ -16,19 +16,19 @@ from typing import NamedTuple
 from aiohttp import web
 
 from deskraft.api.auth.login_names import canonical_login
-from deskraft.api.booking.availability import Wanted
-from deskraft.api.booking.day_grid import MAX_SLOTS, cell_of_local, grid_for, instant_of_cell, zone_of
-from deskraft.api.booking.day_parts import slots_of_part
-from deskraft.api.booking.resolve import parse_time
-from deskraft.api.booking.spaces import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
+from deskraft.api.booking.bookings.resolve import parse_time
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
+from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, grid_for, instant_of_cell, zone_of
 from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.history.pages import ALL_BOOKINGS, bookings_of_user
-from deskraft.api.schemas.spaces import MAX_TITLE_CHARACTERS
-from deskraft.api.serializers import is_retired
+from deskraft.api.core.serializers import is_retired
+from deskraft.api.spaces.spaces.availability import Wanted
+from deskraft.api.spaces.spaces.day_parts import slots_of_part
+from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
+from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.node.replica import Replica, UnavailableError
 from deskraft.statemachine.booking.placement import validate_slots
 from deskraft.statemachine.booking.policies import closed_zones, release_ms

@@ -8,25 +8,19 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.booking.bookings import BOOK_PROBLEMS
-from deskraft.api.booking.day_grid import instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.booking.resolve import (
-    LocalDate,
-    LocalTime,
-    booking_command,
-    carried_out,
-    refusal_of,
-    starter,
-)
-from deskraft.api.booking.seat_fields import Conditions, NoSuchConditionError, conditions_of, text_of
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, booking_command, starter
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
+from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
+from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import etag
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.api.schemas.common import Body, EmptyBody, Name, SlotCount
-from deskraft.api.schemas.spaces import Attributes
-from deskraft.api.serializers import etag
+from deskraft.api.spaces.spaces.schemas import Attributes
+from deskraft.api.spaces.spaces.seat_fields import Conditions, NoSuchConditionError, conditions_of, text_of
 from deskraft.statemachine.booking.fitting import fitted, is_fit
 from deskraft.statemachine.booking.waitlist import position_of
 from deskraft.statemachine.commands import JoinWaitlist, LeaveWaitlist

@@ -6,16 +6,16 @@ from datetime import date
 
 from aiohttp import web
 
-from deskraft.api.booking.day_grid import instant_of_cell, zone_of
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.front_desk import bookings_on
 from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.serializers import is_retired
+from deskraft.api.core.serializers import is_retired
 from deskraft.statemachine.accounts.own_choices import is_shown
 from deskraft.statemachine.spaces import rules_of
 from deskraft.wire.bookings import WhoIsInView, WhoView

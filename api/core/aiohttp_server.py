@@ -37,7 +37,7 @@ from deskraft.node.runtime.uncaught_exceptions import raise_from_task
 from deskraft.node.transport.certificates import Certificate
 from deskraft.node.transport.tls_server import TlsServer
 
-MAX_CONNECTIONS = 12_000  # of which api/events/hub.py may take 10,000
+MAX_CONNECTIONS = 12_000  # of which api/delivery/events/hub.py may take 10,000
 UNREAD_SECONDS = 10.0  # beyond it: a connection that reads none of its responses is closed
 MAX_UNSENT_BYTES = 64 << 20
 MAX_QUEUED_BYTES = 128 << 10

@@ -18,17 +18,18 @@ from time import perf_counter
 from aiohttp import web
 from aiohttp.http_exceptions import BadHttpMessage
 
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.services import Services
 from deskraft.api.auth.space_bounds import refuse_other_spaces
 from deskraft.api.auth.tokens import UnknownHere
-from deskraft.api.booking.day_grid import UnknownZoneError
 from deskraft.api.core.access_log import REQUEST_INFO, RequestInfo, id_of
 from deskraft.api.core.compression import is_shortened, shorten
 from deskraft.api.core.content import LONG_BYTES
 from deskraft.api.core.deadlines import Deadline
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
+from deskraft.api.core.local_time import UnknownZoneError
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import (
     DIGEST_HEADER,
     INDEX_HEADER,
@@ -37,7 +38,6 @@ from deskraft.api.core.responses import (
     empty_answer,
     problem_answer,
 )
-from deskraft.api.services import Services
 from deskraft.node.errors import ArchiveUnavailableError
 from deskraft.node.replica import (
     NoRoomError,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
@@ -11,9 +12,9 @@ from typing import Any, Literal
 
 from aiohttp import web
 
-from deskraft.api.booking.day_grid import FIRST_YEAR, LAST_YEAR, parse_date
+from deskraft.api.core.bodies import MAX_NAME_CHARACTERS, Body
+from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
 from deskraft.api.core.problems import parameter_refusal
-from deskraft.api.schemas.common import MAX_NAME_CHARACTERS, Body
 
 DEFAULT_LIMIT = 50
 MAX_LIMIT = 200  # beyond it: 422
@@ -221,3 +222,14 @@ STATUS = choice(
     ("confirmed", "cancelled", "completed", "released", "requested", "declined"),
     "Only bookings with this status.",
 )
+
+
+def text_parameter(name: str, description: str, pattern: str = "[ -~]*") -> Parameter:
+    """A parameter of printable ASCII; the limit of a request's first line bounds it."""
+
+    def parse(text: str) -> str:
+        if not re.fullmatch(pattern, text):
+            raise parameter_refusal(name, f"must match {pattern}")
+        return text
+
+    return Parameter(name, description, {"type": "string", "pattern": f"^{pattern}$"}, parse)

@@ -1,6 +1,6 @@
 """Conditional reads: ETag, `If-None-Match` and 304 (RFC 9110, 8.8.3 and 13.1.2).
 
-The ETag is the resource's revision where it has one (`api.serializers.etag`), else a hash of the body. It is
+The ETag is the resource's revision where it has one (`api.core.serializers.etag`), else a hash of the body. It is
 weak for a compressed response and strong otherwise. A 304 saves bandwidth only: authorization and the read
 itself still run.
 """

@@ -22,7 +22,7 @@ from typing import Any
 import msgspec
 from msgspec import NODEFAULT, UNSET, Struct
 
-from deskraft.api.schemas.common import Body
+from deskraft.api.core.bodies import Body
 
 CANONICAL_SINCE = 3  # the version of the rules
 MAX_SPELLINGS = 128  # of one body that are tried against a fingerprint stored as sent

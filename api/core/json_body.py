@@ -15,8 +15,8 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import Refusal
-from deskraft.api.schemas.common import Body
 
 MAX_ERRORS_SHOWN = 20  # beyond it: further errors of a body are not listed
 

@@ -24,18 +24,18 @@ from typing import TYPE_CHECKING
 
 from aiohttp import web
 
-from deskraft.api.admin.reload import reload_on_signal
+from deskraft.api.accounts.sso.upkeep import keep_up
 from deskraft.api.app import SERVICES, build_app, calls_of, metrics_app
+from deskraft.api.auth.services import Services
+from deskraft.api.cluster.reload import reload_on_signal
 from deskraft.api.core.access_log import AccessLogger
 from deskraft.api.core.aiohttp_server import MAX_BEGINNING, MAX_CONNECTIONS, ApiRunner, TlsSite
 from deskraft.api.core.client_address import may_hold_any_connections
-from deskraft.api.events.hub import MAX_STREAMS
+from deskraft.api.delivery.events.hub import MAX_STREAMS
 from deskraft.api.server.bootstrap import give_birth, password_mistake
 from deskraft.api.server.join import Join, JoinError, config_of
 from deskraft.api.server.loading_responses import answering
 from deskraft.api.server.watchdog import Watchdog
-from deskraft.api.services import Services
-from deskraft.api.sso.upkeep import keep_up
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.backup_locations import check_s3
 from deskraft.node.config.cluster_file import Config, joined

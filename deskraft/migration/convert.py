@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 from msgspec.structs import astuple, replace
 
-from deskraft.api.booking.day_grid import periods_of, zone_of
+from deskraft.api.core.local_time import periods_of, zone_of
 from deskraft.migration.rules0 import records, snapshot_rows
 from deskraft.migration.rules0.outcomes import Remembered
 from deskraft.migration.rules0.state import State as OldState

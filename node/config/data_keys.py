@@ -43,7 +43,7 @@ def unwrap(keyring: Keyring, state: Tables | None, purpose: Purpose, kid: str) -
 
 
 def encrypt(keyring: Keyring, state: Tables, plain: bytes, label: str) -> bytes | None:
-    """`kid.` and the ciphertext, which opens under the same `label` only. None without a data key: `api.keys.upkeep.encrypted` makes one."""
+    """`kid.` and the ciphertext, which opens under the same `label` only. None without a data key: `api.auth.key_upkeep.encrypted` makes one."""
     kid = keyring.active_kid
     key = unwrap(keyring, state, "storage", kid)
     return None if key is None else kid.encode() + b"." + sealing.encrypt(key, plain, label)

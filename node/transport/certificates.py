@@ -4,7 +4,7 @@ Peers use mutual TLS 1.3. A peer certificate must be issued by an authority in `
 host. A node first runs a handshake with itself, so a certificate that peers would reject (expired, wrong
 authority, wrong host, server-only) fails at once with a one-line error.
 
-A reload (`api.admin.reload`) replaces all certificates together. Open connections keep the old ones.
+A reload (`api.cluster.reload`) replaces all certificates together. Open connections keep the old ones.
 """
 
 from __future__ import annotations

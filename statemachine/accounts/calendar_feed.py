@@ -1,7 +1,7 @@
 """The rules of calendar feeds: one per user and target. Revoking or replacing one takes effect at once on all nodes.
 
 Any user may have a space's feed, which shows when seats are taken, like its day view. Names are for its staff only; such a feed is audited,
-and loses the names when its user is no longer staff (`api/account/calendar_feed.py`).
+and loses the names when its user is no longer staff (`api/delivery/calendars/routes.py`).
 """
 
 from __future__ import annotations

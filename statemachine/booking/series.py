@@ -1,6 +1,6 @@
 """Recurring bookings: created in one log entry, and cancellable together.
 
-The rule was expanded into days outside (`api/booking/recurrence.py`), with the grid of each; here each day is a request like any
+The rule was expanded into days outside (`api/booking/series/recurrence.py`), with the grid of each; here each day is a request like any
 other. The caller chooses between all of them or none, and whatever is free, with an answer for each. The bookings are ordinary ones:
 each can be moved or cancelled individually, and the series only remembers which they were.
 

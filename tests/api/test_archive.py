@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.booking import bookings
+from deskraft.api.booking.bookings import routes as bookings
 from deskraft.api.core.content import KeptAnswers
 from deskraft.api.core.json_encoding import encode
-from deskraft.api.serializers import BookingTexts, booking_view
+from deskraft.api.core.serializers import BookingTexts, booking_view
 from deskraft.client._async_client import Client
 from deskraft.node.archive import newest, reader, segments
 from deskraft.node.delivery.monthly_report import report_of

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from deskraft.api.admin import backups as served
 from deskraft.api.app import SERVICES
+from deskraft.api.cluster import backups as served
 from deskraft.client._async_client import Client
 from deskraft.client.backups import fetch
 from deskraft.client.errors import DeskraftError, NoNodeAnswers

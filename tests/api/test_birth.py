@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import replace
 
 from deskraft.api.auth.password_hashing import PasswordHasher, Source
-from deskraft.api.health import SETUP_MS
+from deskraft.api.cluster.health import SETUP_MS
 from deskraft.api.server.bootstrap import give_birth, password_mistake
 from deskraft.node.replica import UnavailableError
 from tests.api.conftest import BOOTSTRAP, CHEAP, Node

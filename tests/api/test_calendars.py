@@ -9,8 +9,8 @@ from typing import Any
 import icalendar
 import pytest
 
-from deskraft.api.account import icalendar as ical
 from deskraft.api.auth.feed_secrets import FeedSecrets, hash_of
+from deskraft.api.delivery.calendars import icalendar as ical
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.icalendar import folded, sequence_of
 from deskraft.node.delivery.icalendar import text as escaped

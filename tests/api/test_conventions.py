@@ -11,10 +11,10 @@ from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
 from deskraft.api.app import API_CALLS, SERVICES
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.dispatcher import Dispatcher
 from deskraft.api.core.endpoint import Deprecation, Endpoint
 from deskraft.api.core.openapi import document, operation_id
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.responses import json_answer
 from deskraft.statemachine.store import idempotency
 from deskraft.wire.cluster import LiveView

@@ -11,10 +11,10 @@ from openapi_spec_validator import OpenAPIV31SpecValidator
 
 from deskraft.api.app import API_CALLS
 from deskraft.api.core import openapi_examples, problems
+from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.json_body import decode_body
 from deskraft.api.core.openapi import document, operation_id
-from deskraft.api.schemas.common import EmptyBody
 from tests.api.conftest import Node
 
 DOCUMENT: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(document(API_CALLS, "test")))

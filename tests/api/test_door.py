@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 import segno
 
-from deskraft.api.booking.qr_codes import MASK, qr_code
+from deskraft.api.spaces.qr_codes import MASK, qr_code
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_front_desk import a_clerk, booked
 

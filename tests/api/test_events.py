@@ -13,9 +13,9 @@ from aiohttp import ClientResponse, ClientSession, TCPConnector
 from yarl import URL
 
 from deskraft.api.app import SERVICES
-from deskraft.api.events import encoder
-from deskraft.api.events import hub as streams_module
-from deskraft.api.events import routes as events_module
+from deskraft.api.delivery.events import encoder
+from deskraft.api.delivery.events import hub as streams_module
+from deskraft.api.delivery.events import routes as events_module
 from deskraft.node.delivery.cloudevents import cloud_event
 from deskraft.statemachine import event_log as feed_module
 from tests.api.conftest import PASSWORD, Node, expect_problem

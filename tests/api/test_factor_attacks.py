@@ -12,8 +12,8 @@ import pytest
 from click.testing import CliRunner
 from yarl import URL
 
+from deskraft.api.accounts.factors import operator_codes
 from deskraft.api.app import SERVICES
-from deskraft.api.factors import operator_codes
 from deskraft.console import main
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.model.derived import differences

@@ -15,9 +15,9 @@ from aiohttp import ClientResponse
 from click.testing import CliRunner
 from yarl import URL
 
+from deskraft.api.accounts.factors import codes
 from deskraft.api.app import API_CALLS, SERVICES
-from deskraft.api.factors import codes
-from deskraft.api.keys.upkeep import maintain_keys
+from deskraft.api.auth.key_upkeep import maintain_keys
 from deskraft.client._async_client import Client
 from deskraft.console import main
 from deskraft.node.config.derived_secrets import hash_of
@@ -312,7 +312,8 @@ async def test_the_command_line(node: Node, tmp_path: Path, monkeypatch: pytest.
     # its members are made up
     monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
     monkeypatch.setattr(
-        "deskraft.api.factors.manage.secrets", type("Fixed", (), {"token_bytes": bytes, "token_hex": str})
+        "deskraft.api.accounts.factors.manage.secrets",
+        type("Fixed", (), {"token_bytes": bytes, "token_hex": str}),
     )
     secret = codes.secret_text(bytes(codes.SEED_BYTES))
 

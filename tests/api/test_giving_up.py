@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from deskraft.api.history import giving_up
+from deskraft.api.cluster import lost_segments as giving_up
 from deskraft.node.archive.segments import load, name_of
 from deskraft.statemachine.archive.rows import decode_facts
 from tests.api.conftest import expect_problem

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from deskraft.api.auth.hand_over import BIND_MS, CHALLENGE_MS
+from deskraft.api.accounts.sessions.hand_over import BIND_MS, CHALLENGE_MS
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_browser import DAY_MS, NAME, SIGN_IN, cookies_of, page, renew, sign_in
 

@@ -13,8 +13,8 @@ import pytest
 from click.testing import CliRunner
 from yarl import URL
 
+from deskraft.api.accounts.sso.logout import LOGOUT_EVENT
 from deskraft.api.app import SERVICES
-from deskraft.api.sso.logout import LOGOUT_EVENT
 from deskraft.console import main
 from deskraft.node.config.authentication import is_breached, take_authentication
 from deskraft.node.config.yaml_source import Mistake

@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 
 from deskraft.api.app import SERVICES
+from deskraft.api.auth.services import Services
 from deskraft.api.auth.tokens import AccessTokens
-from deskraft.api.booking.availability import DayPage, DayPages
 from deskraft.api.core.content import Content, KeptAnswers
-from deskraft.api.serializers import BookingTexts
-from deskraft.api.services import Services
+from deskraft.api.core.serializers import BookingTexts
+from deskraft.api.spaces.spaces.availability import DayPage, DayPages
 from deskraft.statemachine.store import last_changes
 from deskraft.statemachine.store.last_changes import LastChanges
 from scripts.tools.seeds import seed_of_run

@@ -13,11 +13,11 @@ from joserfc import jwk
 from joserfc import jwt as jose
 from jwt.utils import base64url_decode
 
-from deskraft.api.admin.reload import take_up
 from deskraft.api.app import SERVICES
+from deskraft.api.auth.key_upkeep import encrypted, maintain_keys
 from deskraft.api.auth.tokens import AccessTokens
+from deskraft.api.cluster.reload import take_up
 from deskraft.api.core.problems import Refusal
-from deskraft.api.keys.upkeep import encrypted, maintain_keys
 from deskraft.node.config.data_keys import decrypt
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.transports.push_encryption import PushKeys, to_text

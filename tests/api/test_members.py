@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from aiohttp import ClientResponse
 
-from deskraft.api.admin import members
+from deskraft.api.cluster.members import routes as members
 from deskraft.api.core.cors import MIN_REFRESH_SECONDS
 from deskraft.api.core.openapi import document
 from deskraft.node.raft.membership import MAX_MEMBERS, MAX_VOTERS, Change, MemberEntry

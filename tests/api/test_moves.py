@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from deskraft.api.booking.day_grid import MAX_SLOTS
+from deskraft.api.core.local_time import MAX_SLOTS
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
 from tests.api.conftest import Node, expect_problem
 

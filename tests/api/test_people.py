@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from aiohttp import ClientResponse
 
-from deskraft.api.account import me
-from deskraft.api.admin import users
+from deskraft.api.accounts.users import admin as users
+from deskraft.api.accounts.users import me
 from tests.api.conftest import PASSWORD, Node, expect_problem
 
 ME, SESSIONS, EXPORT = "/api/v1/me", "/api/v1/me/sessions", "/api/v1/me/export"
@@ -270,7 +270,7 @@ async def test_the_audit_is_read_newest_first(node: Node, monkeypatch: pytest.Mo
     for name in ("block", "unblock") * 3:
         await act(node, admin, alice, name)
     await expect_problem(await node.get(AUDIT, await node.user("bobby")), 403, "forbidden")
-    monkeypatch.setattr(users, "MAX_SCANNED", 4)
+    monkeypatch.setattr("deskraft.api.accounts.audit.MAX_SCANNED", 4)
     numbers, cursor = [], ""
     while cursor is not None:
         page = await (await node.get(f"{AUDIT}?limit=3{cursor and f'&cursor={cursor}'}", admin)).json()
@@ -291,7 +291,7 @@ async def test_the_audit_is_exported_part_by_part(node: Node, monkeypatch: pytes
     alice = (await (await node.get(ME, token)).json())["id"]
     for name in ("block", "unblock") * 3:
         await act(node, admin, alice, name)
-    monkeypatch.setattr(users, "EXPORTED_RECORDS", 4)
+    monkeypatch.setattr("deskraft.api.accounts.audit.EXPORTED_RECORDS", 4)
     found: list[Any] = []
     while True:
         answer = await node.get(f"{AUDIT}/export?after={found[-1]['number'] if found else 0}", admin)

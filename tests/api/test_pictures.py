@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.admin.picture_files import NotAPictureError, cleaned
+from deskraft.api.spaces.pictures.files import NotAPictureError, cleaned
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_admin_spaces import HQ, good, space

@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from deskraft.api.admin.reports import utilisation, utilisation_tally
+from deskraft.api.booking.reports import utilisation, utilisation_tally
 from deskraft.api.core.spreadsheet import csv_of
 from deskraft.statemachine.records import CELL_SECONDS
 from scripts.tools.seeds import seed_of_run

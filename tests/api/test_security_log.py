@@ -14,7 +14,7 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from deskraft.api.app import SERVICES
-from deskraft.api.security.origins import BURST_ENTRIES, origin_of
+from deskraft.api.auth.failures import BURST_ENTRIES, origin_of
 from deskraft.client.admin.security_log import RETENTION, verify
 from deskraft.console import main
 from deskraft.node.delivery.outbox import Deliver, Outbox
@@ -161,7 +161,7 @@ async def test_only_a_webhook_that_asks_for_it_gets_the_log(node: Node) -> None:
 async def test_nothing_is_written_after_the_answer_unless_in_a_flood(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("deskraft.api.security.origins.FLUSH_SECONDS", 3600)
+    monkeypatch.setattr("deskraft.api.auth.failures.FLUSH_SECONDS", 3600)
     monkeypatch.setattr("deskraft.api.core.dispatcher.SIDE_WRITE_SECONDS", 3600)
     form = form_of(await make(node, await node.user(), "bookings:read"))
     state, node.replica.hang_seconds = node.replica.state, 0.01

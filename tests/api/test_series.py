@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from deskraft.api.booking.recurrence import occurrences, parse_rule
+from deskraft.api.booking.series.recurrence import occurrences, parse_rule
 from deskraft.api.core.problems import Refusal
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
 from deskraft.statemachine.records import Seat, Space

@@ -13,11 +13,11 @@ from datetime import datetime
 import pytest
 from aiohttp import web
 
-from deskraft.api.booking.day_grid import cell_of_instant
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core import aiohttp_server, responses
 from deskraft.api.core.json_body import INVISIBLE
+from deskraft.api.core.local_time import cell_of_instant
 from deskraft.api.core.problems import Refusal
-from deskraft.api.core.request_context import RequestContext
 from deskraft.api.core.request_loop import RequestLoop
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.archive.turns import CALLER

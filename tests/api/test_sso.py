@@ -13,9 +13,9 @@ from click.testing import CliRunner
 from cryptography.hazmat.primitives.asymmetric import ec
 from yarl import URL
 
+from deskraft.api.accounts.sso.logout import LOGOUT_EVENT
+from deskraft.api.accounts.sso.upkeep import reseal
 from deskraft.api.app import SERVICES
-from deskraft.api.sso.logout import LOGOUT_EVENT
-from deskraft.api.sso.upkeep import reseal
 from deskraft.console import main
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import StorageError

@@ -16,9 +16,9 @@ from jwt.algorithms import ECAlgorithm
 from jwt.utils import base64url_encode
 from yarl import URL
 
+from deskraft.api.accounts.sso.logout import LOGOUT_EVENT
 from deskraft.api.app import SERVICES
-from deskraft.api.sso.logout import LOGOUT_EVENT
-from deskraft.api.sso.tickets import s256
+from deskraft.api.auth.tickets import s256
 from scripts.tools.model.derived import differences
 from tests.api.conftest import Node, expect_problem
 from tests.api.identity_provider import CLIENT_SECRET, LINKS, OIDC, SSO, Idp, Visitor, identity_provider

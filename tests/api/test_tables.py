@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.admin.tables.foreign_tables import LineError, moment_of, read_table
+from deskraft.api.spaces.imports.foreign_tables import LineError, moment_of, read_table
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_seat_fields import described
 

@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from deskraft.api.booking.day_grid import cell_of_local, first_instant, grid_for, parse_date, window_of
+from deskraft.api.core.local_time import cell_of_local, first_instant, grid_for, parse_date, window_of
 from deskraft.api.core.problems import Refusal
 from deskraft.statemachine.booking.placement import validate_slots
 from deskraft.statemachine.records import CELL_SECONDS, Seat, Space

@@ -181,8 +181,8 @@ async def test_without_the_line_of_the_secret_file_there_is_no_signature(allowin
     admin = await allowing.admin()
     path = f"{HOOKS}/{(await create(allowing, admin))['id']}"
     other = Keyring(["another line, that has taken the place of the first"])
-    from deskraft.api.admin.webhook_tools import WebhookTools
     from deskraft.api.app import SERVICES
+    from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 
     services = allowing.client.app[SERVICES]
     object.__setattr__(services, "webhooks", WebhookTools(other, ()))

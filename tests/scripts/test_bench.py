@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.api import metrics
+from deskraft.api.cluster import metrics
 from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.loop_lag import LoopLag
 from scripts.benchmark import CASES, PEERS, list_of, parse

@@ -7,9 +7,9 @@ from typing import get_args
 
 import pytest
 
-from deskraft.api.account import icalendar
 from deskraft.api.app import API_CALLS
 from deskraft.api.core import pacing
+from deskraft.api.delivery.calendars import icalendar
 from deskraft.statemachine.accounts import audit
 from deskraft.statemachine.commands import Command
 from deskraft.statemachine.store import timers

@@ -1,5 +1,5 @@
 // What happens in the cluster, as it happens: one stream of GET /api/v1/events for the whole page, shared by
-// all that follow. The node's side is api/events/hub.py.
+// all that follow. The node's side is api/delivery/events/hub.py.
 //
 // It goes on where it was after any cut, on whichever node answers: nothing is missing and nothing comes
 // twice. EventSource cannot sign in, so the stream is read with fetch. A page that nobody looks at lets go of

@@ -1,4 +1,4 @@
-// Keeps the session when the host that has its cookie is down (api/auth/hand_over.py). Right after a log-in the
+// Keeps the session when the host that has its cookie is down (api/accounts/sessions/hand_over.py). Right after a log-in the
 // browser makes a key that no script can export; members on other hosts give tokens for its signature.
 //
 // Browsers have such keys for pages by HTTPS and from this machine. Elsewhere one logs in again.

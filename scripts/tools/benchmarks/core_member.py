@@ -20,7 +20,7 @@ from typing import Any
 import msgspec
 import uvloop
 
-from deskraft.api.booking.day_grid import grid_for
+from deskraft.api.core.local_time import grid_for
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.cluster_file import Config, load_config
 from deskraft.node.config.keyring import Keyring

@@ -9,7 +9,7 @@ from __future__ import annotations
 from datetime import UTC, date, datetime
 from hashlib import sha256
 
-from deskraft.api.booking.day_grid import grid_for
+from deskraft.api.core.local_time import grid_for
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
 from deskraft.statemachine.commands import BookSeat, Command, DayGrid, NewSpace

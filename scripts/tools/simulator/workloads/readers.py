@@ -1,6 +1,6 @@
 """Readers of the event feed: each follows one member, resumes on another, and records its events.
 
-They begin and go on by the code that serves streams over HTTP (`api.events.hub.first_message`, `EventLog.after`), and draw from chance of
+They begin and go on by the code that serves streams over HTTP (`api.delivery.events.hub.first_message`, `EventLog.after`), and draw from chance of
 their own, so a world is the same with them and without. What they received is judged at the end: no event is missing, none comes
 twice or out of order, none differs from what another reader received under the same place, every one belongs to a
 committed entry, and together they are the feed that all members have.
@@ -11,7 +11,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from deskraft.api.events.hub import first_message
+from deskraft.api.delivery.events.hub import first_message
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition, LoggedEvent
 from deskraft.statemachine.events.accounts import AccountErased
 from scripts.tools.members.virtual import ViolationError

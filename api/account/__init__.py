@@ -1,1 +1,0 @@
-"""Endpoints for the caller's own account."""

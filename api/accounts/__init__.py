@@ -1,0 +1,1 @@
+"""Endpoints of users, their credentials and their sessions."""

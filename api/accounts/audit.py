@@ -1,0 +1,88 @@
+"""Reading and exporting the audit log."""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
+from deskraft.api.core.json_encoding import encode_lines
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, cursor_position, next_link
+from deskraft.api.core.responses import content_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.user_filters import SUBJECT
+from deskraft.statemachine.accounts.administration import is_erased
+from deskraft.statemachine.state import State
+from deskraft.statemachine.store.audit_log import AuditRecord
+from deskraft.wire.accounts import AuditRecordView, AuditView
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/audit",
+    "What administrators did, newest first",
+    {200: AuditView},
+    query=(SUBJECT, LIMIT, CURSOR),
+    problems=("forbidden",),
+)
+async def audit(context: RequestContext, _: None) -> web.Response:
+    """A page of the audit, newest first."""
+    state, _user = await administrated(context)
+    query = context.query
+    limit, subject = query.get("limit", DEFAULT_LIMIT), query.get("subject")
+    before = cursor_position(query["cursor"]) if "cursor" in query else state.audit.count + 1
+    items: list[AuditRecordView] = []
+    cursor: str | None = None
+    for scanned, record in enumerate(state.audit.before(before, MAX_SCANNED + 1)):
+        if len(items) == limit or scanned == MAX_SCANNED:
+            cursor = str(before)
+            break
+        before = record.number
+        if subject is None or record.subject == subject:
+            items.append(_record_view(record, state))
+    forgotten = state.audit.count - len(state.audit)
+    extra = [("Link", next_link(context, cursor))] if cursor else []
+    return json_answer(AuditView(items, forgotten, cursor), context.index, extra=extra)
+
+
+@CALLS.get(
+    "/api/v1/admin/audit/export",
+    "Export the audit log, oldest first",
+    {200: str},
+    query=(AFTER,),
+    problems=("forbidden",),
+    media_type=NDJSON,
+    step_up="node",
+)
+async def export_audit(context: RequestContext, _: None) -> web.Response:
+    """The next EXPORTED_RECORDS of the audit, oldest first, one a line."""
+    state, _user = await administrated(context)
+    found = state.audit.after(context.query.get("after", 0), EXPORTED_RECORDS)
+    text = encode_lines([_record_view(record, state) for record in found])
+    answer = content_answer(text, NDJSON, context.index)
+    answer.headers["Cache-Control"] = "no-store"
+    return answer
+
+
+def _record_view(record: AuditRecord, state: State) -> AuditRecordView:
+    return AuditRecordView(
+        id=f"{record.index}.{record.position}",
+        number=record.number,
+        at=instant_of_ms(record.at_ms),
+        actor=record.actor,
+        actor_login=_login(state, record.actor),
+        what=record.what,
+        subject=record.subject,
+        subject_login=_login(state, record.subject),
+        detail=record.detail,
+        token=record.token or None,
+        token_name=token.name if (token := state.accounts.tokens.get(record.token)) else None,
+    )
+
+
+def _login(state: State, user_id: str) -> str | None:
+    user = state.accounts.users.get(user_id)
+    return user.login if user is not None and not is_erased(user) else None

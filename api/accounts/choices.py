@@ -1,0 +1,224 @@
+"""User preferences: favourite seats, deputies, visibility and followed colleagues."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, Name
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import is_retired
+from deskraft.statemachine.commands.accounts import Follow, SetDeputies, SetFavourites, ShowTo
+from deskraft.statemachine.limits import MAX_COLLEAGUES, MAX_DEPUTIES, MAX_FAVOURITES
+from deskraft.statemachine.state import State
+from deskraft.wire.bookings import (
+    ColleaguesView,
+    DeputiesView,
+    FavouritesView,
+    FavouriteView,
+    PersonView,
+    VisibilityView,
+)
+
+
+class SeatBody(Body, frozen=True):
+    """A seat."""
+
+    space_id: Name
+    seat_id: Name
+
+
+class FavouritesBody(Body, frozen=True):
+    """The seats that I like from now on, the dearest first."""
+
+    seats: Annotated[tuple[SeatBody, ...], Meta(max_length=MAX_FAVOURITES)]
+
+
+class DeputiesBody(Body, frozen=True):
+    """Who may book for me from now on, and move and cancel my bookings."""
+
+    logins: Annotated[tuple[Name, ...], Meta(max_length=MAX_DEPUTIES, examples=[["bob"]])]
+
+
+class ColleaguesBody(Body, frozen=True):
+    """The colleagues whose bookings I am notified of. Their seats must be visible to me."""
+
+    logins: Annotated[tuple[Name, ...], Meta(max_length=MAX_COLLEAGUES, examples=[["bob"]])]
+
+
+class VisibilityBody(Body, frozen=True):
+    """Who sees where I sit, besides staff: nobody, members of my groups, or everybody with an account."""
+
+    shown_to: Literal["nobody", "groups", "everybody"]
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/favourites", "The seats I like", {200: FavouritesView})
+async def get_favourites(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    return json_answer(FavouritesView(favourites_of(state, user.id)), context.index)
+
+
+def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
+    """The seats that a user likes and can still be booked."""
+    chosen = state.accounts.choices.get(user_id)
+    views = []
+    for space_id, seat_id in () if chosen is None else chosen.favourites:
+        seats = () if is_retired(state, space_id) else state.spaces.by_id[space_id].seats
+        views += [FavouriteView(space_id, seat_id, seat.label) for seat in seats if seat.id == seat_id]
+    return views
+
+
+@CALLS.put(
+    "/api/v1/me/favourites",
+    "Say which seats I like",
+    {204: None},
+    body=FavouritesBody,
+    problems=("unknown-space", "unknown-seat", "no-room"),
+    example={"seats": [{"space_id": "hq", "seat_id": "A1"}]},
+)
+async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.Response:
+    seats = tuple((each.space_id, each.seat_id) for each in body.seats)
+    if len(set(seats)) < len(seats):
+        raise Refusal("invalid-body", errors=[("/seats", "a seat is named more than once")])
+    return empty_answer((await context.carry_out(SetFavourites(seats), body)).index)
+
+
+@CALLS.get("/api/v1/me/deputies", "Who may book for me, and for whom I may", {200: DeputiesView})
+async def get_deputies(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    named_by = state.accounts.represents  # has no limit: anybody may name this user
+    represents = [
+        pre_encoded(_person(state, each))
+        async for each in paced(list(named_by.get(user.id, ())))
+        if each in named_by.get(user.id, ())
+    ]
+    return json_answer(DeputiesView(deputies_of(state, user.id), represents), context.index)
+
+
+def deputies_of(state: State, user_id: str) -> list[PersonView]:
+    """The deputies who may book for a user."""
+    chosen = state.accounts.choices.get(user_id)
+    deputies = () if chosen is None else chosen.deputies
+    return [_person(state, each) for each in deputies if each not in state.accounts.erasing]
+
+
+def _person(state: State, user_id: str) -> PersonView:
+    return PersonView(user_id, state.accounts.users[user_id].login)
+
+
+@CALLS.put(
+    "/api/v1/me/deputies",
+    "Say who may book for me",
+    {204: None},
+    body=DeputiesBody,
+    problems=("user-not-found", "no-room"),
+    example={"logins": ["bob"]},
+)
+async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Response:
+    """Exact logins only: registration already reveals whether one exists."""
+    return await _name_people(context, body, SetDeputies)
+
+
+@CALLS.get("/api/v1/me/colleagues", "The colleagues I follow, and my followers", {200: ColleaguesView})
+async def get_colleagues(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    followers = [_person(state, each) for each in state.accounts.followers.get(user.id, ())]
+    return json_answer(ColleaguesView(colleagues_of(state, user.id), followers), context.index)
+
+
+def colleagues_of(state: State, user_id: str) -> list[PersonView]:
+    """The colleagues whom a user follows."""
+    chosen = state.accounts.choices.get(user_id)
+    return [_person(state, each) for each in (() if chosen is None else chosen.colleagues)]
+
+
+@CALLS.put(
+    "/api/v1/me/colleagues",
+    "Choose the colleagues I follow",
+    {204: None},
+    body=ColleaguesBody,
+    problems=("user-not-found", "too-many-notifications", "no-room"),
+    example={"logins": ["bob"]},
+)
+async def set_colleagues(context: RequestContext, body: ColleaguesBody) -> web.Response:
+    """A hidden user and an unknown one get the same response.
+
+    Each must share their location with the caller. Their bookings within five minutes produce one event.
+    """
+    try:
+        return await _name_people(context, body, Follow)
+    except Refusal as refusal:
+        if refusal.code != "user-not-found":
+            raise
+        raise Refusal(refusal.code, "Nobody with that login shows you where they sit.") from None
+
+
+async def _name_people(
+    context: RequestContext, body: DeputiesBody | ColleaguesBody, command: type[SetDeputies | Follow]
+) -> web.Response:
+    own_id = context.identity().user_id
+
+    def make(state: State) -> SetDeputies | Follow | None:
+        ids = []
+        for number, login in enumerate(body.logins):
+            try:
+                user = state.user_by_login_key(canonical_login(login)[1])
+            except Refusal:  # not a valid login
+                user = None
+            if user is None:
+                return None
+            if user.id == own_id or user.id in ids:
+                reason = "is you" if user.id == own_id else "stands there more than once"
+                raise Refusal("invalid-body", errors=[(f"/logins/{number}", reason)])
+            ids.append(user.id)
+        return command(tuple(ids))
+
+    outcome = await carried_out(context, body, make, "user-not-found")
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    return empty_answer(outcome.index)
+
+
+@CALLS.get("/api/v1/me/visibility", "Who sees where I sit", {200: VisibilityView})
+async def get_visibility(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    return json_answer(VisibilityView(shown_to(state, user.id)), context.index)
+
+
+def shown_to(state: State, user_id: str) -> str:
+    """The visibility setting of a user's bookings."""
+    chosen = state.accounts.choices.get(user_id)
+    return (chosen.shown_to if chosen is not None else "") or "nobody"
+
+
+@CALLS.put(
+    "/api/v1/me/visibility",
+    "Say who sees where I sit",
+    {204: None},
+    body=VisibilityBody,
+    problems=("no-room",),
+    example={"shown_to": "groups"},
+)
+async def set_visibility(context: RequestContext, body: VisibilityBody) -> web.Response:
+    command = ShowTo("" if body.shown_to == "nobody" else body.shown_to)
+    return empty_answer((await context.carry_out(command, body)).index)

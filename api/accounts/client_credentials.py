@@ -1,0 +1,109 @@
+"""The client credentials grant of OAuth 2.0 (RFC 6749, 4.4): the id of an access token is the client id, the token is the client secret.
+
+The answer is a short-lived JWT that names the token, so it has the token's bounds and ends with it. Nothing is stored. Refusals are problems
+as everywhere, with OAuth's `error` beside.
+"""
+
+from __future__ import annotations
+
+import base64
+from typing import Literal
+from urllib.parse import parse_qsl, unquote_plus
+
+from aiohttp import web
+from msgspec import Struct
+from msgspec.structs import replace
+
+from deskraft.api.auth.access_tokens import hash_of_token
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.scopes import covers
+from deskraft.api.auth.tokens import ACCESS_SECONDS
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.accounts.factor_checks import must_enrol
+from deskraft.wire.accounts import ClientTokenView
+
+MAX_FORM_BYTES = 4096
+
+
+class ClientCredentials(Struct):
+    """Client id and secret may come by HTTP Basic instead. `scope`: some of the token's, separated by spaces."""
+
+    grant_type: Literal["client_credentials"]
+    client_id: str = ""
+    client_secret: str = ""
+    scope: str = ""
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/token",
+    "OAuth client credentials",
+    {200: ClientTokenView},
+    access="public",
+    keyed=False,
+    form=ClientCredentials,
+    max_body_bytes=MAX_FORM_BYTES,
+    problems=("unauthenticated", "bad-request", "body-too-large", "request-timeout"),
+)
+async def grant(context: RequestContext, _: None) -> web.Response:
+    """RFC 6749, 4.4: the client id is an access token's id, and the client secret is the token, by HTTP Basic or in the form.
+    `scope` may narrow it, but must keep one `admin:` scope if the token has any. The JWT lasts 15 minutes and ends with the
+    token. Refusals also carry OAuth's `error`.
+    """
+    pairs = parse_qsl((await context.read_bytes()).decode("ascii", "replace"))
+    pairs = [each for each in pairs if each[0] in ClientCredentials.__struct_fields__]  # RFC 6749, 3.2
+    form, services = dict(pairs), context.services
+    if "grant_type" not in form or len(form) < len(pairs):
+        raise _refusal(
+            "invalid_request", "Send a form with grant_type=client_credentials, and no field twice."
+        )
+    if form["grant_type"] != "client_credentials":
+        raise _refusal("unsupported_grant_type", "Only grant_type=client_credentials is supported.")
+    client_id, secret = _credentials(context.request.headers.get("Authorization", ""), form)
+    secret_hash = hash_of_token(secret)
+    token = (
+        None if secret_hash is None else (await context.read_state()).accounts.tokens_by_hash.get(secret_hash)
+    )
+    now_ms = services.replica.now_ms()
+    if token is None or token.id != client_id or token.expires_at_ms <= now_ms:
+        if (named := services.replica.state.accounts.tokens.get(client_id)) is not None:
+            context.note_failure("log-in-failed", named.user_id, "wrong-credentials")
+        raise _refusal(
+            "invalid_client",
+            "Give the id of a valid access token as client id, and the token as client secret.",
+        )
+    if must_enrol(services.replica.state, token.user_id):  # others would accept the JWT by its signature
+        raise _refusal("unauthorized_client", "The owner of the token has to add a second factor first.")
+    scopes = sorted(set(form.get("scope", "").split() or token.scopes))
+    if not all(covers(token.scopes, each) for each in scopes):
+        raise _refusal("invalid_scope", f"Ask for some of these scopes: {' '.join(token.scopes)}.")
+    if token.has_role and not replace(token, scopes=tuple(scopes)).has_role:
+        # `apply` authorises by the stored token, so the JWT would have undeclared administrator rights.
+        raise _refusal(
+            "invalid_scope", "Keep one of the token's admin: scopes, or use a token that has none."
+        )
+    context.side_write = services.token_uses.note(token)
+    scope, seconds = " ".join(scopes), min(ACCESS_SECONDS, token.expires_at_ms // 1000 - now_ms // 1000)
+    access = services.access_tokens.issue(token.session, now_ms, scope=scope, seconds=seconds)
+    return json_answer(ClientTokenView(access, "Bearer", seconds, scope), context.index)
+
+
+def _credentials(authorization: str, form: dict[str, str]) -> tuple[str, str]:
+    """Client id and secret, by HTTP Basic or from the form."""
+    scheme, _, encoded = authorization.partition(" ")
+    if scheme.lower() != "basic":
+        return form.get("client_id", ""), form.get("client_secret", "")
+    try:
+        client_id, _, secret = base64.b64decode(encoded).decode("ascii").partition(":")
+    except ValueError:
+        return "", ""
+    return unquote_plus(client_id), unquote_plus(secret)
+
+
+def _refusal(error: str, detail: str) -> Refusal:
+    code = "unauthenticated" if error == "invalid_client" else "bad-request"
+    return Refusal(code, detail, members={"error": error, "error_description": detail})

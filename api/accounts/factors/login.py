@@ -1,0 +1,262 @@
+"""Showing a factor: as the second step of a log-in, as a log-in by a passkey alone, or as a step-up within a session."""
+
+from __future__ import annotations
+
+import logging
+import math
+from typing import Annotated, Any
+
+from aiohttp import web
+from msgspec import Meta
+from msgspec.structs import replace
+
+from deskraft.api.accounts.factors import codes, passkeys
+from deskraft.api.accounts.sessions.browser import session_cookie, signed_in
+from deskraft.api.accounts.sessions.routes import tokens_answer
+from deskraft.api.auth import tickets
+from deskraft.api.auth.pending_login import PENDING_MS, PendingLogIn
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.tokens import idle_ms
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.statemachine.accounts.factor_checks import is_valid, next_code_ms
+from deskraft.statemachine.commands import CloseSession
+from deskraft.statemachine.records import FactorProof, Session
+from deskraft.statemachine.records.factors import PasskeyLogIn, StepUp, UserFactors
+from deskraft.wire.accounts import PageTokenView, TokensView
+from deskraft.wire.factors import FactorOptionsView
+
+NO_PROOF = FactorProof("recovery-code")  # for a repeated request, which the log answers from memory
+
+audit = logging.getLogger("deskraft.audit")
+
+LogInTicket = Annotated[
+    str,
+    Meta(
+        max_length=32_768, description="From the refusal `factor-needed`. Without it a passkey logs in alone."
+    ),
+]
+
+
+class ProofBody(Body, frozen=True, omit_defaults=True):
+    """A code or a passkey."""
+
+    code: Annotated[str, Meta(max_length=64, description="Of an authenticator app, or a recovery code.")] = ""
+    passkey: Annotated[
+        dict[str, Any] | None, Meta(description="The browser's PublicKeyCredential as JSON.")
+    ] = None
+
+
+class FactorLogInBody(ProofBody, frozen=True):
+    """A code or a passkey, for a log-in."""
+
+    ticket: LogInTicket = ""
+
+
+class FactorOptionsBody(Body, frozen=True, omit_defaults=True):
+    """Which log-in is meant."""
+
+    ticket: LogInTicket = ""
+
+
+_PROOF_PROBLEMS = ("wrong-factor", "too-many-attempts")
+_LOG_IN_PROBLEMS = (
+    *_PROOF_PROBLEMS, "ticket-ended", "credentials-changed", "user-blocked", "one-time-password-ended", "passwords-off", "sso-failed",
+    "sso-not-allowed",
+)  # fmt: skip
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/factor/options",
+    "Which factors a log-in can use",
+    {200: FactorOptionsView},
+    access="public",
+    body=FactorOptionsBody,
+    body_optional=True,
+    problems=("ticket-ended", "no-passkeys"),
+    keyed=False,
+    example={"ticket": "NgOBUy2AbRAPos"},
+)
+async def options(context: RequestContext, body: FactorOptionsBody) -> web.Response:
+    state = await context.read_state()
+    if not body.ticket and passkeys.host_of(context) is None:
+        raise Refusal("no-passkeys")
+    return _options(
+        context, state.accounts.factors[_pending(context, body.ticket).user_id] if body.ticket else None, ""
+    )
+
+
+@CALLS.post(
+    "/api/v1/auth/factor",
+    "Log in with a second factor or a passkey",
+    {200: TokensView},
+    access="public",
+    body=FactorLogInBody,
+    problems=_LOG_IN_PROBLEMS,
+    example={"ticket": "NgOBUy2AbRAPos", "code": "287082"},
+)
+async def log_in(context: RequestContext, body: FactorLogInBody) -> web.Response:
+    """Takes `ticket` with `code` or `passkey`, or `passkey` alone. `code` is an app's code or a recovery code."""
+    return tokens_answer(context, await _open_session(context, body), new_device=True)
+
+
+@CALLS.post(
+    "/api/v1/auth/browser/factor",
+    "Sign in from a page with a second factor or a passkey",
+    {200: PageTokenView},
+    access="page",
+    body=FactorLogInBody,
+    problems=("foreign-page", *_LOG_IN_PROBLEMS),
+    example={"ticket": "NgOBUy2AbRAPos", "code": "287082"},
+)
+async def sign_in(context: RequestContext, body: FactorLogInBody) -> web.Response:
+    services, cookie = context.services, session_cookie(context)  # refuses a foreign page
+    session = await _open_session(context, body)
+    if cookie and services.config.web.authentication.strict_step_up:
+        before = services.replica.state.session(
+            services.browser_cookies.read(cookie) or "", services.replica.now_ms()
+        )
+        if before is not None and before.id != session.id:
+            await context.execute(
+                CloseSession(), scope=before.user_id, key=None, body=EmptyBody(), session_id=before.id
+            )
+    return signed_in(context, session)
+
+
+@CALLS.post(
+    "/api/v1/auth/step-up/options",
+    "Which factors a step-up can use",
+    {200: FactorOptionsView},
+    body=EmptyBody,
+    body_optional=True,
+    keyed=False,
+    problems=("fresh-login-needed",),
+)
+async def step_up_options(context: RequestContext, _: EmptyBody) -> web.Response:
+    return _options(context, await _own(context), context.identity().session_id)
+
+
+@CALLS.post(
+    "/api/v1/auth/step-up",
+    "Show a second factor again",
+    {204: None},
+    body=ProofBody,
+    problems=("fresh-login-needed", "wrong-factor", "too-many-attempts"),
+    example={"code": "287082"},
+)
+async def step_up(context: RequestContext, body: ProofBody) -> web.Response:
+    own = await _own(context)
+    proof = (
+        NO_PROOF
+        if is_repeated(context, own.user_id)
+        else await _proof(context, own, body, context.identity().session_id)
+    )
+    return empty_answer((await context.carry_out(StepUp(proof), body)).index)
+
+
+def is_repeated(context: RequestContext, scope: str) -> bool:
+    """Whether the log knows the answer under the request's key. Its code or challenge is spent by then."""
+    key = context.idempotency_key()
+    return key is not None and context.services.replica.state.outcome_of(scope, key) is not None
+
+
+async def _own(context: RequestContext) -> UserFactors:
+    state = await context.read_state()
+    own = state.accounts.factors.get(context.user_of(state, context.identity()).id)
+    if context.services.config.web.authentication.strict_step_up:
+        raise Refusal("fresh-login-needed", "Log out and in again, then do this within five minutes.")
+    if own is None:
+        raise Refusal("factor-setup-needed")
+    return own
+
+
+def _options(context: RequestContext, own: UserFactors | None, session_id: str) -> web.Response:
+    has_app = own is not None and any(each.kind == "totp" for each in own.factors)
+    return json_answer(
+        FactorOptionsView(has_app, passkeys.request_options(context, own, session_id)), context.index
+    )
+
+
+def _pending(context: RequestContext, ticket: str) -> PendingLogIn:
+    pending = tickets.read(context.services, ticket, PendingLogIn)
+    if pending is None or not pending.holds(context.services.replica.state):
+        raise Refusal("ticket-ended")
+    return pending
+
+
+async def _open_session(context: RequestContext, body: FactorLogInBody) -> Session:
+    state = await context.read_state()
+    pending = _pending(context, body.ticket) if body.ticket else None
+    own = state.accounts.factors.get(
+        pending.user_id if pending else passkeys.Assertion(body.passkey or {}).user_id
+    )
+    if own is None:
+        raise Refusal("wrong-factor")
+    user = state.accounts.users[own.user_id]
+    command = pending.command if pending else PasskeyLogIn("", user.id, idle_ms(state, user.id))
+    scope = f"login:{user.login_key}"
+    proof = (
+        NO_PROOF
+        if is_repeated(context, scope)
+        else await _proof(context, own, body, "", alone=pending is None)
+    )
+    command = replace(command, session_id=uuid7(context.services.replica.now_ms()), proof=proof)
+    outcome = await context.execute(
+        command, scope=scope, key=context.idempotency_key(), body=body, session_id=""
+    )
+    if proof is not NO_PROOF:
+        audit.info(
+            "event=log-in outcome=%s user=%s address=%s factor=%s",
+            outcome.code,
+            user.login,
+            context.client.address or "-",
+            proof.method,
+        )
+    if not isinstance(outcome.result, Session):
+        if outcome.code != "wrong-factor":  # the rule has recorded that
+            context.note_failure("log-in-failed", user.id, outcome.code)
+        raise Refusal(outcome.code)
+    if outcome.result.created_at_ms + PENDING_MS <= context.services.replica.now_ms():
+        # a key is remembered for a day; a recorded request must not work so long
+        raise Refusal("ticket-ended")
+    return outcome.result
+
+
+async def _proof(
+    context: RequestContext, own: UserFactors, body: ProofBody, session_id: str, *, alone: bool = False
+) -> FactorProof:
+    """For the log. Of what is wrong only an app's code gets there, to be counted. Raises `Refusal`."""
+    try:
+        proof = await _verified(context, own, body, session_id, alone=alone)
+    except Refusal as refusal:
+        if refusal.code == "wrong-factor" and not alone:  # anonymous clients write nothing
+            context.note_failure(
+                "factor-refused", own.user_id, "recovery-code" if body.passkey is None else "passkey"
+            )
+        raise
+    seconds = math.ceil((next_code_ms(own) - context.services.replica.now_ms()) / 1000)
+    if proof.method == "totp" and seconds > 0:
+        raise Refusal(
+            "too-many-attempts",
+            "Too many codes were wrong. Wait, or use a passkey or a recovery code.",
+            headers={"Retry-After": str(seconds)},
+        )
+    return proof
+
+
+async def _verified(
+    context: RequestContext, own: UserFactors, body: ProofBody, session_id: str, *, alone: bool
+) -> FactorProof:
+    if body.passkey is None:
+        proof = codes.proof_of(context, own, body.code)
+    else:
+        proof = await passkeys.proof_of(
+            context, own, passkeys.Assertion(body.passkey), session_id, alone=alone
+        )
+    if proof.method != "totp" and not is_valid(own, proof):
+        raise Refusal("wrong-factor")
+    return proof

@@ -1,0 +1,246 @@
+"""A user's own factors and recovery codes; for administrators, the factor policy and resetting a user's factors."""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.accounts.factors import codes, passkeys
+from deskraft.api.accounts.factors.login import ProofBody, is_repeated
+from deskraft.api.accounts.users.me import confirm_identity, factors_of
+from deskraft.api.accounts.users.schemas import GivenPassword
+from deskraft.api.auth import tickets
+from deskraft.api.auth.handlers import administrated, in_path
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.spaces.qr_codes import qr_code
+from deskraft.statemachine.accounts.factor_checks import is_required
+from deskraft.statemachine.limits import RECOVERY_CODES
+from deskraft.statemachine.records import NO_PASSWORD
+from deskraft.statemachine.records.factors import (
+    AddFactor,
+    Factor,
+    FactorKind,
+    RemoveFactor,
+    RenewRecoveryCodes,
+    RequiredOf,
+    RequireFactors,
+    ResetFactors,
+)
+from deskraft.wire.factors import FactorPolicyView, FactorSetupView, FactorsView, RecoveryCodesView
+
+SETUP_MS = 15 * 60 * 1000  # time to install an app
+
+
+class Setup(tickets.Ticket, frozen=True):
+    """The user of this session has proved who they are. `random` is the seed of an app, or the challenge of a passkey."""
+
+    session_id: str
+    kind: FactorKind
+    random: bytes
+    factor_id: str
+
+
+class FactorSetupBody(Body, frozen=True, omit_defaults=True):
+    """The first factor needs the password, or a single sign-on within five minutes; a further one needs a step-up."""
+
+    kind: FactorKind
+    password: GivenPassword = ""
+
+
+class NewFactorBody(ProofBody, frozen=True, kw_only=True):
+    """The ticket of the setup, with the app's first code or the new passkey."""
+
+    ticket: Annotated[str, Meta(max_length=500)]
+    name: Annotated[str, Meta(max_length=100, pattern=r"\S", examples=["Phone"])]
+
+
+class FactorPolicyBody(Body, frozen=True):
+    """Who has to have a second factor. `staff` includes administrators."""
+
+    required_of: RequiredOf
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/factors", "My second factors", {200: FactorsView}, for_enrolment=True)
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    state = await context.read_state()
+    user = context.user_of(state, context.identity())
+    own = state.accounts.factors.get(user.id)
+    by_password = (
+        user.password_hash != NO_PASSWORD and context.identity().session_id not in state.sso.sessions
+    )
+    view = FactorsView(
+        factors_of(state, user.id),
+        recovery_codes_left=len(own.recovery_hashes) if own else 0,
+        required=is_required(state, user.id),
+        password_needed=own is None and by_password,
+        passkey_host=passkeys.host_of(context),
+    )
+    return json_answer(view, context.index)
+
+
+@CALLS.post(
+    "/api/v1/me/factor-setup",
+    "Begin to add a second factor",
+    {200: FactorSetupView},
+    body=FactorSetupBody,
+    keyed=False,
+    problems=("wrong-password", "too-many-attempts", "fresh-login-needed", "no-passkeys"),
+    for_enrolment=True,
+    step_up="node",
+    example={"kind": "totp", "password": "a long pass phrase"},
+)
+async def begin(context: RequestContext, body: FactorSetupBody) -> web.Response:
+    """Nothing is kept until `add` has seen the factor work.
+
+    The first factor needs `password`. The ticket is valid for 15 minutes.
+    """
+    services, identity, state = context.services, context.identity(), await context.read_state()
+    user = context.user_of(state, identity)
+    own = state.accounts.factors.get(user.id)
+    if own is None:
+        await confirm_identity(context, body.password, or_fresh=True)
+    random = secrets.token_bytes(codes.SEED_BYTES)
+    ticket = tickets.write(
+        services,
+        Setup(
+            services.replica.now_ms() + SETUP_MS,
+            identity.session_id,
+            body.kind,
+            random,
+            secrets.token_hex(16),
+        ),
+    )
+    if body.kind == "passkey":
+        return json_answer(
+            FactorSetupView(ticket, passkey=passkeys.creation_options(context, user, own, random)),
+            context.index,
+        )
+    address = codes.address_of(random, user.login, services.config.cluster)
+    qr = await asyncio.to_thread(qr_code.__wrapped__, address)  # no cache for a secret
+    return json_answer(FactorSetupView(ticket, codes.secret_text(random), qr), context.index)
+
+
+@CALLS.post(
+    "/api/v1/me/factors",
+    "Add a second factor",
+    {200: RecoveryCodesView},
+    body=NewFactorBody,
+    problems=("ticket-ended", "wrong-factor", "too-many-factors"),
+    for_enrolment=True,
+    step_up="log",
+    example={"ticket": "NgOBUy2AbRAPos", "name": "Phone", "code": "287082"},
+)
+async def add(context: RequestContext, body: NewFactorBody) -> web.Response:
+    """The first factor returns ten recovery codes, and ends the user's other sessions and access tokens."""
+    user = context.user_of(await context.read_state(), context.identity())
+    factor = Factor("", "", b"", None) if is_repeated(context, user.id) else await _verified(context, body)
+    return await _with_recovery_codes(context, body, factor)
+
+
+async def _verified(context: RequestContext, body: NewFactorBody) -> Factor:
+    setup, identity = tickets.read(context.services, body.ticket, Setup), context.identity()
+    if setup is None or setup.session_id != identity.session_id:
+        raise Refusal("ticket-ended")
+    if setup.kind == "passkey":
+        passkey = await passkeys.created(context, body.passkey or {}, setup.random)
+        return Factor(passkeys.id_of(identity.user_id, passkey.credential_id), body.name, b"", passkey)
+    strict = context.services.config.web.authentication.strict_totp
+    step = codes.step_of(setup.random, body.code, context.services.replica.now_ms(), strict=strict)
+    if step is None:
+        raise Refusal("wrong-factor")
+    return Factor(
+        setup.factor_id,
+        body.name,
+        await codes.sealed_seed(context, identity.user_id, setup.random),
+        None,
+        step + 1,
+    )
+
+
+@CALLS.post(
+    "/api/v1/me/recovery-codes",
+    "Replace my recovery codes",
+    {200: RecoveryCodesView},
+    body=EmptyBody,
+    body_optional=True,
+    step_up="log",
+)
+async def _with_recovery_codes(
+    context: RequestContext, body: Body, factor: Factor | None = None
+) -> web.Response:
+    """Add a factor, or without one renew the codes. Answers with those of this request's codes that the log has taken."""
+    state, user_id = await context.read_state(), context.identity().user_id
+    before = state.accounts.factors.get(user_id)
+    made = {codes.recovery_hash(each): each for each in codes.recovery_codes(context)}
+    if before and not made.keys().isdisjoint(before.recovery_hashes) and not is_repeated(context, user_id):
+        raise Refusal("key-reused")  # the log has forgotten the key, and the new codes would be the old ones
+    hashes = tuple(made)[:RECOVERY_CODES]
+    outcome = await context.carry_out(
+        RenewRecoveryCodes(hashes) if factor is None else AddFactor(factor, hashes), body
+    )
+    own = context.services.replica.state.accounts.factors.get(user_id)
+    taken = [made[each] for each in own.recovery_hashes if each in made] if own else []
+    return json_answer(RecoveryCodesView(taken), outcome.index)
+
+
+@CALLS.delete(
+    "/api/v1/me/factors/{factor_id}",
+    "Remove a second factor",
+    {204: None},
+    problems=("factor-not-found", "last-factor"),
+    step_up="log",
+)
+async def remove(context: RequestContext, _: None) -> web.Response:
+    """The recovery codes are deleted with the last factor."""
+    return empty_answer(
+        (await context.carry_out(RemoveFactor(in_path(context, "factor_id")), EmptyBody())).index
+    )
+
+
+@CALLS.get(
+    "/api/v1/admin/factor-policy",
+    "Who needs a second factor",
+    {200: FactorPolicyView},
+    problems=("forbidden",),
+)
+async def policy(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    return json_answer(FactorPolicyView(next(iter(state.accounts.factor_policy), "nobody")), context.index)
+
+
+@CALLS.put(
+    "/api/v1/admin/factor-policy",
+    "Choose who needs a second factor",
+    {204: None},
+    body=FactorPolicyBody,
+    problems=("forbidden",),
+    step_up="log",
+    example={"required_of": "admins"},
+)
+async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Response:
+    return empty_answer((await context.carry_out(RequireFactors(body.required_of), body)).index)
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/reset-factors",
+    "Remove all second factors of a user",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+    step_up="log",
+)
+async def reset(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Also ends the user's sessions and access tokens. Not for the caller's own account."""
+    return empty_answer((await context.carry_out(ResetFactors(in_path(context, "user_id")), body)).index)

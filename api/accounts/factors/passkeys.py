@@ -1,0 +1,196 @@
+"""WebAuthn. A challenge is an encrypted ticket, so asking for one writes nothing and any node can verify the answer.
+
+No attestation is asked for: any authenticator will do. The library takes long to import, so it is imported and run in a thread.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import hashlib
+import re
+from typing import Any
+from urllib.parse import urlsplit
+
+import msgspec
+
+from deskraft.api.auth import tickets
+from deskraft.api.auth.pending_login import PENDING_MS
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.problems import Refusal
+from deskraft.statemachine.records import FactorProof, User
+from deskraft.statemachine.records.factors import Passkey, UserFactors
+
+Json = dict[str, Any]
+
+ALGORITHMS = (-8, -7, -257)  # COSE: EdDSA, ES256, RS256
+MAX_CREDENTIAL_BYTES = 1023  # of its id (WebAuthn 3, 7.1), and of its key
+
+
+class Challenge(tickets.Ticket, frozen=True):
+    """`index` is how far the log was when it was made. `session_id` is empty for a log-in."""
+
+    index: int
+    session_id: str
+
+
+class _Response(msgspec.Struct):
+    client_data: str = msgspec.field(name="clientDataJSON")
+    user_handle: str | None = msgspec.field(name="userHandle", default=None)
+
+
+class _Credential(msgspec.Struct):
+    id: str
+    response: _Response
+
+
+class _ClientData(msgspec.Struct):
+    challenge: str
+
+
+class Assertion:
+    """A browser's WebAuthn assertion, not yet verified. Raises `Refusal` when it is malformed."""
+
+    def __init__(self, given: Json) -> None:
+        self.given = given
+        try:
+            credential = msgspec.convert(given, _Credential)
+            self.credential_id = _bytes(credential.id)
+            self.user_id = _bytes(credential.response.user_handle or "").decode()
+            client_data = msgspec.json.decode(_bytes(credential.response.client_data), type=_ClientData)
+            self.challenge = _bytes(client_data.challenge).decode()
+        except (ValueError, RecursionError):
+            raise Refusal("wrong-factor", "This is no answer of a passkey.") from None
+
+
+def id_of(user_id: str, credential_id: bytes) -> str:
+    """The id of a passkey as a factor: none is enrolled twice, and no proof fits another user's."""
+    return hashlib.sha256(user_id.encode() + credential_id).hexdigest()[:32]
+
+
+def host_of(context: RequestContext) -> str | None:
+    """The relying-party id. None where browsers would refuse it: an IP address, or plain HTTP to another machine."""
+    return _host(context) if _origins(context) else None
+
+
+def _host(context: RequestContext) -> str:
+    return urlsplit(context.services.config.web.public_url).hostname or "localhost"
+
+
+def _origins(context: RequestContext) -> list[str]:
+    """The pages of the cluster at that name or below it."""
+    host, known = _host(context), context.services.origins.current()
+    if re.fullmatch(r"[0-9.]+|.*:.*", host):
+        return []
+    if host == "localhost":
+        known |= {context.client.origin}  # a forwarded port
+    scheme = "https?" if host.rpartition(".")[2] == "localhost" else "https"
+    return [
+        each for each in known if re.fullmatch(rf"{scheme}://([\w.-]+\.)?{re.escape(host)}(:[0-9]+)?", each)
+    ]
+
+
+def creation_options(context: RequestContext, user: User, own: UserFactors | None, challenge: bytes) -> Json:
+    """For `navigator.credentials.create`. Raises `Refusal("no-passkeys")`."""
+    if (host := host_of(context)) is None:
+        raise Refusal("no-passkeys")
+    return {
+        "rp": {"id": host, "name": f"Deskraft {context.services.config.cluster}"},
+        "user": {"id": _text(user.id.encode()), "name": user.login, "displayName": user.login},
+        "challenge": _text(challenge),
+        "pubKeyCredParams": [{"type": "public-key", "alg": each} for each in ALGORITHMS],
+        "excludeCredentials": _descriptors(own),
+        "authenticatorSelection": {"residentKey": "preferred", "userVerification": "preferred"},
+        "attestation": "none",
+        "timeout": PENDING_MS,
+    }
+
+
+def request_options(context: RequestContext, own: UserFactors | None, session_id: str) -> Json | None:
+    """For `navigator.credentials.get`, after a read of the state; without `own` for anybody's passkey. None when there can be none."""
+    host, allowed, replica = host_of(context), _descriptors(own), context.services.replica
+    if host is None or (own is not None and not allowed):
+        return None
+    challenge = Challenge(replica.now_ms() + PENDING_MS, replica.state.index, session_id)
+    return {
+        "rpId": host,
+        "challenge": _text(tickets.write(context.services, challenge).encode()),
+        "allowCredentials": allowed,
+        "userVerification": "required" if own is None else "preferred",
+        "timeout": PENDING_MS,
+    }
+
+
+async def created(context: RequestContext, given: Json, challenge: bytes) -> Passkey:
+    """The passkey that a browser has made. Raises `Refusal`."""
+    host, origins = _host(context), _origins(context)
+
+    def verify() -> Passkey:
+        from webauthn import verify_registration_response
+
+        try:
+            made = verify_registration_response(
+                credential=given, expected_challenge=challenge, expected_rp_id=host, expected_origin=origins
+            )
+        except Exception as error:  # hostile CBOR and keys raise much besides the library's own errors
+            raise Refusal("wrong-factor", f"The passkey was not made for this request at {host}.") from error
+        return Passkey(made.credential_id, made.credential_public_key, made.sign_count, made.user_verified)
+
+    passkey = await asyncio.to_thread(verify)
+    if max(len(passkey.credential_id), len(passkey.public_key)) > MAX_CREDENTIAL_BYTES:
+        raise Refusal("wrong-factor", "The passkey is too large.")
+    return passkey
+
+
+async def proof_of(
+    context: RequestContext, own: UserFactors, assertion: Assertion, session_id: str, *, alone: bool
+) -> FactorProof:
+    """Verify a signature. `alone`: there was no first factor, so the authenticator must have verified its user. Raises `Refusal`."""
+    challenge = tickets.read(context.services, assertion.challenge, Challenge)
+    factor_id = id_of(own.user_id, assertion.credential_id)
+    passkey = next((each.passkey for each in own.factors if each.id == factor_id), None)
+    if (
+        challenge is None
+        or challenge.session_id != session_id
+        or passkey is None
+        or assertion.user_id not in ("", own.user_id)
+    ):
+        raise Refusal("wrong-factor")
+    if alone and not passkey.user_verified:  # the finder of a key without a PIN could set one
+        raise Refusal("wrong-factor")
+    host, origins = _host(context), _origins(context)
+
+    def verify() -> int:
+        from webauthn import verify_authentication_response
+
+        try:
+            return verify_authentication_response(
+                credential=assertion.given,
+                expected_challenge=assertion.challenge.encode(),
+                expected_rp_id=host,
+                expected_origin=origins,
+                credential_public_key=passkey.public_key,
+                credential_current_sign_count=passkey.sign_count,
+                require_user_verification=alone,
+            ).new_sign_count
+        except Exception as error:  # as above
+            raise Refusal("wrong-factor") from error
+
+    return FactorProof("passkey", factor_id, challenge.index, await asyncio.to_thread(verify))
+
+
+def _descriptors(own: UserFactors | None) -> list[Json]:
+    factors = own.factors if own is not None else ()
+    return [
+        {"type": "public-key", "id": _text(each.passkey.credential_id)}
+        for each in factors
+        if each.passkey is not None
+    ]
+
+
+def _text(data: bytes) -> str:
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+def _bytes(text: str) -> bytes:
+    return base64.urlsafe_b64decode(text + "==")

@@ -1,0 +1,149 @@
+"""Administration of groups and their members. Zone access belongs to the space: `admin/spaces.py`."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.handlers import administrated, carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody, Name
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.spaces.spaces.schemas import GroupId, Title
+from deskraft.statemachine.commands import Command
+from deskraft.statemachine.commands.accounts import ChangeGroup, PutGroup, RemoveGroup
+from deskraft.statemachine.limits import MAX_GROUP_CHANGES
+from deskraft.wire.bookings import PersonView
+from deskraft.wire.groups import GroupsView, GroupView, MembersView
+
+Users = Annotated[tuple[Name, ...], Meta(max_length=MAX_GROUP_CHANGES, description="Ids of users.")]
+
+
+class GroupBody(Body, frozen=True):
+    """A new group. Its id is for ever, its name is for people."""
+
+    id: GroupId
+    name: Title
+
+
+class GroupNameBody(Body, frozen=True):
+    """Another name."""
+
+    name: Title
+
+
+class MembersBody(Body, frozen=True, omit_defaults=True):
+    """The users to add to the group and to remove from it."""
+
+    add: Users = ()
+    remove: Users = ()
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/admin/groups", "All groups", {200: GroupsView}, problems=("forbidden",))
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    members = state.accounts.members
+    views = [
+        GroupView(each.id, each.name, len(members.get(each.id, ())))
+        for each in state.accounts.groups.values()
+    ]
+    return json_answer(GroupsView(views), context.index)
+
+
+@CALLS.get(
+    "/api/v1/admin/groups/{group_id}",
+    "A group and who is in it",
+    {200: MembersView},
+    problems=("forbidden", "not-found"),
+)
+async def get(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    group = state.accounts.groups.get(_group_id(context))
+    if group is None:
+        raise _not_there()
+    users = [state.accounts.users[each] for each in state.accounts.members.get(group.id, ())]
+    people = [PersonView(user.id, user.login) for user in sorted(users, key=lambda user: user.login_key)]
+    return json_answer(MembersView(group.id, group.name, people), context.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/groups",
+    "Make a group",
+    {201: GroupView},
+    body=GroupBody,
+    problems=("group-exists", "too-many-groups", "no-room", "forbidden"),
+    example={"id": "founders", "name": "Founders"},
+)
+async def create(context: RequestContext, body: GroupBody) -> web.Response:
+    index = await _decided(context, body, PutGroup(body.id, body.name, new=True))
+    location = ("Location", f"/api/v1/admin/groups/{body.id}")
+    return json_answer(GroupView(body.id, body.name, 0), index, status=201, extra=(location,))
+
+
+@CALLS.patch(
+    "/api/v1/admin/groups/{group_id}",
+    "Give a group another name",
+    {204: None},
+    body=GroupNameBody,
+    problems=("not-found", "no-room", "forbidden"),
+    example={"name": "Founders of 2019"},
+)
+async def rename(context: RequestContext, body: GroupNameBody) -> web.Response:
+    return empty_answer(await _decided(context, body, PutGroup(_group_id(context), body.name, new=False)))
+
+
+@CALLS.delete(
+    "/api/v1/admin/groups/{group_id}",
+    "Remove a group",
+    {204: None},
+    problems=("not-found", "group-in-use", "forbidden"),
+)
+async def remove(context: RequestContext, _: None) -> web.Response:
+    return empty_answer(await _decided(context, EmptyBody(), RemoveGroup(_group_id(context))))
+
+
+@CALLS.post(
+    "/api/v1/admin/groups/{group_id}/members",
+    "Add people to a group, or take them out",
+    {204: None},
+    body=MembersBody,
+    problems=("not-found", "user-not-found", "too-many-groups", "group-full", "forbidden"),
+    example={"add": [EXAMPLE_ID]},
+)
+async def change_members(context: RequestContext, body: MembersBody) -> web.Response:
+    """All changes apply or none. Existing bookings stay."""
+    named = (*body.add, *body.remove)
+    if len(set(named)) < len(named):
+        raise Refusal("invalid-body", errors=[("/add", "somebody is named more than once")])
+    if len(named) > MAX_GROUP_CHANGES:
+        raise Refusal("invalid-body", errors=[("/add", f"more than {MAX_GROUP_CHANGES} people are named")])
+    return empty_answer(await _decided(context, body, ChangeGroup(_group_id(context), body.add, body.remove)))
+
+
+async def _decided(context: RequestContext, body: Body, command: Command) -> int:
+    """The index at which it was done. Raises `Refusal`."""
+    outcome = await carried_out(context, body, lambda _: command, "not-found")
+    if outcome.code == "unknown-group":
+        raise _not_there()
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    return outcome.index
+
+
+def _group_id(context: RequestContext) -> str:
+    group_id = context.request.match_info["group_id"]
+    if not 0 < len(group_id) <= 64:
+        raise _not_there()  # no id of ours; the log need not see it
+    return group_id
+
+
+def _not_there() -> Refusal:
+    return Refusal("not-found", "There is no such group.")

@@ -1,0 +1,108 @@
+"""Password recovery by a mailed link.
+
+No account enumeration: known and unknown logins take the same path through the log and get the same response.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.accounts.sessions.routes import names_here
+from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
+from deskraft.api.auth.password_hashing import source_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import MAX_SECRET_CHARACTERS, Body
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.node.config.derived_secrets import hash_of
+from deskraft.statemachine.accounts.address_consent import spent_until_ms
+from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK
+from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
+
+
+class AskResetBody(Body, frozen=True):
+    """Whose password was forgotten."""
+
+    login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
+
+
+class ResetBody(Body, frozen=True):
+    """The code from the mail, and another password."""
+
+    code: Annotated[str, Meta(max_length=MAX_SECRET_CHARACTERS)]
+    new_password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/reset",
+    "Have a link mailed for a forgotten password",
+    {202: None},
+    access="public",
+    body=AskResetBody,
+    example={"login": "ada"},
+)
+async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
+    """Returns 202 for any login. A confirmed address gets a link that works once within 30 minutes, at most five times a day."""
+    services = context.services
+    try:
+        _, login_key = canonical_login(body.login)
+    except Refusal:
+        login_key = ""  # not a valid login
+    state, now_ms = await context.read_state(), services.replica.now_ms()
+    user = state.user_by_login_key(login_key)
+    network = services.throttle.name_of_client(context.client.address)
+    if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
+        return empty_answer(context.index, status=202)  # a flood of requests writes no log entries
+    reset_id = uuid7(now_ms)
+    command = AskReset(
+        reset_id, hash_of(services.reset_secrets.new(reset_id)), "" if user is None else user.id, network
+    )
+    outcome = await context.execute(
+        command, scope=f"reset:{network}", key=context.idempotency_key(), body=body, session_id=""
+    )
+    return empty_answer(outcome.index, status=202)
+
+
+@CALLS.post(
+    "/api/v1/auth/reset/confirm",
+    "Choose another password by that link",
+    {204: None},
+    access="public",
+    body=ResetBody,
+    problems=("reset-ended", "weak-password"),
+    example={"code": "NgOBUy2AbRAPosHxUuNyXo7cWpA1qgTfEd2Kb9RsLmZ", "new_password": "a longer pass phrase"},
+)
+async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
+    """Ends all of the user's sessions and access tokens."""
+    services, key = context.services, context.idempotency_key()
+    secret_hash = hash_of(body.code.strip())
+    scope, new_hash = f"reset:{secret_hash.hex()}", ""
+    state = await context.read_state()
+    if key is None or state.outcome_of(scope, key) is None:
+        pending = state.accounts.resets_by_hash.get(secret_hash)
+        if pending is None:
+            raise Refusal("reset-ended")
+        login, source = state.accounts.users[pending.user_id].login, source_of(context.client.address)
+        await services.passwords.refuse_weak(
+            body.new_password,
+            login,
+            names_here(context, state),
+            context.remaining_seconds(),
+            source,
+            "/new_password",
+        )
+        new_hash = await services.passwords.hash(body.new_password, context.remaining_seconds(), source)
+    outcome = await context.execute(
+        FinishReset(secret_hash, new_hash), scope=scope, key=key, body=body, session_id=""
+    )
+    if not outcome.ok:
+        raise Refusal(outcome.code)
+    return empty_answer(outcome.index)

@@ -1,0 +1,237 @@
+"""Invitations to register: sent by administrators, or requested by mail where registration requires an address.
+
+The response to a request does not depend on its outcome, so it does not reveal who has an account or opted out of mails. Only an address
+that is not allowed to register is reported: its owner could not act on it otherwise.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.accounts.factors.passkeys import host_of
+from deskraft.api.accounts.sso.upkeep import seeded_state
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.proof_of_work import ProvenBody, require_proof
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import group_names
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.delivery.notifications.routes import sends_mail
+from deskraft.api.spaces.spaces.schemas import GroupId
+from deskraft.node.config.derived_secrets import hash_of
+from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
+from deskraft.statemachine.accounts.address_consent import spent_until_ms
+from deskraft.statemachine.accounts.registration import asks_for_address, is_good, is_welcome, why_not
+from deskraft.statemachine.limits import (
+    MAX_CODES_PER_NETWORK,
+    MAX_GROUPS_PER_USER,
+    MAX_ID_CHARS,
+    MAX_INVITATION_MS,
+    MAX_INVITATION_USES,
+)
+from deskraft.statemachine.records import Role
+from deskraft.statemachine.records.notifications import Language
+from deskraft.statemachine.records.registration import (
+    AskToRegister,
+    Invitation,
+    Invite,
+    WithdrawInvitation,
+)
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import AuthOptionsView, InvitationsView, InvitationView
+from deskraft.wire.sso import ProviderNameView
+
+DAY_MS = 24 * 3600 * 1000
+Address = Annotated[str, Meta(max_length=MAX_ADDRESS_CHARACTERS, examples=["ada@example.com"])]
+
+
+class InviteBody(Body, frozen=True, omit_defaults=True):
+    """Whom to invite; the body may be left out."""
+
+    role: Annotated[Role, Meta(description="An administrator is invited alone.")] = "user"
+    groups: Annotated[
+        tuple[GroupId, ...], Meta(max_length=MAX_GROUPS_PER_USER, description="In which they are then.")
+    ] = ()
+    uses: Annotated[int, Meta(ge=1, le=MAX_INVITATION_USES, description="How many people can use it.")] = 1
+    expires_in_days: Annotated[int, Meta(ge=1, le=MAX_INVITATION_MS // DAY_MS)] = 7
+    address: Annotated[
+        Address | None, Meta(description="Where to mail it; null: you pass it on yourself.")
+    ] = None
+    language: Annotated[Language, Meta(description="Of the mail.")] = "en"
+
+
+class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
+    """Where somebody without an account reads mail."""
+
+    address: Address
+    language: Language = "en"
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/auth/options", "How people get in here", {200: AuthOptionsView}, access="public")
+async def options(context: RequestContext, _: None) -> web.Response:
+    state = await seeded_state(context)
+    rule = state.registration.rule
+    providers = [ProviderNameView(each.id, each.name) for each in state.sso.providers.values()]
+    if state.sso.break_glass:
+        view = AuthOptionsView(
+            "closed", False, False, providers, passwords=False, passkey_host=host_of(context)
+        )
+    else:
+        view = AuthOptionsView(
+            rule.registration,
+            asks_for_address(rule),
+            sends_mail(state),
+            providers,
+            passkey_host=host_of(context),
+        )
+    return json_answer(view, context.index)
+
+
+@CALLS.post(
+    "/api/v1/auth/invitation",
+    "Have an invitation mailed to me",
+    {202: None},
+    access="public",
+    body=AskForInvitationBody,
+    problems=(
+        "registration-closed",
+        "invitation-needed",
+        "invitation-not-needed",
+        "address-not-welcome",
+        "proof-needed",
+        "no-room",
+    ),
+    example={"address": "ada@example.com", "language": "en"},
+)
+async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Response:
+    """Returns 202 whether or not a mail is sent. The link creates one account, with this address confirmed, within an hour."""
+    _refuse_odd(body.address)
+    services = context.services
+    state = await context.read_state()
+    rule = state.registration.rule
+    if not asks_for_address(rule):
+        raise Refusal(why_not(state, b"") or "invitation-not-needed")
+    if not is_welcome(rule, body.address):
+        raise Refusal("address-not-welcome")
+    require_proof(context, body.proof, f"mail:{body.address}")
+    now_ms, network = services.replica.now_ms(), services.throttle.name_of_client(context.client.address)
+    if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
+        return empty_answer(context.index, status=202)  # repeated requests add no log entries
+    invitation_id = uuid7(now_ms)
+    secret_hash = hash_of(services.invitation_secrets.new(invitation_id))
+    outcome = await context.execute(
+        AskToRegister(invitation_id, secret_hash, body.address, body.language, network),
+        scope=f"invitation:{network}",
+        key=context.idempotency_key(),
+        body=body,
+        session_id="",
+    )
+    return empty_answer(outcome.index, status=202)
+
+
+@CALLS.post(
+    "/api/v1/admin/invitations",
+    "Invite somebody to make an account",
+    {201: InvitationView},
+    body=InviteBody,
+    body_optional=True,
+    problems=(
+        "forbidden",
+        "unknown-group",
+        "no-mail",
+        "registration-closed",
+        "too-many-invitations",
+        "too-many-codes",
+        "address-declined",
+        "too-many-notifications",
+        "no-room",
+    ),
+    step_up="log",
+    example={"expires_in_days": 7, "groups": ["founders"], "address": "ada@example.com"},
+)
+async def invite(context: RequestContext, body: InviteBody) -> web.Response:
+    state, _user = await administrated(context)
+    if body.uses > 1 and (body.role == "admin" or body.address is not None):
+        raise Refusal("invalid-body", errors=[("/uses", "must be 1 for an administrator, and for a mail")])
+    if body.address is not None:
+        _refuse_odd(body.address)
+        if not sends_mail(state):
+            raise Refusal("no-mail")
+    services = context.services
+    invitation_id = uuid7(services.replica.now_ms())
+    command = Invite(
+        invitation_id,
+        hash_of(services.invitation_secrets.new(invitation_id)),
+        body.role,
+        body.groups,
+        body.uses,
+        body.expires_in_days * DAY_MS,
+        body.address or "",
+        body.language,
+    )
+    outcome = await context.carry_out(command, body)
+    assert isinstance(outcome.result, Invitation)
+    view = _view(context, services.replica.state, outcome.result)
+    return json_answer(view, outcome.index, status=201)
+
+
+@CALLS.get(
+    "/api/v1/admin/invitations", "The invitations that work", {200: InvitationsView}, problems=("forbidden",)
+)
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    """What people have asked for themselves is theirs.
+
+    `code` and `url` are null for a mailed invitation.
+    """
+    state, _user = await administrated(context)
+    views = [
+        pre_encoded(_view(context, state, each))
+        async for each in paced(list(state.registration.invitations.values()))
+        if each.by_user_id and is_good(state, each)
+    ]
+    return json_answer(InvitationsView(views), context.index)
+
+
+@CALLS.delete(
+    "/api/v1/admin/invitations/{invitation_id}",
+    "Withdraw an invitation",
+    {204: None},
+    problems=("forbidden", "invitation-not-found"),
+)
+async def withdraw(context: RequestContext, _: None) -> web.Response:
+    invitation_id = context.request.match_info["invitation_id"][: MAX_ID_CHARS + 1]
+    return empty_answer((await context.carry_out(WithdrawInvitation(invitation_id), EmptyBody())).index)
+
+
+def _refuse_odd(address: str) -> None:
+    if not is_address(address):
+        raise Refusal("invalid-body", errors=[("/address", "is not an address that mail can be sent to")])
+
+
+def _view(context: RequestContext, state: State, invitation: Invitation) -> InvitationView:
+    # A mailed code is shown only to its recipient: an account created with it gets that address.
+    code = None if invitation.address else context.services.invitation_secrets.of(invitation)
+    return InvitationView(
+        id=invitation.id,
+        code=code,
+        url=None if code is None else f"{context.client.origin}/#/join?invitation={code}",
+        role=invitation.role,
+        groups=group_names(state, invitation.groups),
+        uses_left=invitation.uses_left,
+        address=invitation.address or None,
+        by=state.accounts.users[invitation.by_user_id].login,
+        created_at=instant_of_ms(invitation.created_at_ms),
+        expires_at=instant_of_ms(invitation.expires_at_ms),
+    )

@@ -1,0 +1,129 @@
+"""Reading the security log: one's own records, and for administrators all of them."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+
+from aiohttp import web
+
+from deskraft.api.accounts.security_log.views import security_view
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import MAX_INDEX_DIGITS, RequestContext
+from deskraft.api.core.bodies import EmptyBody
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, text_parameter
+from deskraft.api.core.json_encoding import encode_lines
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, next_link
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.limits import SECURITY_LOG_DAYS
+from deskraft.statemachine.records.security_log import DisownRecord
+from deskraft.statemachine.state import State
+from deskraft.wire.security_log import ChainHeadView, SecurityLogView, SecurityReceiptView
+
+_WORD = "[!-~]{1,64}"
+_WHAT = text_parameter("what", "Only records of this kind, such as `log-in-failed`.", _WORD)
+_USER = text_parameter("user_id", "Only what this user did, and what was done to them.", _WORD)
+_ADDRESS = text_parameter("address", "Only what came from this IP address.", _WORD)
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/security-log", "My security log", {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR))
+async def own(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    return _page(context, state, user.id, user.id)
+
+
+@CALLS.post(
+    "/api/v1/me/security-log/{number}/not-me",
+    "This was not me",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("not-found", "forbidden", "step-up-needed"),
+)
+async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Ends the user's other sessions, access tokens and calendar feeds."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    number = _number(context.request.match_info["number"])
+    if number not in state.security.by_party.get(user.id, ()):
+        raise Refusal("not-found", "Your security log has no such record.")
+    return empty_answer((await context.carry_out(DisownRecord(number), body)).index)
+
+
+@CALLS.get(
+    "/api/v1/admin/security-log",
+    "The security log",
+    {200: SecurityLogView},
+    query=(_USER, _WHAT, _ADDRESS, LIMIT, CURSOR),
+    problems=("forbidden",),
+)
+async def whole(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    return _page(context, state, context.query.get("user_id", ""), "")
+
+
+@CALLS.get(
+    "/api/v1/admin/security-log/export",
+    "Export the security log",
+    {200: str},
+    query=(AFTER,),
+    problems=("forbidden",),
+    media_type=NDJSON,
+    step_up="node",
+)
+async def export(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    records = state.security.records
+    numbers = list(records)
+    begin = bisect_right(numbers, context.query.get("after", 0))
+    views = [security_view(records[each], state) for each in numbers[begin : begin + EXPORTED_RECORDS]]
+    answer = content_answer(encode_lines(views), NDJSON, context.index)
+    answer.headers["Cache-Control"] = "no-store"
+    return answer
+
+
+@CALLS.get(
+    "/api/v1/admin/security-log/receipt",
+    "A receipt for the security log",
+    {200: SecurityReceiptView},
+    problems=("forbidden",),
+)
+async def receipt(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    heads = [
+        ChainHeadView(each.chain, each.number, instant_of_ms(each.at_ms), each.hash.hex())
+        for each in state.security.heads.values()
+    ]
+    return json_answer(SecurityReceiptView(instant_of_ms(state.now_ms), heads), context.index)
+
+
+def _page(context: RequestContext, state: State, party: str, reader_id: str) -> web.Response:
+    log, query = state.security, context.query
+    numbers = list(log.by_party.get(party, ()) if party else log.records)
+    before = _number(query["cursor"]) if "cursor" in query else log.count + 1
+    if not before:
+        raise parameter_refusal("cursor", "is not one that this call has given")
+    at = bisect_left(numbers, before)
+    last, items = max(0, at - MAX_SCANNED), []
+    while at > last:
+        at -= 1
+        record = log.records[numbers[at]]
+        address = record.origin.address if record.origin else ""
+        if query.get("what", record.what) == record.what and query.get("address", address) == address:
+            items.append(security_view(record, state, reader_id))
+            if len(items) == query.get("limit", DEFAULT_LIMIT):
+                break
+    cursor = str(numbers[at]) if at else None
+    extra = [("Link", next_link(context, cursor))] if cursor else []
+    return json_answer(SecurityLogView(items, SECURITY_LOG_DAYS, cursor), context.index, extra=extra)
+
+
+def _number(text: str) -> int:
+    """Parse a record number; 0, which no record has, for invalid input."""
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else 0

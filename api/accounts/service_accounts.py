@@ -1,0 +1,101 @@
+"""Service accounts and their access tokens. For administrators who are logged in: no token makes another."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.accounts import tokens
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import user_view
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.statemachine.accounts.administration import is_blocked
+from deskraft.statemachine.records import Role, User
+from deskraft.statemachine.records.access_tokens import AddServiceAccount, RemoveServiceAccount
+from deskraft.wire.accounts import NewAccessTokenView, ServiceAccountsView, ServiceAccountView, UserView
+
+
+class ServiceAccountBody(Body, frozen=True):
+    """An account for a program. Tokens with `admin:` scopes need the role `admin`."""
+
+    login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
+    description: Annotated[str, Meta(max_length=200)] = ""
+    role: Role = "user"
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/service-accounts", "Service accounts", {200: ServiceAccountsView}, problems=("forbidden",)
+)
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    items = []
+    for each in state.accounts.services.values():
+        user = state.accounts.users[each.user_id]
+        blocked, held = is_blocked(state, user.id), tokens.tokens_of(state, user.id)
+        items.append(ServiceAccountView(user.id, user.login, user.role, each.description, blocked, held))
+    return json_answer(ServiceAccountsView(items), context.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/service-accounts",
+    "Add a service account",
+    {201: UserView},
+    body=ServiceAccountBody,
+    problems=("forbidden", "invalid-login", "login-taken", "too-many-users", "no-room"),
+    step_up="log",
+    example={"login": "lobby", "description": "The display in the hall"},
+)
+async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response:
+    user_id = uuid7(context.services.replica.now_ms())
+    command = AddServiceAccount(user_id, *canonical_login(body.login), body.role, body.description)
+    outcome = await context.carry_out(command, body)
+    assert isinstance(outcome.result, User)
+    return json_answer(user_view(outcome.result), outcome.index, status=201)
+
+
+@CALLS.delete(
+    "/api/v1/admin/service-accounts/{user_id}",
+    "Remove a service account",
+    {204: None},
+    problems=("forbidden", "user-not-found"),
+    step_up="log",
+)
+async def remove(context: RequestContext, _: None) -> web.Response:
+    """Its tokens end and its own bookings are cancelled. Bookings that it made for others stay."""
+    command = RemoveServiceAccount(tokens.service_in_path(context))
+    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+
+
+CALLS.post(
+    "/api/v1/admin/service-accounts/{user_id}/tokens",
+    "Make a token for a service account",
+    {201: NewAccessTokenView},
+    body=tokens.TokenBody,
+    problems=(
+        "too-many-tokens",
+        "token-not-found",
+        "unknown-space",
+        "person-blocked",
+        "no-room",
+        "forbidden",
+        "user-not-found",
+    ),
+    step_up="log",
+    example={"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
+)(tokens.make)
+CALLS.delete(
+    "/api/v1/admin/service-accounts/{user_id}/tokens/{token_id}",
+    "Revoke a token of a service account",
+    {204: None},
+    problems=("token-not-found", "forbidden", "user-not-found"),
+)(tokens.revoke)

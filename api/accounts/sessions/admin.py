@@ -1,0 +1,41 @@
+"""An administrator logs everybody out."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.commands.accounts import EndAllSessions
+
+
+class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):
+    """What ends besides sessions."""
+
+    tokens: Annotated[
+        bool, Meta(description="All access tokens, of service accounts too, and links for a new password.")
+    ] = False
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/admin/end-sessions",
+    "Log everybody out",
+    {204: None},
+    body=EndAllSessionsBody,
+    problems=("forbidden",),
+    step_up="log",
+    example={"tokens": True},
+)
+async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Response:
+    """Ends every session but the caller's. `tokens` also ends all access tokens and reset links. Open event streams end within about
+    15 seconds.
+    """
+    return empty_answer((await context.carry_out(EndAllSessions(body.tokens), body)).index)

@@ -1,0 +1,267 @@
+"""Registering, logging in and out.
+
+Where nobody is logged in yet, idempotency keys belong to the login (`login:<key of the login>`) or to the session
+(`session:<id>`). Answers that hold tokens are made again from the session that the log remembers, so a repeated request
+gets the same tokens and none is stored.
+"""
+
+from __future__ import annotations
+
+import logging
+
+from aiohttp import web
+
+from deskraft.api.accounts.sessions.schemas import LoginBody, RefreshBody, RegisterBody, SignInBody
+from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.auth.login_throttle import Attempt
+from deskraft.api.auth.password_hashing import source_of
+from deskraft.api.auth.pending_login import factor_needed
+from deskraft.api.auth.proof_of_work import require_proof
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
+from deskraft.api.core.bodies import EmptyBody
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import me_view, user_view
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.node.config.derived_secrets import hash_of
+from deskraft.statemachine.accounts.registration import is_counted, network_wait_ms, why_not
+from deskraft.statemachine.commands import CloseSession, OpenSession, RegisterUser, RotateSession
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records import Session, User
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import MeView, TokensView, UserView
+
+audit = logging.getLogger("deskraft.audit")
+
+MAX_LOGIN_ATTEMPTS = 3  # the hash may be renewed by another log-in between verification and the log
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/register",
+    "Register",
+    {201: UserView},
+    access="public",
+    body=RegisterBody,
+    problems=(
+        "login-taken",
+        "registration-closed",
+        "invitation-needed",
+        "invitation-ended",
+        "proof-needed",
+        "too-many-registrations",
+        "invalid-login",
+        "weak-password",
+        "too-many-users",
+        "no-room",
+    ),
+    example={"login": "ada", "password": "a long pass phrase"},
+)
+async def register(context: RequestContext, body: RegisterBody) -> web.Response:
+    """Make a user.
+
+    A login has 3 to 64 characters: letters of one script (Latin or Cyrillic), digits and `. _ @ + -`. Case and look-alike letters
+    do not distinguish logins. A password has 8 to 128 characters and must take a million guesses by zxcvbn's estimate.
+    Registration rules are checked before `login-taken`. After `proof-needed`, repeat with `"proof": "<challenge>:<number>"`,
+    whose SHA-256 starts with `bits` zero bits; it is valid for 15 minutes on any node.
+    """
+    services = context.services
+    login, login_key = canonical_login(body.login)
+    scope, key = f"login:{login_key}", context.idempotency_key()
+    invitation = b"" if body.invitation is None else hash_of(body.invitation.strip())
+    state = await context.read_state()
+    repeated = key is not None and state.outcome_of(scope, key) is not None
+    if not repeated and (obstacle := why_not(state, invitation)) is not None:
+        raise Refusal(obstacle)
+    network = (
+        services.throttle.name_of_network(context.client.address) if is_counted(state, invitation) else ""
+    )
+    if not repeated and network and (wait_ms := network_wait_ms(state, network, services.replica.now_ms())):
+        raise Refusal("too-many-registrations", headers={"Retry-After": str(-(-wait_ms // 1000))})
+    if not repeated and not invitation:
+        require_proof(context, body.proof, scope)
+    if not repeated and state.user_by_login_key(login_key) is not None:
+        # Refused without the log, so that anonymous clients can neither spend the keys of a user nor the time of hashing.
+        raise Refusal("login-taken")
+    source, words = source_of(context.client.address), names_here(context, state)
+    await services.passwords.refuse_weak(body.password, login, words, context.remaining_seconds(), source)
+    password_hash = await services.passwords.hash(body.password, context.remaining_seconds(), source)
+    user_id = uuid7(services.replica.now_ms())
+    command = RegisterUser(user_id, login, login_key, password_hash, invitation=invitation, network=network)
+    outcome = await context.execute(command, scope=scope, key=key, body=body, session_id="")
+    if not outcome.ok:
+        raise Refusal(outcome.code)
+    assert isinstance(outcome.result, User)
+    return json_answer(user_view(outcome.result), outcome.index, status=201)
+
+
+def names_here(context: RequestContext, state: State) -> list[str]:
+    """Local names that make a password easy to guess."""
+    return [context.services.config.cluster, *(space.name for space in state.spaces.by_id.values())]
+
+
+@CALLS.post(
+    "/api/v1/auth/login",
+    "Log in",
+    {200: TokensView},
+    access="public",
+    body=LoginBody,
+    problems=(
+        "wrong-credentials",
+        "too-many-attempts",
+        "user-blocked",
+        "factor-needed",
+        "passwords-off",
+        "sso-not-allowed",
+        "one-time-password-ended",
+    ),
+    example={"login": "ada", "password": "a long pass phrase"},
+)
+async def log_in(context: RequestContext, body: LoginBody) -> web.Response:
+    """Open a session."""
+    return tokens_answer(context, await open_session(context, body, body.device_token), new_device=True)
+
+
+async def open_session(context: RequestContext, body: SignInBody, device_token: str | None) -> Session:
+    """Verify the password and open a session. Raises `Refusal`."""
+    services = context.services
+    context.idempotency_key()  # reject a bad key before checking the password
+    try:
+        _, login_key = canonical_login(body.login)
+    except Refusal:
+        raise Refusal("wrong-credentials") from None  # not a valid login
+    state = await context.read_state()
+    known = state.user_by_login_key(login_key)
+    now_ms = services.replica.now_ms()
+    device = None
+    if known is not None:
+        standing = state.accounts.standings.get(known.id)
+        strange_before_ms = standing.strange_before_ms if standing is not None else 0
+        device = services.device_tokens.read(device_token, known.id, now_ms, strange_before_ms)
+    with await services.throttle.log_in(
+        login_key, context.client.address, device, context.remaining_seconds()
+    ) as attempt:
+        try:
+            for _ in range(MAX_LOGIN_ATTEMPTS):
+                outcome = await _log_in(context, body, login_key, attempt)
+                if outcome.code != "credentials-changed":
+                    break
+            if outcome.ok:
+                attempt.succeeded()
+            session = _session_of(outcome)
+        except Refusal as refusal:
+            _note_log_in(context, known, attempt, refusal.code)
+            raise
+        _note_log_in(context, known, attempt, "ok")
+    return session
+
+
+def _note_log_in(context: RequestContext, known: User | None, attempt: Attempt, outcome: str) -> None:
+    """One line for each admitted log-in, so their number is bounded. A login that nobody has is left out: people type their password there."""
+    if outcome not in ("ok", "factor-needed"):
+        context.note_failure("log-in-failed", known.id if known is not None else "", outcome)
+    audit.info(
+        "event=log-in outcome=%s user=%s address=%s device=%s",
+        outcome,
+        known.login if known is not None else "-",
+        context.client.address or "-",
+        "known" if attempt.of_known_device else "new",
+    )
+
+
+async def _log_in(context: RequestContext, body: SignInBody, login_key: str, attempt: Attempt) -> Outcome:
+    """Verify the password and ask the log for a session. Raises `Refusal("wrong-credentials")`."""
+    services = context.services
+    source = source_of(context.client.address, known=attempt.of_known_device)
+    user = (await context.read_state()).user_by_login_key(login_key)
+    stored = user.password_hash if user else None
+    right = await services.passwords.verify(body.password, stored, context.remaining_seconds(), source)
+    if user is None or not right:
+        attempt.failed()
+        raise Refusal("wrong-credentials")
+    new_hash = ""
+    if services.passwords.is_outdated(user.password_hash):
+        new_hash = await services.passwords.hash(body.password, context.remaining_seconds(), source)
+    session_id = uuid7(services.replica.now_ms())
+    lifetime_ms = idle_ms(services.replica.state, user.id)
+    command = OpenSession(session_id, user.id, user.password_hash, new_hash, lifetime_ms, attempt.to_forget())
+    outcome = await context.execute(
+        command, scope=f"login:{login_key}", key=context.idempotency_key(), body=body, session_id=""
+    )
+    # A success that is remembered from before the first factor may be the session that added it.
+    if outcome.code == "factor-needed" or (outcome.ok and user.id in services.replica.state.accounts.factors):
+        attempt.succeeded()
+        raise factor_needed(services, user.id, command)
+    return outcome
+
+
+@CALLS.post(
+    "/api/v1/auth/refresh",
+    "Exchange a refresh token",
+    {200: TokensView},
+    access="public",
+    body=RefreshBody,
+    problems=("refresh-invalid", "refresh-reused", "unauthenticated"),
+    example={"refresh_token": f"{EXAMPLE_ID}.0.HxUuNyXo7cWpA1qgTfEd2Kb9RsLmZv5J"},
+)
+async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
+    """Exchange a refresh token for new tokens."""
+    session_id, generation = context.services.refresh_tokens.read(body.refresh_token)
+    state = context.services.replica.state
+    session = state.accounts.sessions.get(session_id)
+    lifetime_ms = idle_ms(state, session.user_id if session is not None else "")
+    outcome = await context.execute(
+        RotateSession(session_id, generation, lifetime_ms),
+        scope=f"session:{session_id}",
+        key=context.idempotency_key(),
+        body=body,
+        session_id="",
+    )
+    return tokens_answer(context, _session_of(outcome))
+
+
+@CALLS.post(
+    "/api/v1/auth/logout",
+    "Log out",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    with_one_time_password=True,
+)
+async def log_out(context: RequestContext, body: EmptyBody) -> web.Response:
+    """End the session, on every node at once."""
+    outcome = await context.carry_out(CloseSession(), body)
+    return empty_answer(outcome.index)
+
+
+@CALLS.get("/api/v1/me", "Who is logged in", {200: MeView}, with_one_time_password=True)
+async def me(context: RequestContext, _: None) -> web.Response:
+    """The authenticated user."""
+    identity = context.identity()
+    state = await context.read_state()
+    return json_answer(me_view(state, context.user_of(state, identity)), context.index)
+
+
+def _session_of(outcome: Outcome) -> Session:
+    if not outcome.ok:
+        raise Refusal(outcome.code)
+    assert isinstance(outcome.result, Session)
+    return outcome.result
+
+
+def tokens_answer(context: RequestContext, session: Session, *, new_device: bool = False) -> web.Response:
+    """The tokens of a session."""
+    services = context.services
+    view = TokensView(
+        access_token=services.access_tokens.issue(session),
+        token_type="Bearer",  # noqa: S106 - the name of a scheme (RFC 6750), not a secret
+        expires_in=ACCESS_SECONDS,
+        refresh_token=services.refresh_tokens.issue(session),
+        device_token=services.device_tokens.issue(session.user_id, session.id) if new_device else "",
+    )
+    return json_answer(view, context.index)

@@ -1,0 +1,43 @@
+"""Request bodies for registering and logging in."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Meta
+
+from deskraft.api.auth.proof_of_work import ProvenBody
+from deskraft.api.core.bodies import MAX_SECRET_CHARACTERS, Body
+
+
+class RegisterBody(ProvenBody, frozen=True, omit_defaults=True):
+    """A new user."""
+
+    login: Annotated[str, Meta(description="3 to 64 letters of one script, digits and . _ @ + -")]
+    password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]
+    invitation: Annotated[
+        Annotated[str, Meta(max_length=MAX_SECRET_CHARACTERS)] | None,
+        Meta(description="The code of an invitation, where one is needed."),
+    ] = None
+
+
+class SignInBody(Body, frozen=True):
+    """Who wants to sign in from a page."""
+
+    login: str
+    password: Annotated[str, Meta(max_length=1024)]
+
+
+class LoginBody(SignInBody, frozen=True):
+    """Who wants to log in."""
+
+    device_token: Annotated[
+        Annotated[str, Meta(max_length=200)] | None,
+        Meta(description="From an earlier log-in: strangers' failures do not delay this one."),
+    ] = None
+
+
+class RefreshBody(Body, frozen=True):
+    """The refresh token to exchange."""
+
+    refresh_token: Annotated[str, Meta(max_length=512)]

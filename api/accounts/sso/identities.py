@@ -1,0 +1,72 @@
+"""One's own links to identity providers. A link outlives the session that made it, so making one asks for the password again."""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.accounts.sso.login import PATH, provider_in_path
+from deskraft.api.accounts.users.me import confirm_identity, identities_of
+from deskraft.api.accounts.users.schemas import GivenPassword
+from deskraft.api.auth import tickets
+from deskraft.api.auth.handlers import in_path
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.records import NO_PASSWORD
+from deskraft.statemachine.records.sso import UnlinkIdentity
+from deskraft.wire.sso import IdentitiesView, LinkView, ProviderNameView
+
+
+class LinkBody(Body, frozen=True):
+    """The password; empty within five minutes of a single sign-on."""
+
+    password: GivenPassword
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/identities", "My links to identity providers", {200: IdentitiesView})
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    state = await context.read_state()
+    user = context.user_of(state, context.identity())
+    providers = [ProviderNameView(each.id, each.name) for each in state.sso.providers.values()]
+    return json_answer(
+        IdentitiesView(identities_of(state, user.id), providers, user.password_hash != NO_PASSWORD),
+        context.index,
+    )
+
+
+@CALLS.post(
+    "/api/v1/me/identities/{provider}",
+    "Begin to link my account",
+    {200: LinkView},
+    body=LinkBody,
+    keyed=False,
+    problems=("provider-not-found", "wrong-password", "too-many-attempts", "fresh-login-needed"),
+    example={"password": "a long pass phrase"},
+)
+async def link(context: RequestContext, body: LinkBody) -> web.Response:
+    """The password may be empty within five minutes of a single sign-on. The browser must open `path` within a minute."""
+    provider, services = await provider_in_path(context), context.services
+    await confirm_identity(context, body.password, or_fresh=True)
+    ticket = tickets.LinkTicket(
+        services.replica.now_ms() + tickets.TICKET_MS, provider.id, context.identity().session_id
+    )
+    return json_answer(
+        LinkView(f"{PATH}/{provider.id}/start?link={tickets.write(services, ticket)}"), context.index
+    )
+
+
+@CALLS.delete(
+    "/api/v1/me/identities/{provider}",
+    "Unlink my account",
+    {204: None},
+    problems=("forbidden", "last-way-in"),
+    step_up="log",
+)
+async def unlink(context: RequestContext, _: None) -> web.Response:
+    """Ends the sessions opened through it. Only links that the user created can be removed."""
+    command = UnlinkIdentity(context.identity().user_id, in_path(context, "provider"))
+    return empty_answer((await context.carry_out(command, EmptyBody())).index)

@@ -1,0 +1,108 @@
+"""Provider-initiated log-out: OpenID Connect Back-Channel Logout 1.0 and Front-Channel Logout 1.0.
+
+The front channel is a frame on the provider's page, which gets no cookie of ours: knowing `sid` is its only proof. Neither channel
+lets an unauthenticated caller write to the log.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from urllib.parse import parse_qs
+
+import jwt
+from aiohttp import web
+
+from deskraft.api.accounts.sso.claims import identifier
+from deskraft.api.accounts.sso.login import ISS, log_failure, provider_in_path
+from deskraft.api.accounts.sso.relying_party import Json, ProviderDownError, SsoError
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.tickets import s256
+from deskraft.api.core.bodies import EmptyBody
+from deskraft.api.core.endpoint import text_parameter
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.records.sso import ProviderLogOut
+
+LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/auth/oidc/{provider}/backchannel-logout",
+    "A provider ends sessions",
+    {200: None},
+    access="public",
+    keyed=False,
+    problems=(
+        "provider-not-found",
+        "provider-unavailable",
+        "bad-request",
+        "body-too-large",
+        "request-timeout",
+    ),
+)
+async def back_channel(context: RequestContext, _: None) -> web.Response:
+    """Ends the sessions with the token's `sid`, or without one all that its `sub` opened through this provider."""
+    form = parse_qs((await context.read_bytes()).decode("ascii", "replace"))
+    provider, services = await provider_in_path(context), context.services
+    token = form.get("logout_token", [""])[0]
+    try:
+        async with asyncio.timeout(services.sso.seconds):
+            said = await services.sso.verify(provider, token, is_id_token=False)
+        _check_type(token, strict=services.config.web.authentication.strict_sso)
+        command = _command(provider.id, said)
+    except (ProviderDownError, TimeoutError) as error:
+        log_failure(context, error)
+        raise Refusal("provider-unavailable") from error
+    except SsoError as error:
+        log_failure(context, error)
+        raise Refusal("bad-request", "`logout_token` is missing or not valid.") from error
+    return await _done(context, None if command.token_id in services.replica.state.sso.used else command)
+
+
+@CALLS.get(
+    "/api/v1/auth/oidc/{provider}/frontchannel-logout",
+    "A provider's page ends a session",
+    {200: None},
+    access="public",
+    query=(ISS, text_parameter("sid", "The provider's session.")),
+    external=True,
+    problems=("provider-not-found", "outcome-unknown", "deadline-passed"),
+)
+async def front_channel(context: RequestContext, _: None) -> web.Response:
+    provider, sid = await provider_in_path(context), context.query.get("sid", "")
+    known = (
+        context.query.get("iss", provider.issuer) == provider.issuer
+        and (provider.id, sid) in context.services.replica.state.sso.by_sid
+    )
+    return await _done(context, ProviderLogOut(provider.id, "", sid, "") if known else None)
+
+
+def _check_type(token: str, *, strict: bool) -> None:
+    """Check the type of a verified token. The standard only recommends `logout+jwt`, so an untyped token passes unless `strict`."""
+    kind = str(jwt.get_unverified_header(token).get("typ", "jwt")).lower().removeprefix("application/")
+    if kind != "logout+jwt" and (strict or kind != "jwt"):
+        raise SsoError("wrong in the token: typ")
+
+
+def _command(provider_id: str, said: Json) -> ProviderLogOut:
+    subject, sid, token_id = (identifier(said, name) for name in ("sub", "sid", "jti"))
+    events = said.get("events")
+    if (
+        not isinstance(events, dict)
+        or LOGOUT_EVENT not in events
+        or "nonce" in said
+        or not token_id
+        or not (subject or sid)
+    ):
+        raise SsoError("it is no log-out token")
+    return ProviderLogOut(provider_id, subject, sid, s256(f"{provider_id} {token_id}"))
+
+
+async def _done(context: RequestContext, command: ProviderLogOut | None) -> web.Response:
+    if command is not None:
+        await context.execute(command, scope="sso", key=None, body=EmptyBody(), session_id="")
+    return empty_answer(context.index, status=200)

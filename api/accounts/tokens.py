@@ -1,0 +1,120 @@
+"""Creates, lists and revokes personal and service-account access tokens. Requires a log-in session; a token is not enough."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+from msgspec.structs import asdict
+
+from deskraft.api.auth.access_tokens import text_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.scopes import BY_SPACE, Scope
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.node.config.derived_secrets import hash_of
+from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_TOKEN_MS, MAX_TOKEN_SCOPES, MAX_TOKEN_SPACES
+from deskraft.statemachine.records.access_tokens import AccessToken, MakeToken, RevokeToken
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import AccessTokensView, AccessTokenView, NewAccessTokenView
+
+DAY_MS = 24 * 3600 * 1000
+
+
+class TokenBody(Body, frozen=True, omit_defaults=True):
+    """A new token. Its permissions never exceed its user's."""
+
+    name: Annotated[
+        str, Meta(max_length=100, pattern=r"\S", description="What it is for.", examples=["Lights"])
+    ]
+    scopes: Annotated[tuple[Scope, ...], Meta(min_length=1, max_length=MAX_TOKEN_SCOPES)]
+    expires_in_days: Annotated[int, Meta(ge=1, le=MAX_TOKEN_MS // DAY_MS)] = 90
+    space_ids: Annotated[
+        tuple[Annotated[str, Meta(max_length=MAX_ID_CHARS)], ...],
+        Meta(max_length=MAX_TOKEN_SPACES, description="Only for these spaces; none: for all."),
+    ] = ()
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/me/tokens",
+    "Make an access token for a program",
+    {201: NewAccessTokenView},
+    body=TokenBody,
+    problems=("too-many-tokens", "token-not-found", "unknown-space", "no-room", "forbidden"),
+    step_up="log",
+    example={"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
+)
+async def make(context: RequestContext, body: TokenBody) -> web.Response:
+    """The token is in this answer and in no other; a repeated request gets the same."""
+    if body.space_ids and (unbounded := sorted(set(body.scopes) - BY_SPACE)):
+        raise Refusal(
+            "invalid-body",
+            errors=[("/space_ids", f"cannot limit {', '.join(unbounded)}: make another token for that")],
+        )
+    secrets = context.services.token_secrets
+    token_id = uuid7(context.services.replica.now_ms())
+    scopes = tuple(sorted(set(body.scopes)))
+    secret_hash = hash_of(secrets.new(token_id))
+    lifetime_ms, space_ids = body.expires_in_days * DAY_MS, tuple(sorted(set(body.space_ids)))
+    command = MakeToken(
+        token_id, body.name, secret_hash, scopes, lifetime_ms, space_ids, service_in_path(context)
+    )
+    outcome = await context.carry_out(command, body)
+    made = outcome.result
+    assert isinstance(made, AccessToken)
+    secret = secrets.of(made)
+    if secret is None:  # a retry after the secret file's line that it was derived from was removed
+        raise Refusal("token-not-found")
+    view = NewAccessTokenView(**asdict(token_view(made)), token=text_of(secret))
+    return json_answer(view, outcome.index, status=201)
+
+
+@CALLS.get("/api/v1/me/tokens", "My access tokens", {200: AccessTokensView})
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    return json_answer(AccessTokensView(tokens_of(state, context.user_of(state, identity).id)), context.index)
+
+
+@CALLS.delete(
+    "/api/v1/me/tokens/{token_id}",
+    "Revoke an access token",
+    {204: None},
+    problems=("token-not-found", "forbidden"),
+)
+async def revoke(context: RequestContext, _: None) -> web.Response:
+    token_id = context.request.match_info["token_id"][: MAX_ID_CHARS + 1]
+    command = RevokeToken(token_id, service_in_path(context))
+    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+
+
+def service_in_path(context: RequestContext) -> str:
+    """The service account that the call is about; empty for one's own tokens."""
+    return context.request.match_info.get("user_id", "")[: MAX_ID_CHARS + 1]
+
+
+def tokens_of(state: State, user_id: str) -> list[AccessTokenView]:
+    """The tokens of a user, oldest first."""
+    ids = state.accounts.tokens_by_user.get(user_id, ())
+    return [token_view(state.accounts.tokens[each]) for each in ids]
+
+
+def token_view(token: AccessToken) -> AccessTokenView:
+    """A token without its secret."""
+    return AccessTokenView(
+        token.id,
+        token.name,
+        list(token.scopes),
+        instant_of_ms(token.created_at_ms),
+        instant_of_ms(token.expires_at_ms),
+        instant_of_ms(token.used_at_ms) if token.used_at_ms else None,
+        list(token.space_ids),
+    )

@@ -1,0 +1,295 @@
+"""User administration: search, block, reset, promote, and read the audit log.
+
+Every action is one command, authorised on apply. Its response has no body, so a retry gets the same one without storing anything. The
+one-time password of a reset is not stored either: it is derived from the cluster's secret and the request, so a retry with the same
+key returns it again for as long as it is the user's password.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+
+from aiohttp import web
+
+from deskraft.api.accounts.users.me import profile_view
+from deskraft.api.accounts.users.schemas import BarredBody, LimitsBody, StaffBody
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.password_hashing import Source
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.routes import PAGE_PARAMETERS, page_of
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
+from deskraft.api.core.local_time import LAST_YEAR
+from deskraft.api.core.paging import MAX_SCANNED, cursor_position, next_link
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.spaces.patch import narrow_policy
+from deskraft.statemachine.accounts.administration import is_erased
+from deskraft.statemachine.commands import Command
+from deskraft.statemachine.commands.accounts import (
+    EndSessionsOf,
+    ResetPassword,
+    SetBlocked,
+    SetLimits,
+    SetRole,
+    SetStaff,
+)
+from deskraft.statemachine.records import CELL_SECONDS, Role, User
+from deskraft.statemachine.records.registration import DeleteAccount
+from deskraft.statemachine.records.spaces import OwnPolicy
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import OneTimePasswordView, ProfilesView, ProfileView
+from deskraft.wire.bookings import BookingsView
+
+ONE_TIME_BYTES = 10  # 16 letters and digits: 80 bits
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/users",
+    "Users, in the order in which they registered",
+    {200: ProfilesView},
+    query=(SEARCH, ROLE, BLOCKED, LIMIT, CURSOR),
+    problems=("forbidden",),
+)
+async def users(context: RequestContext, _: None) -> web.Response:
+    """A page of users."""
+    state, _user = await administrated(context)
+    query = context.query
+    position = cursor_position(query.get("cursor"))
+    limit = query.get("limit", DEFAULT_LIMIT)
+    items: list[ProfileView] = []
+    scanned = 0
+    ids = state.accounts.user_ids.slice(position, MAX_SCANNED)
+    for user_id in ids:
+        if len(items) == limit:
+            break
+        scanned += 1
+        user = state.accounts.users[user_id]
+        if is_wanted(user, state, query.get("search"), query.get("role"), query.get("blocked")):
+            items.append(profile_view(state, user))
+    position += scanned
+    cursor = str(position) if position < len(state.accounts.user_ids) else None
+    extra = [("Link", next_link(context, cursor))] if cursor else []
+    return json_answer(ProfilesView(items, cursor), context.index, extra=extra)
+
+
+@CALLS.get(
+    "/api/v1/admin/users/{user_id}", "One user", {200: ProfileView}, problems=("user-not-found", "forbidden")
+)
+async def user(context: RequestContext, _: None) -> web.Response:
+    """One user."""
+    state, found = await _named(context)
+    return json_answer(profile_view(state, found), context.index)
+
+
+@CALLS.get(
+    "/api/v1/admin/users/{user_id}/bookings",
+    "A user's bookings, newest first",
+    {200: BookingsView},
+    query=PAGE_PARAMETERS,
+    problems=("user-not-found", "forbidden"),
+)
+async def bookings(context: RequestContext, _: None) -> web.Response:
+    """A page of a user's bookings."""
+    state, found = await _named(context)
+    return await page_of(context, state, found.id)
+
+
+async def _named(context: RequestContext) -> tuple[State, User]:
+    """The state to answer an administrator from, and the user of the path."""
+    state, _user = await administrated(context)
+    found = state.accounts.users.get(context.request.match_info["user_id"])
+    if found is None or is_erased(found):
+        raise Refusal("user-not-found")
+    return state, found
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/block",
+    "Block a user",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found", "last-administrator"),
+)
+async def block(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Keep a user out, from now on and everywhere."""
+    return await _decided(context, body, SetBlocked(_subject(context), blocked=True))
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/unblock",
+    "Unblock a user",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+)
+async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Let a user in again."""
+    return await _decided(context, body, SetBlocked(_subject(context), blocked=False))
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/end-sessions",
+    "Log a user out everywhere",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+)
+async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Log a user out everywhere."""
+    return await _decided(context, body, EndSessionsOf(_subject(context)))
+
+
+@CALLS.delete(
+    "/api/v1/admin/users/{user_id}",
+    "Delete an account",
+    {204: None},
+    problems=("forbidden", "user-not-found", "last-administrator"),
+    step_up="log",
+)
+async def delete(context: RequestContext, _: None) -> web.Response:
+    """Erase another user's account."""
+    if _subject(context) == context.identity().user_id:
+        raise Refusal("forbidden", "To delete your own account, use DELETE /api/v1/me or deskraft erase.")
+    return await _decided(context, EmptyBody(), DeleteAccount(_subject(context)))
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/promote",
+    "Make a user an administrator",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found"),
+    step_up="log",
+)
+async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Make a user an administrator."""
+    return await _with_role(context, body, "admin")
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/demote",
+    "Remove a user as administrator",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found", "last-administrator"),
+    step_up="log",
+)
+async def demote(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Make an administrator a user."""
+    return await _with_role(context, body, "user")
+
+
+async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> web.Response:
+    return await _decided(context, body, SetRole(_subject(context), role))
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/staff",
+    "Choose the front desks that a user works at",
+    {204: None},
+    body=StaffBody,
+    problems=("forbidden", "user-not-found", "unknown-space", "person-blocked"),
+    step_up="log",
+    example={"staff_of": ["hq"]},
+)
+async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
+    """Set the spaces where a user is staff.
+
+    The assignment ends when the space is retired.
+    """
+    return await _decided(context, body, SetStaff(_subject(context), body.staff_of))
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/limits",
+    "Give a user limits of their own",
+    {204: None},
+    body=LimitsBody,
+    problems=("forbidden", "user-not-found", "unknown-space", "no-room"),
+    example={"policies": [{"space_id": "hq", "policy": {"weekly_minutes": 2400}}]},
+)
+async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
+    """Replace the limits that a user has of their own.
+
+    Limits omitted from a policy are unlimited. Existing bookings stay.
+    """
+    spaces = [each.space_id for each in body.policies]
+    if len(set(spaces)) < len(spaces):
+        raise Refusal("invalid-body", errors=[("/policies", "a space is named more than once")])
+    policies = tuple(
+        OwnPolicy(each.space_id, narrow_policy(each.policy, f"/policies/{number}/policy"))
+        for number, each in enumerate(body.policies)
+    )
+    barred = (0, 0) if body.barred is None else _cells(body.barred)
+    return await _decided(context, body, SetLimits(_subject(context), policies, barred))
+
+
+def _cells(barred: BarredBody) -> tuple[int, int]:
+    first = int(barred.starts_at.timestamp()) // CELL_SECONDS
+    last = -(-int(barred.ends_at.timestamp()) // CELL_SECONDS)
+    if not 0 <= first < last or barred.ends_at.year > LAST_YEAR:
+        raise Refusal("invalid-body", errors=[("/barred/ends_at", "is not after starts_at, or too far away")])
+    return first, last
+
+
+@CALLS.post(
+    "/api/v1/admin/users/{user_id}/reset-password",
+    "Give a user a one-time password",
+    {200: OneTimePasswordView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found", "password-changed-since"),
+    step_up="log",
+)
+async def reset_password(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Give a user a one-time password.
+
+    Ends the user's sessions. The password is valid for a day, and must be changed before anything else.
+    """
+    await administrated(context)  # before the time of a hash is spent
+    services, subject = context.services, _subject(context)
+    seed = context.idempotency_key() or uuid7(services.replica.now_ms())
+    candidates = [
+        _one_time_password(key, context, subject, seed) for key in services.fingerprint_keys.values()
+    ]
+    source = Source(known=True, client=context.identity().user_id)
+    new_hash = await services.passwords.hash(candidates[0], context.remaining_seconds(), source)
+    outcome = await context.carry_out(ResetPassword(subject, new_hash), body)
+    found = services.replica.state.accounts.users.get(subject)
+    stored = found.password_hash if found is not None and not is_erased(found) else None
+    for password in candidates:  # more than one only while the secret is being rotated
+        if await services.passwords.verify(password, stored, context.remaining_seconds(), source):
+            return json_answer(OneTimePasswordView(subject, password), outcome.index)
+    raise Refusal("password-changed-since")
+
+
+def _one_time_password(key: bytes, context: RequestContext, subject: str, seed: str) -> str:
+    text = "\n".join(("one-time password", context.identity().user_id, subject, seed))
+    digest = hashlib.blake2b(text.encode(), key=key, digest_size=ONE_TIME_BYTES).digest()
+    letters = base64.b32encode(digest).decode("ascii").lower()
+    return "-".join(letters[at : at + 4] for at in range(0, len(letters), 4))
+
+
+def _subject(context: RequestContext) -> str:
+    user_id = context.request.match_info["user_id"]
+    if not user_id.isascii() or len(user_id) > 64:
+        raise Refusal("user-not-found")  # no id of ours; the log need not see it
+    return user_id
+
+
+async def _decided(context: RequestContext, body: Body, command: Command) -> web.Response:
+    outcome = await context.carry_out(command, body)
+    return empty_answer(outcome.index)

@@ -1,0 +1,152 @@
+"""What handlers share: submitting a command, requiring an administrator, and reading an id from the path."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import UTC, datetime
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.core.serializers import group_names, views_of
+from deskraft.statemachine.commands import BookSeat, Command, DayGrid, JoinWaitlist
+from deskraft.statemachine.limits import MAX_ID_CHARS
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.records import CELL_SECONDS, BasketResult, ItemResult, User
+from deskraft.statemachine.records.spaces import Limit
+from deskraft.statemachine.state import State
+from deskraft.wire.fields import Instant
+from deskraft.wire.problems import PlacedView
+
+
+async def administrated(context: RequestContext) -> tuple[State, User]:
+    """The state to read and the calling administrator. Raises `Refusal`."""
+    identity = context.identity()
+    state = await context.read_state()
+    asking = context.user_of(state, identity)
+    if asking.role != "admin":
+        raise Refusal("forbidden", "Only administrators may do this.")
+    return state, asking
+
+
+async def administrator(context: RequestContext) -> User:
+    """The user, when it is an administrator. Raises `Refusal`."""
+    identity = context.identity()
+    user = context.user_of(await context.read_state(), identity)
+    if user.role != "admin":
+        raise Refusal("forbidden", "Only administrators may do this.")
+    return user
+
+
+MAX_RESOLUTIONS = 3  # attempts to resolve a request while its rules or booking change
+RESOLVED_AGAIN: tuple[Code, ...] = ("rules-changed", "booking-changed")
+# Always rejected (empty waiter id) and never cached. Sent only so that the idempotency lookup, which comes first, runs.
+_IMPOSSIBLE = JoinWaitlist("", BookSeat("", "", "", 0, 0, DayGrid("", 1, ())))
+
+
+async def _made(context: RequestContext, make: Callable[[State], Command | None], nothing: str) -> Command:
+    """The command that `make` builds from the state. Raises `Refusal`."""
+    replica = context.services.replica
+    command = make(replica.state)
+    if command is None:
+        # This node may lag behind the one where it was made: only a linearizable look can deny it.
+        await replica.read_index(context.remaining_seconds())
+        context.index = replica.applied_index
+        command = make(replica.state)
+    if command is None:
+        raise Refusal(nothing)
+    return command
+
+
+async def carried_out(
+    context: RequestContext, body: Body, make: Callable[[State], Command | None], nothing: str
+) -> Outcome:
+    """Carry out the command that `make` finds in the state, and find it again when what it rests on has changed.
+
+    `make` answers None when something that the request names is not there; `nothing` is the refusal then. When `make` refuses, as for a
+    local time that the clocks of the space do not show, a request with a key is put to the log all the same, as a command that cannot
+    be carried out: it may be the repetition of one that was, before the space was moved to another zone or through a node with
+    another version of the time zone database, and then it gets the first answer again.
+    """
+    identity = context.identity()
+    key = context.idempotency_key()
+    outcome: Outcome | None = None
+    for _ in range(MAX_RESOLUTIONS):
+        refusal: Refusal | None = None
+        try:
+            command = await _made(context, make, nothing)
+        except Refusal as error:
+            if key is None:
+                raise
+            refusal, command = error, _IMPOSSIBLE
+        try:
+            outcome = await context.execute(
+                command, scope=identity.user_id, key=key, body=body, session_id=identity.session_id
+            )
+        except Refusal as error:
+            raise refusal if refusal is not None and error.code == "malformed" else error from None
+        if outcome.code not in RESOLVED_AGAIN:
+            break
+    assert outcome is not None
+    return outcome
+
+
+def refusal_of(context: RequestContext, outcome: Outcome, pointer: str = "/items") -> Refusal:
+    """A refusal with its alternatives, per item when there are several."""
+    state = context.services.replica.state
+    if isinstance(outcome.result, BasketResult):
+        results = [
+            PlacedView(each.code, views_of(each.alternatives, state), *limit_fields(each))
+            for each in outcome.result.items
+        ]
+        errors = [
+            (f"{pointer}/{number}", each.code) for number, each in enumerate(results) if each.code != "ok"
+        ]
+        first = next(each for each in outcome.result.items if each.code == outcome.code)
+        limit = Limit(first.limit, first.until_ms, first.next_cell, first.left, first.groups)
+        detail, members = _limited(outcome.code, limit, state)
+        return Refusal(outcome.code, detail, errors=errors, members=members | {"items": results})
+    detail, members = "", {}
+    if isinstance(outcome.result, Limit):
+        detail, members = _limited(outcome.code, outcome.result, state)
+    if outcome.alternatives:
+        members["alternatives"] = views_of(outcome.alternatives, state)
+    return Refusal(outcome.code, detail, members=members)
+
+
+def limit_fields(item: ItemResult) -> tuple[int | None, int | None, Instant | None, Instant | None]:
+    """`limit`, `left`, `until` and `next_start` of one item of a basket or series."""
+    return item.limit or None, item.left, *_instants(item)
+
+
+def _instants(limit: Limit | ItemResult) -> tuple[datetime | None, datetime | None]:
+    return (
+        datetime.fromtimestamp(-(-limit.until_ms // 1000), UTC) if limit.until_ms else None,
+        datetime.fromtimestamp(limit.next_cell * CELL_SECONDS, UTC) if limit.next_cell else None,
+    )
+
+
+def _limited(code: Code, limit: Limit, state: State) -> tuple[str, dict[str, object]]:
+    """The detail text and the problem members of a refusal caused by a limit."""
+    detail = KINDS[code].detail.replace("`limit`", str(limit.value))
+    members: dict[str, object] = {"limit": limit.value} if limit.value else {}
+    if limit.left is not None:
+        members["left"] = limit.left
+        detail = detail.replace("`left`", str(limit.left))
+    if names := group_names(state, limit.groups):
+        members["groups"] = names
+        detail = f"It is for {', '.join(each.name for each in names)}."
+    until, start = _instants(limit)
+    if until:
+        members["until"] = until.isoformat()
+        detail += f" It can be booked from {until:%Y-%m-%d %H:%M} UTC on."
+    if start:
+        members["next_start"] = start.isoformat()
+        detail += f" It is allowed for starts from {start:%Y-%m-%d %H:%M} UTC on."
+    return detail, members
+
+
+def in_path(context: RequestContext, name: str) -> str:
+    """An id from the path, fit for a command."""
+    text = context.request.match_info[name]
+    return text if text.isascii() and len(text) <= MAX_ID_CHARS else ""

@@ -1,0 +1,117 @@
+"""Creates data keys on first use, and runs the leader's automatic key maintenance.
+
+Nothing here writes to the log of a cluster at rest: the age of a signing key is measured in log time, which only entries advance.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import secrets
+
+from deskraft.api.auth.services import Services
+from deskraft.api.auth.signing_keys import ID_BYTES, SECRET_BYTES, label_of
+from deskraft.node.config import data_keys
+from deskraft.node.config.sealing import is_current, seal, unseal
+from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
+from deskraft.statemachine.records.key_ring import (
+    AddDataKey,
+    Algorithm,
+    KeyCommand,
+    RenewSigningKey,
+    RewrapDataKey,
+    SigningKey,
+)
+from deskraft.statemachine.versions import SINCE
+
+PROPOSAL_SECONDS = 1.0
+
+log = logging.getLogger("deskraft.node")
+
+
+async def encrypted(services: Services, plain: bytes, label: str, timeout_seconds: float) -> bytes:
+    """A secret as it may enter the log; `data_keys.decrypt` opens it on every member. Raises what `Replica.execute` does."""
+    await store_key(services, "storage", services.secret.active_kid, timeout_seconds)
+    box = data_keys.encrypt(services.secret, services.replica.state, plain, label)
+    if box is None:
+        raise UnavailableError(
+            "the secret file of this node does not open the data key: run deskraft cluster doctor"
+        )
+    return box
+
+
+async def store_key(services: Services, purpose: data_keys.Purpose, kid: str, timeout_seconds: float) -> None:
+    """Put the data key of a line into the state, unless it is there. Raises what `Replica.execute` does."""
+    if (
+        kid in services.secret.kids
+        and data_keys.name_of(purpose, kid) not in services.replica.state.data_keys
+    ):
+        await _propose(services, AddDataKey(data_keys.make(services.secret, purpose, kid)), timeout_seconds)
+
+
+async def store_webhook_key(services: Services, key_name: str, timeout_seconds: float) -> None:
+    """The same for a webhook. Version 1 has webhooks and no data keys: the leader adds theirs when the version has risen."""
+    if services.replica.state.version >= SINCE["AddDataKey"]:
+        await store_key(services, "webhook", key_name.partition(".")[0], timeout_seconds)
+
+
+async def new_signing_key(
+    services: Services, algorithm: Algorithm, max_age_ms: int, timeout_seconds: float
+) -> SigningKey:
+    """A random key for a command. Raises what `Replica.execute` does."""
+    key_id, secret = secrets.token_hex(ID_BYTES), secrets.token_bytes(SECRET_BYTES)
+    box = await encrypted(services, secret, label_of(key_id, algorithm), timeout_seconds)
+    return SigningKey(key_id, algorithm, box, max_age_ms)
+
+
+async def maintain_keys(services: Services) -> None:
+    """One turn. Only the leader does it: during a rotation the members' files differ, and they would undo each other's work."""
+    replica = services.replica
+    state = replica.state
+    if not (state.data_keys or state.signing_keys or state.outbox.sinks) or replica.status().role != "leader":
+        return
+    try:
+        for sink in tuple(replica.state.outbox.sinks.values()):
+            for name in sink.webhook.keys_at(replica.now_ms()) if sink.webhook else ():
+                await store_webhook_key(services, name, PROPOSAL_SECONDS)
+        await _rewrap(services)
+        await _renew(services)
+    except (UnavailableError, OverloadedError) as error:
+        log.debug("event=key-upkeep-postponed: %r", error)  # the next turn tries again
+
+
+async def _rewrap(services: Services) -> None:
+    secret = services.secret
+    commands = [
+        RewrapDataKey(key, seal(secret, plain, key.id))
+        for key in services.replica.state.data_keys.values()
+        if not is_current(secret, key.wrapped) and (plain := unseal(secret, key.wrapped, key.id)) is not None
+    ]
+    if commands:
+        await asyncio.gather(*(_propose(services, each, PROPOSAL_SECONDS) for each in commands))
+        log.info("event=data-keys-rewrapped count=%d", len(commands))
+
+
+async def _renew(services: Services) -> None:
+    if not services.replica.state.signing_keys:
+        return
+    newest = services.replica.state.signing_keys[-1]
+    lost = services.signing_ring.open(newest) is None
+    if lost or 0 < newest.max_age_ms <= services.replica.state.now_ms - newest.signs_from_ms:
+        # A new leader may still be applying the entry that lets it open the key.
+        await services.replica.read_index(PROPOSAL_SECONDS)
+        if lost and services.signing_ring.open(newest) is not None:
+            return
+        key = await new_signing_key(services, newest.algorithm, newest.max_age_ms, PROPOSAL_SECONDS)
+        await _propose(services, RenewSigningKey(key, newest.id, lost), PROPOSAL_SECONDS)
+
+
+async def _propose(services: Services, command: KeyCommand, timeout_seconds: float) -> None:
+    try:
+        outcome = await services.replica.execute(
+            command, scope="keys:", key=None, fingerprint=b"", session_id="", timeout_seconds=timeout_seconds
+        )
+    except OutcomeUnknownError as error:  # what the caller needed the key for has not happened
+        raise UnavailableError("the cluster did not store a key in time") from error
+    if not outcome.ok:
+        raise UnavailableError(f"the cluster did not store a key ({outcome.code}): see deskraft key list")

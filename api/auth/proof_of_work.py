@@ -1,0 +1,44 @@
+"""The optional proof of work for registration, after Hashcash.
+
+A challenge is a time with a MAC that binds it to one login or address, so any node checks it and nothing is stored.
+"""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from typing import Annotated, Any
+
+from msgspec import Meta
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.problems import Refusal
+
+CHALLENGE_MS = 15 * 60 * 1000
+
+
+def require_proof(context: RequestContext, proof: str | None, subject: str) -> None:
+    """Raises `Refusal("proof-needed")`, with a challenge, unless no proof is asked for or this is one."""
+    replica, macs = context.services.replica, context.services.browser_cookies
+    bits = replica.state.registration.rule.proof_bits
+    if not bits:
+        return
+    kind = "work-" + sha256(subject.encode()).hexdigest()
+    if proof and int.from_bytes(sha256(proof.encode()).digest()) >> (256 - bits) == 0:
+        issued_ms = macs.unseal(kind, proof.rpartition(":")[0])
+        if issued_ms is not None and abs(replica.now_ms() - int(issued_ms)) <= CHALLENGE_MS:
+            return
+    raise Refusal("proof-needed", members={"challenge": macs.seal(kind, str(replica.now_ms())), "bits": bits})
+
+
+class ProvenBody(Body, frozen=True, kw_only=True):
+    """A body that may need a proof of work."""
+
+    proof: Annotated[
+        Annotated[str, Meta(max_length=200)] | None, Meta(description="After a 403 `proof-needed`.")
+    ] = None
+
+    @property
+    def sent(self) -> Any:
+        """Without the proof: a request that is repeated with another one is the same request."""
+        return {name: value for name, value in super().sent.items() if name != "proof"}

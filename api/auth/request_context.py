@@ -1,0 +1,419 @@
+"""The per-request context that handlers receive.
+
+The order is always the same. The dispatcher has found the endpoint; a handler gets the decoded body, asks for the identity or the
+state, and answers. A linearizable read takes a read index first and validates the session against that state, so that a log-out takes
+effect everywhere at once; a write's session is validated inside `apply`.
+
+`state` must not be kept across an `await`: an installed snapshot replaces it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import re
+from functools import lru_cache, partial
+from typing import Any
+
+from aiohttp import web
+from yarl import URL
+
+from deskraft.api.auth.access_tokens import PREFIX, hash_of_token
+from deskraft.api.auth.booking_lookup import completed
+from deskraft.api.auth.failures import origin_of
+from deskraft.api.auth.rights import acting_user
+from deskraft.api.auth.scopes import NEVER, covers, scope_of
+from deskraft.api.auth.services import Services
+from deskraft.api.auth.tokens import Identity, UnknownHere
+from deskraft.api.core import fingerprints
+from deskraft.api.core.access_log import PERSON
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.client_address import Client, client_of
+from deskraft.api.core.endpoint import Endpoint
+from deskraft.api.core.json_body import decode_body
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.node.archive.turns import CALLER
+from deskraft.statemachine.accounts.factor_checks import must_enrol, must_step_up
+from deskraft.statemachine.accounts.factors import is_sensitive
+from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
+from deskraft.statemachine.commands import Command
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records import Booking, User
+from deskraft.statemachine.records.security_log import Failure, Origin
+from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
+
+MAX_KEY_CHARACTERS = 255  # beyond it: 422
+MAX_INDEX_DIGITS = 18
+MAX_AUTHORIZATION_CHARACTERS = 4096
+MAX_CACHED_QUERIES = 1_024  # beyond it: the least recently used one is evicted
+MAX_CACHED_QUERY_CHARACTERS = 200
+IF_MATCH_PATTERN = r'(?:\*|"[0-9a-f.-]{1,64}")'
+
+_ETAG = re.compile(r'"([0-9a-f.]{1,40})(?:-[0-9a-f]{1,23})?"')
+
+
+def _parse_query(call: Endpoint, raw_query: str) -> dict[str, Any]:
+    query: dict[str, Any] = {}
+    for name, text in URL.build(query_string=raw_query, encoded=True).query.items():
+        if name not in call.parameters:
+            if call.external:
+                continue
+            raise parameter_refusal(name[:50], "is not a parameter of this call")
+        if name in query:
+            raise parameter_refusal(name, "stands there more than once")
+        query[name] = call.parameters[name].parse(text)
+    for parameter in call.query:
+        if parameter.required and parameter.name not in query:
+            raise parameter_refusal(parameter.name, "is missing")
+    return query
+
+
+_cached_query = lru_cache(MAX_CACHED_QUERIES)(_parse_query)
+
+
+class RequestContext:
+    """A request, its deadline and the services of the node."""
+
+    __slots__ = (
+        "_client",
+        "_deadline",
+        "_identity",
+        "_loop",
+        "call",
+        "index",
+        "query",
+        "request",
+        "services",
+        "side_write",
+        "stage",
+        "token_spaces",
+    )
+
+    def __init__(self, services: Services, request: web.Request, call: Endpoint, deadline: float) -> None:
+        self.services = services
+        self.request = request
+        self.call = call
+        self.query: dict[str, Any] = {}
+        self.index = 0  # the log index that the answer reflects; 0 stands for the one applied at its end
+        self.stage = "waiting"  # or "receiving", "writing", "written": what a failure now would mean
+        self.token_spaces: tuple[str, ...] = ()  # to which the caller's token is limited; set by `identity`
+        self.side_write: asyncio.Future[None] | None = None  # a failure or a token's use being recorded
+        self._loop = services.deadlines.loop
+        self._deadline = deadline
+        self._identity: Identity | None = None
+        self._client: Client | None = None
+
+    def remaining_seconds(self) -> float:
+        """The time until the deadline; never negative."""
+        seconds = self._deadline - self._loop.time()
+        return seconds if seconds > 0.0 else 0.0
+
+    # Reading the request.
+
+    @property
+    def client(self) -> Client:
+        """The client, resolved through trusted proxies."""
+        if self._client is None:
+            self._client = client_of(self.request, self.services.config.web)
+        return self._client
+
+    def _origin(self) -> Origin | None:
+        """None while the cluster's version has no security log."""
+        if self.services.replica.state.version < SINCE["security_log"]:
+            return None
+        return origin_of(self.client.address, self.request.headers.get("User-Agent", ""))
+
+    def note_failure(self, what: str, user_id: str, code: str, provider: str = "") -> None:
+        """Have a refused attempt recorded in the security log, soon and within bounds. Pass nothing that the client has typed."""
+        if (origin := self._origin()) is not None:
+            self.services.failures.note(Failure(what, user_id, code, provider, 1, origin))
+            self.side_write = self.services.failures.next_write
+
+    def read_query(self) -> None:
+        """Parse the query as the call declares it. Raises `Refusal` for anything else."""
+        call, text = self.call, self.request.rel_url.raw_query_string
+        if call.external or len(text) > MAX_CACHED_QUERY_CHARACTERS:  # external ones hold one-time codes
+            self.query = _parse_query(call, text)
+        else:
+            self.query = _cached_query(call, text).copy()
+
+    async def read_body(self, kind: type[Body]) -> Body:
+        """The decoded body. Raises `Refusal` (400, 408, 413, 415, 422)."""
+        data = await self.read_bytes()
+        if not data and self.call.body_optional:
+            return kind()
+        if self.request.headers.get("Content-Type") != "application/json":
+            self._refuse_media_type()
+        return decode_body(data, kind)
+
+    async def read_bytes(self) -> bytes:
+        """The body as it was sent; it can be read once. Raises `Refusal` (413)."""
+        if (length := self.request.content_length) is not None:
+            self._refuse_length(length)
+        if (content := self.request.content).is_eof():  # it came with the headers
+            data = content.read_nowait()
+        else:
+            self.stage = "receiving"
+            data = await self.request.read()
+            self.stage = "waiting"
+        self._refuse_length(len(data))
+        return data
+
+    def _refuse_length(self, length: int) -> None:
+        limit = self.call.max_body_bytes
+        if length > limit:
+            raise Refusal("body-too-large", f"The limit is {limit} bytes.", headers={"Connection": "close"})
+
+    def _refuse_media_type(self) -> None:
+        if (
+            self.request.content_type != "application/json"
+            or (self.request.charset or "utf-8").lower() != "utf-8"
+        ):
+            raise Refusal("unsupported-media-type", headers={"Accept-Post": "application/json"})
+
+    def idempotency_key(self) -> str | None:
+        """The client's key, or None. Raises `Refusal`."""
+        keys = self.request.headers.getall("Idempotency-Key", ())
+        if not keys:
+            return None
+        key = keys[0]
+        if (
+            len(keys) > 1
+            or not 1 <= len(key) <= MAX_KEY_CHARACTERS
+            or not (key.isascii() and key.isprintable())
+        ):
+            detail = f"must be 1 to {MAX_KEY_CHARACTERS} printable ASCII characters, given once"
+            raise parameter_refusal("Idempotency-Key", detail)
+        return key
+
+    def if_match(self) -> str | None:
+        """The revision that `If-Match` names; None without one, or for any. Raises `Refusal`.
+
+        The part of an ETag after the revision identifies a view (`api.core.serializers.etag`), and a change is not made to a view.
+        """
+        text = ",".join(self.request.headers.getall("If-Match", ("*",))).strip()
+        if text == "*":
+            return None
+        found = _ETAG.fullmatch(text)
+        if found is None:
+            raise parameter_refusal("If-Match", 'must be one ETag such as "12.0", or *')
+        return found[1]
+
+    def identity(self) -> Identity:
+        """The identity in the access token. Does not check that the session is still valid."""
+        if self._identity is None:
+            now_ms, text = self.services.replica.now_ms(), self.bearer_token()
+            tokens = self.services.access_tokens
+            identity = (
+                self._identity_by_token(text) if text.startswith(PREFIX) else tokens.verify(text, now_ms)
+            )
+            if identity.scopes:
+                self._admit_program(identity, now_ms)
+            self._identity = identity
+            self.request[PERSON] = identity.user_id
+            CALLER.set(identity.user_id)
+        return self._identity
+
+    def _identity_by_token(self, text: str) -> Identity:
+        """The identity behind a program's access token. Raises `Refusal` for an unknown token."""
+        secret_hash = hash_of_token(text)
+        if secret_hash is None:
+            raise Refusal("unauthenticated")
+        token = self.services.replica.state.accounts.tokens_by_hash.get(secret_hash)
+        if token is None:
+            raise UnknownHere
+        return Identity(token.user_id, token.id, token.expires_at_ms, scopes=token.scopes)
+
+    def _admit_program(self, identity: Identity, now_ms: int) -> None:
+        """Raises `Refusal` for a token that has ended, and for a call that is beyond its scopes."""
+        token = self.services.replica.state.accounts.tokens.get(identity.session_id)
+        if token is None:
+            raise UnknownHere
+        if token.expires_at_ms <= now_ms:
+            raise Refusal("unauthenticated")
+        scope = scope_of(self.call.method, self.call.path)
+        if scope == NEVER:
+            raise Refusal("not-in-scope", "This is for people who have logged in, not for programs.")
+        if not covers(identity.scopes, scope):
+            raise Refusal(
+                "not-in-scope", f"The access token needs the scope {scope}.", members={"scope": scope}
+            )
+        self.side_write = self.services.token_uses.note(token)
+        self.token_spaces = token.space_ids
+
+    async def catch_up_with_token(self) -> None:
+        """Identify the caller after `UnknownHere`: a token or its key may have been made a moment ago on another node. Raises `Refusal`."""
+        await self.services.replica.read_index(self.remaining_seconds())
+        self.identity()
+
+    def bearer_token(self) -> str:
+        """The unverified token in `Authorization`. Raises `Refusal` without one."""
+        values = self.request.headers.getall("Authorization", ())
+        if len(values) != 1 or len(values[0]) > MAX_AUTHORIZATION_CHARACTERS:
+            raise Refusal("unauthenticated")
+        scheme, _, token = values[0].partition(" ")
+        if scheme.lower() != "bearer":
+            raise Refusal("unauthenticated")
+        return token.strip()
+
+    def identity_if_given(self) -> Identity | None:
+        """Like `identity`, or None without an `Authorization` header. A bad token is refused even so."""
+        return self._identity or (self.identity() if "Authorization" in self.request.headers else None)
+
+    # Asking the cluster.
+
+    async def wait_for_min_index(self, text: str) -> None:
+        """Honour `Deskraft-Min-Index`. Raises `Refusal` or UnavailableError."""
+        if not (text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS):
+            raise parameter_refusal("Deskraft-Min-Index", "must be a log index")
+        index = int(text)
+        if index > self.services.replica.applied_index:
+            await self.services.replica.wait_until_applied(index, self.remaining_seconds())
+
+    async def read_state(self) -> State:
+        """The state to answer a read from: linearizable, or the local one when the client asked for that."""
+        replica = self.services.replica
+        if self.query.get("consistency") != "stale":
+            await replica.read_index(self.remaining_seconds())
+        self.index = replica.applied_index
+        return replica.state
+
+    def user_of(self, state: State, identity: Identity) -> User:
+        """Return the user, after checking that the session is active and may make this call. Raises `Refusal`."""
+        now_ms = self.services.replica.now_ms()
+        session = state.session(identity.session_id, now_ms)
+        if session is None or session.user_id != identity.user_id or identity.is_replaced(session, now_ms):
+            raise Refusal("unauthenticated")
+        standing = state.accounts.standings.get(session.user_id) if state.accounts.standings else None
+        if standing is not None and standing.must_change and not self.call.with_one_time_password:
+            raise Refusal("password-change-needed")
+        call, accounts = self.call, state.accounts
+        if (
+            accounts.factor_policy
+            and not (call.with_one_time_password or call.for_enrolment)
+            and must_enrol(state, session.user_id)
+        ):
+            raise Refusal("factor-setup-needed")
+        if (
+            call.checks_step_up
+            and session.id not in accounts.tokens
+            and must_step_up(state, session.user_id, session.id, now_ms)
+        ):
+            raise Refusal("step-up-needed")
+        return acting_user(state, session)
+
+    async def execute(
+        self, command: Command, *, scope: str, key: str | None, body: Body, session_id: str
+    ) -> Outcome:
+        """Have the command carried out once; refusals that mean "not now" for every call are raised."""
+        if self._identity is not None:
+            self._refuse_replaced(self._identity)
+            state = self.services.replica.state
+            if key is not None and scope in state.accounts.factors and is_sensitive(state, scope, command):
+                await self._refuse_stale_repetition(self._identity, key)
+        self.stage = "writing"
+        outcome = await self._execute(command, scope, key, body, session_id)
+        self.stage = "written" if outcome.ok else "waiting"
+        self.index = outcome.index
+        if outcome.code in _REFUSED_ALIKE:
+            raise Refusal(outcome.code)
+        replica, result = self.services.replica, outcome.result
+        if outcome.code == "not-live" or (
+            type(result) is Booking and result.id not in replica.state.bookings.by_id
+        ):
+            return await completed(replica, session_id, command, outcome)
+        return outcome
+
+    async def carry_out(self, command: Command, body: Body) -> Outcome:
+        """Execute a command as the authenticated user, once per idempotency key. Raises `Refusal` when it is refused."""
+        identity = self.identity()
+        outcome = await self.execute(
+            command,
+            scope=identity.user_id,
+            key=self.idempotency_key(),
+            body=body,
+            session_id=identity.session_id,
+        )
+        if not outcome.ok:
+            raise Refusal(outcome.code)
+        return outcome
+
+    async def _refuse_stale_repetition(self, identity: Identity, key: str) -> None:
+        """The log repeats an answer without looking at the session, and that of a sensitive command may show a secret. Raises `Refusal`."""
+        state = await self.read_state()
+        if state.outcome_of(identity.user_id, key) is not None:
+            user = self.user_of(state, identity)
+            if must_step_up(state, user.id, identity.session_id, self.services.replica.now_ms()):
+                raise Refusal("step-up-needed")
+
+    def _refuse_replaced(self, identity: Identity) -> None:
+        """Raise `Refusal` if a refresh has superseded this token. Checked here because `apply` sees only the session."""
+        replica = self.services.replica
+        session = replica.state.accounts.sessions.get(identity.session_id)
+        if session is None or session.generation == identity.generation:
+            return
+        if identity.is_replaced(session, replica.now_ms()):
+            raise Refusal("unauthenticated")
+
+    async def _execute(
+        self, command: Command, scope: str, key: str | None, body: Body, session_id: str
+    ) -> Outcome:
+        replica = self.services.replica
+        execute = partial(
+            replica.execute,
+            command,
+            scope=scope,
+            key=key,
+            session_id=session_id,
+            origin=None if type(command) in UNATTRIBUTED else self._origin(),
+        )
+        if key is None:
+            return await execute(fingerprint=b"", timeout_seconds=self.remaining_seconds())
+        self._refuse_without_keys(command, scope, key)
+        keys, method, path = (
+            self.services.fingerprint_keys,
+            self.request.method,
+            self.request.rel_url.raw_path,
+        )
+        text = fingerprints.text_to_store(body, replica.state.version)
+        fingerprint = fingerprints.fingerprint(keys.active, method, path, text)
+        outcome = await execute(fingerprint=fingerprint, timeout_seconds=self.remaining_seconds())
+        if outcome.code != "key-reused":
+            return outcome
+        # The same request may be stored in another release's form, or under another line of the secret.
+        known = replica.state.remembered(scope, key)
+        if known is None:  # it has just expired
+            return await execute(fingerprint=fingerprint, timeout_seconds=self.remaining_seconds())
+        if fingerprints.matches(known.fingerprint, keys.values(), method, path, self.call.path, body):
+            return await execute(fingerprint=known.fingerprint, timeout_seconds=self.remaining_seconds())
+        return outcome
+
+    def _refuse_without_keys(self, command: Command, scope: str, key: str) -> None:
+        """Refuse a new key before the log when the log would refuse it. Raises `Refusal("too-many-keys")`, which says when there is one again."""
+        state = self.services.replica.state
+        if state.idempotency.keys_left(scope) > 0 or state.outcome_of(scope, key) is not None:
+            return
+        if not state.goes_on_without_keys(scope, command):
+            wait_ms = state.idempotency.next_key_ends_ms(scope) - self.services.replica.now_ms()
+            seconds = max(1, math.ceil(wait_ms / 1000))
+            detail = (
+                f"The oldest of them ends in {seconds} seconds. Without a key the request is carried out."
+            )
+            raise Refusal("too-many-keys", detail, headers={"Retry-After": str(seconds)})
+
+
+_REFUSED_ALIKE = frozenset(
+    {
+        "password-change-needed",
+        "factor-setup-needed",
+        "step-up-needed",
+        "not-born",
+        "deadline-passed",
+        "malformed",
+        "key-reused",
+        "too-many-keys",
+        "unauthenticated",
+        "duplicate-id",
+    }
+)

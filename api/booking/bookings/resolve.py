@@ -1,0 +1,105 @@
+"""Resolves a booking request into a command.
+
+A time is named by an instant with an offset, or by the date and time that the clocks of the space show. Which cells and
+windows that means is found here, since the log knows no time zones; the log refuses what was found by rules that
+have changed since, and it is found again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import date, datetime, time
+from typing import Annotated
+
+from msgspec import Meta
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, Name, SlotCount
+from deskraft.api.core.local_time import (
+    FIRST_YEAR,
+    LAST_YEAR,
+    cell_of_instant,
+    cell_of_local,
+    grid_for,
+    parse_date,
+)
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.statemachine.commands import BookSeat
+from deskraft.statemachine.records import Space
+from deskraft.wire.fields import Instant
+
+LocalDate = Annotated[str, Meta(description="Local date, as 2026-12-01.", examples=["2026-12-01"])]
+LocalTime = Annotated[str, Meta(description="Local time, as 10:00.", examples=["10:00"])]
+
+
+class WishBody(Body, frozen=True, omit_defaults=True):
+    """A seat for a time: `starts_at`, or `date` and `time` as the clocks of the space show them."""
+
+    space_id: Name
+    seat_id: Name
+    starts_at: Instant | None = None
+    date: LocalDate | None = None
+    time: LocalTime | None = None
+    slots: SlotCount = 1
+
+
+def parse_time(text: str) -> time | None:
+    """A local time without an offset, or None."""
+    if not text.isascii() or len(text) not in (5, 8) or text[2] != ":":
+        return None
+    if text.startswith("24"):
+        return None  # Python 3.14 reads 24:00 as the midnight at which the same day begins
+    try:
+        at = time.fromisoformat(text)
+    except ValueError:
+        return None
+    return at if at.tzinfo is None else None
+
+
+def local_of(day_text: str, at_text: str, pointer: str = "") -> tuple[date, time]:
+    """A local date and time. Raises `Refusal` with pointers below `pointer`."""
+    day, at = parse_date(day_text), parse_time(at_text)
+    errors = []
+    if day is None:
+        errors.append(
+            (f"{pointer}/date", f"must be a date such as 2026-12-01, from {FIRST_YEAR} to {LAST_YEAR}")
+        )
+    if at is None:
+        errors.append((f"{pointer}/time", "must be a local time such as 10:00, without an offset"))
+    if day is None or at is None:
+        raise Refusal("invalid-body", errors=errors)
+    return day, at
+
+
+def starter(
+    starts_at: datetime | None, day: str | None, at: str | None, pointer: str = ""
+) -> Callable[[Space], int]:
+    """A function that finds a request's start cell in a space. Raises `Refusal` for errors that do not depend on the space."""
+    if starts_at is not None:
+        if day is not None or at is not None:
+            raise Refusal("invalid-body", errors=[(f"{pointer}/starts_at", "stands beside date and time")])
+        cell = pointed(pointer, lambda: cell_of_instant(starts_at))
+        return lambda _: cell
+    if day is None or at is None:
+        raise Refusal("invalid-body", errors=[(f"{pointer}/starts_at", "or date and time are missing")])
+    local_day, local_time = local_of(day, at, pointer)
+    return lambda space: pointed(pointer, lambda: cell_of_local(space, local_day, local_time))
+
+
+def pointed(pointer: str, work: Callable[[], int]) -> int:
+    """Do `work`; the pointers of a refusal get `pointer` in front."""
+    try:
+        return work()
+    except Refusal as refusal:
+        errors = [(pointer + each, detail) for each, detail in refusal.errors]
+        raise Refusal(refusal.code, refusal.detail, errors=errors, members=refusal.members) from None
+
+
+def booking_command(
+    context: RequestContext, space: Space, seat_id: str, start_cell: int, slots: int
+) -> BookSeat:
+    """The command that takes the place, under a new id."""
+    replica = context.services.replica
+    grid = grid_for(space, start_cell, slots, replica.state.spaces.rules.get(space.id))
+    return BookSeat(uuid7(replica.now_ms()), space.id, seat_id, start_cell, slots, grid)

@@ -1,0 +1,326 @@
+"""Creates, cancels and reads the caller's bookings under the versioned paths.
+
+`reserve`, `give_back` and `page_of_bookings` are shared with the short aliases (`short_routes.py`).
+
+Errors visible in the body alone (an instant off the cell grid) are refused here. Everything that depends on the state is decided on
+apply, so that a retry gets the original outcome.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import date, datetime
+from typing import Any
+
+from aiohttp import web
+
+from deskraft.api.auth.booking_lookup import visible_booking
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.history import bookings_of_user
+from deskraft.api.booking.bookings.resolve import booking_command
+from deskraft.api.booking.bookings.schemas import BookingBody, ForWhomBody, NoteBody, ReasonBody
+from deskraft.api.core.bodies import MAX_NAME_CHARACTERS, Body
+from deskraft.api.core.content import FOR_EVER, Content
+from deskraft.api.core.endpoint import (
+    CURSOR,
+    DEFAULT_LIMIT,
+    FROM,
+    LIMIT,
+    SPACE,
+    STATUS,
+    TO,
+    WHEN,
+    Parameter,
+)
+from deskraft.api.core.local_time import cell_of_instant, zone_of
+from deskraft.api.core.paging import next_link
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import raw_json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import booking_etag, etag, status_at
+from deskraft.node.archive.reader import ANY_TIME, Wanted
+from deskraft.statemachine.commands import BookFor, BookSeat, CancelBooking, WriteNote
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records import CELL_MS, CELL_SECONDS, CELLS_PER_DAY, LIVE, Booking, Space
+from deskraft.statemachine.state import State
+from deskraft.statemachine.store.last_changes import SPACES
+from deskraft.wire.bookings import BookingsView, BookingView
+
+MAX_SCANNED_BOOKINGS = 5_000  # for one page; a filter that finds little gives a short page and a cursor
+
+BOOKING_PATH = "/api/v1/bookings/"
+
+
+FOR_OTHERS_PROBLEMS = ("forbidden", "user-not-found", "person-blocked")
+BOOK_PROBLEMS = (
+    "seat-taken",
+    "unknown-space",
+    "unknown-seat",
+    "off-grid",
+    "closed",
+    "past",
+    "out-of-service",
+    "barred",
+    "reserved",
+    "beyond-horizon",
+    "too-long",
+    "too-many-live",
+    "too-many-that-day",
+    "seated-elsewhere",
+    "seated-in-another-space",
+    "too-close",
+    "too-late-to-book",
+    "too-much-that-day",
+    "too-much-that-week",
+    "too-much-that-month",
+    "no-room",
+)
+NOTE_PROBLEMS = ("booking-completed", "forbidden", "booking-not-found", "booking-cancelled")
+CANCEL_PROBLEMS = ("booking-not-found", "booking-completed", "booking-cancelled", "too-late-to-cancel")
+OF_WHOM = Parameter(
+    "user_id",
+    "Of somebody who lets me book for them, instead of mine.",
+    {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
+    lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one matches nothing
+)
+PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
+CALLS = Routes()
+
+
+async def reserve(
+    context: RequestContext,
+    body: ForWhomBody,
+    choose_space: Callable[[State], Space | None],
+    time_in: Callable[[State, Space], tuple[int, int]],
+    seat_id: str,
+    nowhere: str = "unknown-space",
+) -> web.Response:
+    """Book a seat: resolve the time against the rules of the space, and again when they have changed.
+
+    `time_in` finds the first cell and the number of slots; `nowhere` is the refusal when no space can be chosen.
+    """
+    guest = body.guest.name if body.guest is not None else ""
+    if guest and body.user_id is not None:
+        raise Refusal("invalid-body", errors=[("/guest", "stands beside user_id")])
+
+    def make(state: State) -> BookSeat | BookFor | None:
+        space = choose_space(state)
+        if space is None:
+            return None
+        want = booking_command(context, space, seat_id, *time_in(state, space))
+        if body.user_id is None and not (guest or body.note or body.subject or body.here):
+            return want
+        return BookFor(body.user_id or "", guest, body.note, want, body.here, body.subject)
+
+    outcome = await carried_out(context, body, make, nowhere)
+    if outcome.ok:
+        assert isinstance(outcome.result, Booking)
+        location = ("Location", BOOKING_PATH + outcome.result.id)
+        return booking_answer(context, outcome, status=201, extra=(location,))
+    raise refusal_of(context, outcome)
+
+
+async def give_back(context: RequestContext, body: Body, booking_id: str, reason: str = "") -> web.Response:
+    """Cancel a booking."""
+    if not booking_id.isascii() or len(booking_id) > 64:
+        raise Refusal("booking-not-found")  # no id of ours; the log need not see it
+    identity = context.identity()
+    outcome = await context.execute(
+        CancelBooking(booking_id, reason, context.if_match() or ""),
+        scope=identity.user_id,
+        key=context.idempotency_key(),
+        body=body,
+        session_id=identity.session_id,
+    )
+    if outcome.code == "booking-changed":
+        raise Refusal("revision-changed", "The booking has changed meanwhile.")
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    return booking_answer(context, outcome)
+
+
+def booking_answer(
+    context: RequestContext, outcome: Outcome, *, status: int = 200, extra: tuple[tuple[str, str], ...] = ()
+) -> web.Response:
+    """The booking that a command has made or changed."""
+    booking = outcome.result
+    assert isinstance(booking, Booking)
+    services = context.services
+    # The status of the record, not of this moment: a repeated request gets its first answer, completed or not.
+    reader_id = context.identity().user_id
+    text = services.booking_texts.text(booking, services.replica.state, booking.status, reader_id)
+    return raw_json_answer(text, outcome.index, status=status, extra=(etag(booking.revision), *extra))
+
+
+@CALLS.post(
+    "/api/v1/bookings",
+    "Book a seat",
+    {201: BookingView},
+    body=BookingBody,
+    problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
+    example={
+        "space_id": "hq",
+        "seat_id": "A1",
+        "starts_at": "2026-12-01T10:00:00+03:00",
+        "slots": 2,
+        "note": "A quiet place, please",
+    },
+)
+async def create(context: RequestContext, body: BookingBody) -> web.Response:
+    start_cell = cell_of_instant(body.starts_at)
+    return await reserve(
+        context,
+        body,
+        lambda state: state.spaces.by_id.get(body.space_id),
+        lambda *_: (start_cell, body.slots),
+        body.seat_id,
+    )
+
+
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/cancel",
+    "Cancel a booking",
+    {200: BookingView},
+    body=ReasonBody,
+    body_optional=True,
+    problems=CANCEL_PROBLEMS,
+    matched=True,
+    example={"reason": "I stay at home"},
+)
+async def cancel(context: RequestContext, body: ReasonBody) -> web.Response:
+    return await give_back(context, body, context.request.match_info["booking_id"], body.reason)
+
+
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/note",
+    "Change the note on a booking",
+    {200: BookingView},
+    body=NoteBody,
+    problems=NOTE_PROBLEMS,
+    example={"note": "comes at noon", "subject": "Interview"},
+)
+async def write_note(context: RequestContext, body: NoteBody) -> web.Response:
+    booking_id = context.request.match_info["booking_id"]
+    if not booking_id.isascii() or len(booking_id) > 64:
+        raise Refusal("booking-not-found")  # no id of ours; the log need not see it
+    outcome = await carried_out(
+        context, body, lambda _: WriteNote(booking_id, body.note, body.subject), "booking-not-found"
+    )
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    return booking_answer(context, outcome)
+
+
+@CALLS.get(
+    "/api/v1/bookings/{booking_id}", "One of my bookings", {200: BookingView}, problems=("booking-not-found",)
+)
+async def get(context: RequestContext, _: None) -> web.Response:
+    """One booking of the user's; staff sees everybody's in its spaces, and administrators all."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
+    services = context.services
+    status = status_at(booking, services.replica.now_ms())
+    text = services.booking_texts.text(booking, state, status, user.id)
+    return raw_json_answer(text, context.index, extra=(booking_etag(booking, state, status, user.id),))
+
+
+@CALLS.get(
+    "/api/v1/bookings",
+    "My bookings, newest first",
+    {200: BookingsView},
+    query=(*PAGE_PARAMETERS, OF_WHOM),
+    problems=("forbidden",),
+    compressed=True,
+)
+async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
+    """The user's bookings, newest first, a page at a time; or those of a user whose deputy they are."""
+    identity = context.identity()
+    state = await context.read_state()
+    user_id = context.user_of(state, identity).id
+    owner_id = context.query.get("user_id", user_id)
+    if owner_id != user_id and owner_id not in state.accounts.represents.get(user_id, ()):
+        raise Refusal("forbidden", "This person does not let you book for them.")
+    return await page_of(context, state, owner_id)
+
+
+async def page_of(context: RequestContext, state: State, user_id: str) -> web.Response:
+    """The bookings of a user that the query asks for. The caller has checked access."""
+    services, reader_id = context.services, context.identity().user_id
+    name = (user_id, reader_id, context.request.raw_path)
+    changed_index = max(state.changes.of(user_id), state.changes.of(SPACES))
+    now_ms = services.replica.now_ms()
+    content = services.kept_answers.get(name, changed_index, now_ms)
+    if content is None:
+        index = state.index
+        content, until_ms = await _made_page(context, state, user_id, now_ms)
+        services.kept_answers.keep(name, content, index, from_ms=now_ms, until_ms=until_ms)
+    extra = [("Link", content.link)] if content.link else []
+    return raw_json_answer(content, context.index, extra=extra)
+
+
+async def _made_page(context: RequestContext, state: State, user_id: str, now_ms: int) -> tuple[Content, int]:
+    """The page, and the instant at which the next of its bookings is over."""
+    query = context.query
+    limit = query.get("limit", DEFAULT_LIMIT)
+    until_ms = FOR_EVER
+    archived = state.booking_positions.counts.get(user_id)
+    # a cancelled one that is not past yet
+    if archived is not None and archived.until_cell * CELL_MS > now_ms:
+        until_ms = (now_ms // CELL_MS + 1) * CELL_MS
+    texts, reader_id = context.services.booking_texts, context.identity().user_id
+    when, wanted_status = query.get("when"), query.get("status")
+    where_and_when = _filter(query)
+
+    def fits(booking: Booking) -> bool:
+        nonlocal until_ms
+        if now_ms < (end_ms := booking.end_cell * CELL_MS) < until_ms:
+            until_ms = end_ms
+        return (
+            (wanted_status is None or status_at(booking, now_ms) == wanted_status)
+            and (when is None or (end_ms <= now_ms) == (when == "past"))
+            and (where_and_when is None or where_and_when(booking, state))
+        )
+
+    listing = bookings_of_user(context.services.replica, user_id)
+    wanted = None if archived is None else _wanted(query, now_ms)
+    found, cursor = await listing.page(limit, wanted, query.get("cursor"), fits, MAX_SCANNED_BOOKINGS)
+    items = [texts.text(booking, state, status_at(booking, now_ms), reader_id) for booking in found]
+    return Content(texts.page(items, cursor), next_link(context, cursor) if cursor else ""), until_ms
+
+
+def _filter(query: Mapping[str, Any]) -> Callable[[Booking, State], bool] | None:
+    """Whether a booking is in the asked space and begins on the asked days of its space. Without such a question nothing
+    is worked out: the pages of most readers have none.
+    """
+    space_id, first, last = query.get("space_id"), query.get("from"), query.get("to")
+    if space_id is None and first is None and last is None:
+        return None
+
+    def fits(booking: Booking, state: State) -> bool:
+        if space_id is not None and booking.space_id != space_id:
+            return False
+        if first is None and last is None:
+            return True
+        space = state.spaces.by_id.get(booking.space_id)
+        zone = zone_of(space.timezone if space else "UTC")
+        day = datetime.fromtimestamp(booking.start_cell * CELL_SECONDS, zone).date()
+        return (first is None or first <= day) and (last is None or day <= last)
+
+    return fits
+
+
+def _wanted(query: Mapping[str, Any], now_ms: int) -> Wanted | None:
+    """The query as the archive's index takes it, with a day more at each end for the time zones."""
+    status, first, last = query.get("status"), query.get("from"), query.get("to")
+    if status in LIVE:
+        return None
+    (earliest, latest), next_cell, epoch = ANY_TIME, now_ms // CELL_MS + 1, date(1970, 1, 1)
+    starts = (
+        earliest if first is None else ((first - epoch).days - 1) * CELLS_PER_DAY,
+        latest if last is None else ((last - epoch).days + 2) * CELLS_PER_DAY,
+    )
+    ends = {None: ANY_TIME, "past": (earliest, next_cell), "upcoming": (next_cell, latest)}[query.get("when")]
+    return Wanted("confirmed" if status == "completed" else status, query.get("space_id"), starts, ends)

@@ -1,0 +1,93 @@
+"""Request bodies for single bookings."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Meta
+
+from deskraft.api.core.bodies import Body, Name, SlotCount
+from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS, MAX_REASON_CHARS
+from deskraft.wire.fields import Instant
+
+
+class ReasonBody(Body, frozen=True, omit_defaults=True):
+    """Why; the body may be left out."""
+
+    reason: Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="For the history.")] = ""
+
+
+class NoteBody(Body, frozen=True, omit_defaults=True):
+    """New text for a booking. An empty value clears it; an omitted one is unchanged."""
+
+    note: Annotated[
+        Annotated[str, Meta(max_length=MAX_NOTE_CHARS)] | None,
+        Meta(description="Shown to whose booking it is and to staff."),
+    ] = None
+    subject: Annotated[
+        Annotated[str, Meta(max_length=MAX_NOTE_CHARS)] | None,
+        Meta(description="Only whose booking it is writes it, and sees it."),
+    ] = None
+
+
+class GuestBody(Body, frozen=True):
+    """Somebody without an account."""
+
+    name: Annotated[str, Meta(max_length=MAX_GUEST_CHARS, pattern=r"\S", examples=["Vera Orlova"])]
+
+
+class ForWhomBody(Body, frozen=True, omit_defaults=True, kw_only=True):
+    """For whom a booking is: for oneself when nobody is named."""
+
+    user_id: Annotated[
+        Name | None,
+        Meta(
+            description="Another person. For staff of the space, administrators, and who may book for that person."
+        ),
+    ] = None
+    guest: Annotated[
+        GuestBody | None,
+        Meta(description="Instead of `user_id`; for staff and administrators. The name is kept for a month."),
+    ] = None
+    note: Annotated[
+        str, Meta(max_length=MAX_NOTE_CHARS, description="Shown to whose booking it is and to staff.")
+    ] = ""
+    subject: Annotated[
+        str,
+        Meta(max_length=MAX_NOTE_CHARS, description="Nobody else sees it. Only for a booking of one's own."),
+    ] = ""
+    here: Annotated[
+        bool,
+        Meta(description="One is at the seat: the first slot may have begun, and one is then checked in."),
+    ] = False
+
+
+class BookingBody(ForWhomBody, frozen=True, omit_defaults=True):
+    """A seat for a time."""
+
+    space_id: Name
+    seat_id: Name
+    starts_at: Instant
+    slots: SlotCount = 1
+
+
+class BookBody(ForWhomBody, frozen=True, omit_defaults=True):
+    """A seat for a time that is local to the space: from `time` on, or for a `part` of the day."""
+
+    seat: Name
+    date: Annotated[str, Meta(description="Local date, as 2026-12-01.", examples=["2026-12-01"])]
+    time: Annotated[str | None, Meta(description="Local time, as 10:00.", examples=["10:00"])] = None
+    space: Annotated[Name | None, Meta(description="May be left out when only one space has the seat.")] = (
+        None
+    )
+    slots: SlotCount = 1
+    part: Annotated[
+        Name | None,
+        Meta(description="Instead of `time` and `slots`: one of the `day_parts` of the space, or `day`."),
+    ] = None
+
+
+class CancelBody(Body, frozen=True):
+    """Which booking to cancel."""
+
+    booking_id: Name

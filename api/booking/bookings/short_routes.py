@@ -1,0 +1,103 @@
+"""`POST /book`, `POST /cancel` and `GET /history`: short aliases for booking, cancelling and listing bookings.
+
+Date and time are local to the space. A time that its clocks jump over, or show twice, is refused with 422: guessing would
+book an hour that nobody meant.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from aiohttp import web
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.resolve import local_of
+from deskraft.api.booking.bookings.routes import (
+    BOOK_PROBLEMS,
+    CANCEL_PROBLEMS,
+    FOR_OTHERS_PROBLEMS,
+    PAGE_PARAMETERS,
+    give_back,
+    page_of_bookings,
+    reserve,
+)
+from deskraft.api.booking.bookings.schemas import BookBody, CancelBody
+from deskraft.api.core.local_time import cell_of_local
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import is_retired
+from deskraft.api.spaces.spaces.day_parts import slots_of_part
+from deskraft.statemachine.records import Space
+from deskraft.statemachine.state import State
+from deskraft.wire.bookings import BookingsView, BookingView
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/book",
+    "Book a seat by local date and time",
+    {201: BookingView},
+    body=BookBody,
+    problems=("nonexistent-time", "ambiguous-time", "space-needed", *FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
+    example={"seat": "A1", "date": "2026-12-01", "time": "10:00", "space": "hq", "slots": 2},
+)
+async def book(context: RequestContext, body: BookBody) -> web.Response:
+    """Book a seat by its local date and time, or for a part of that day."""
+    nowhere = "unknown-seat" if body.space is None else "unknown-space"
+    return await reserve(
+        context, body, lambda state: _space_of(state, body), _time(context, body), body.seat, nowhere
+    )
+
+
+def _time(context: RequestContext, body: BookBody) -> Callable[[State, Space], tuple[int, int]]:
+    """How to find the first cell and the number of slots. Raises `Refusal` for what is wrong whatever the space."""
+    part = body.part
+    if part is None:
+        if body.time is None:
+            raise Refusal("invalid-body", errors=[("/time", "or part is missing")])
+        day, at = local_of(body.date, body.time)
+        return lambda _, space: (cell_of_local(space, day, at), body.slots)
+    for name in ("time", "slots"):
+        if name in body.sent:
+            raise Refusal("invalid-body", errors=[(f"/{name}", "stands beside part")])
+    day, _ = local_of(body.date, "00:00")
+    now_ms = context.services.replica.now_ms
+    return lambda state, space: slots_of_part(space, state.spaces.rules.get(space.id), day, part, now_ms())
+
+
+@CALLS.post(
+    "/cancel",
+    "Cancel a booking",
+    {200: BookingView},
+    body=CancelBody,
+    problems=CANCEL_PROBLEMS,
+    matched=True,
+    example={"booking_id": EXAMPLE_ID},
+)
+async def cancel(context: RequestContext, body: CancelBody) -> web.Response:
+    """Cancel the booking named in the body."""
+    return await give_back(context, body, body.booking_id)
+
+
+def _space_of(state: State, body: BookBody) -> Space | None:
+    """The space that is named, or the only one that has the seat; None when there is none."""
+    if body.space is not None:
+        return state.spaces.by_id.get(body.space)
+    having = [
+        space
+        for space in state.spaces.by_id.values()
+        if any(seat.id == body.seat for seat in space.seats) and not is_retired(state, space.id)
+    ]
+    if len(having) > 1:
+        names = ", ".join(space.id for space in having[:10])
+        raise Refusal(
+            "space-needed", f"More than one space has this seat: {names}.", errors=[("/space", "is missing")]
+        )
+    return having[0] if having else None
+
+
+CALLS.get("/history", "All my bookings, newest first", {200: BookingsView}, query=PAGE_PARAMETERS)(
+    page_of_bookings
+)

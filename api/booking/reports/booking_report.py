@@ -1,0 +1,101 @@
+"""Reports of bookings and people, as JSON or CSV: `node.booking_figures` counts, here are the call and its rows."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.reports.utilisation import MAX_REPORT_DAYS, span_of
+from deskraft.api.core.endpoint import SPACE, choice, day_parameter
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
+from deskraft.node.booking_figures import LATER, LEADS, Figures, figures_of
+from deskraft.statemachine.records import Space
+from deskraft.statemachine.state import State
+from deskraft.wire.spaces import BookingFiguresView, BookingReportView
+
+BY = ("day", "seat", "zone", "group", "space", "lead")
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/reports/bookings",
+    "How many booked and came, and how far ahead",
+    {200: BookingReportView},
+    query=(
+        SPACE,
+        day_parameter("from", "The first day, local to the space.", required=True),
+        day_parameter("to", "The last day, included.", required=True),
+        choice("by", BY, "What a row is; `day` when left out."),
+        FORMAT,
+    ),
+    problems=("forbidden", "unknown-space"),
+    other_media_types=(CSV_TYPE,),
+)
+async def booking_report(context: RequestContext, _: None) -> web.Response:
+    """`cancelled` and `no_shows` are not part of `bookings`. `people` counts each user once and a guest per booking. `lead_hours` is
+    the median. Zones and groups are today's.
+    """
+    state, _user = await administrated(context)
+    query = context.query
+    first, last, by = query["from"], query["to"], query.get("by", "day")
+    if not 0 <= (last - first).days < MAX_REPORT_DAYS:
+        raise parameter_refusal("to", f"must be `from` or up to {MAX_REPORT_DAYS - 1} days later")
+    space_id = query.get("space_id")
+    if space_id is not None and space_id not in state.spaces.by_id:
+        raise Refusal("unknown-space")
+    if space_id is None and by in ("seat", "zone"):
+        raise parameter_refusal(
+            "space_id", "is needed for seats and zones: others have some of the same name"
+        )
+    spaces = [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
+    with context.services.concurrency.report():
+        total, found = await figures_of(
+            state, context.services.replica.archive, [span_of(space, first, last) for space in spaces], by
+        )
+    names = _names(state, spaces, first, last, by)
+    rows = [_row(key, label, found.get(key, Figures())) for key, label in names.items()]
+    rows += [_row(key, key, found[key]) for key in sorted(found.keys() - names.keys())]
+    view = BookingReportView(space_id, first.isoformat(), last.isoformat(), by, _row("", "", total), rows)
+    if query.get("format") == "csv":
+        columns = BookingFiguresView.__struct_fields__
+        table = await csv_of(columns, ([getattr(row, name) for name in columns] for row in rows))
+        return csv_answer(table, f"bookings-{by}-{first}-{last}", context.index)
+    return json_answer(view, context.index)
+
+
+def _names(state: State, spaces: list[Space], first: date, last: date, by: str) -> dict[str, str]:
+    """The rows that there are even without a booking, in their order, and what they are called."""
+    match by:
+        case "day":
+            days = [(first + timedelta(days=number)).isoformat() for number in range((last - first).days + 1)]
+            return dict(zip(days, days, strict=True))
+        case "seat":
+            return {seat.id: seat.label for seat in spaces[0].seats}
+        case "group":
+            return {group.id: group.name for group in state.accounts.groups.values()}
+        case "space":
+            return {space.id: space.name for space in spaces}
+        case "lead":
+            return {name: name for name in (*(name for _, name in LEADS), LATER)}
+    return {}
+
+
+def _row(key: str, label: str, figures: Figures) -> BookingFiguresView:
+    return BookingFiguresView(
+        key,
+        label,
+        figures.bookings,
+        figures.people,
+        figures.minutes,
+        figures.cancelled,
+        figures.no_shows,
+        figures.median_lead_hours,
+    )

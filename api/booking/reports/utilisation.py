@@ -1,0 +1,184 @@
+"""Reports for administrators: how much of the open time of seats is taken, as JSON or CSV.
+
+`api.booking.reports.utilisation_tally` counts. Here are the call, its limits, and the rows: by hour of the day, by day,
+by seat, zone, group or space, or by weekday and hour, which are the numbers behind a heat map.
+"""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.reports.utilisation_tally import HOURS, Count, Tally, tally_of
+from deskraft.api.core.endpoint import Parameter, choice, day_parameter
+from deskraft.api.core.local_time import first_instant, zone_of
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
+from deskraft.node.archive.reader import ArchiveReader
+from deskraft.node.booking_figures import Span, minutes_by_group
+from deskraft.statemachine.records import CELL_SECONDS, Space
+from deskraft.statemachine.state import State
+from deskraft.wire.spaces import OccupancyRowView, OccupancyView
+
+MAX_REPORT_DAYS = 366  # beyond it: 422 invalid-parameter
+MAX_REPORT_SEAT_DAYS = 1_000_000  # seats times days: some tenths of a second of counting
+
+
+CALLS = Routes()
+
+
+def _parse_space(text: str) -> str:
+    if not text:
+        raise parameter_refusal("space_id", "must not be empty")
+    return text
+
+
+@CALLS.get(
+    "/api/v1/admin/reports/occupancy",
+    "How much of the open time of seats is taken",
+    {200: OccupancyView},
+    query=(
+        Parameter(
+            "space_id", "One space; may be left out when `by` is `space`.", {"type": "string"}, _parse_space
+        ),
+        day_parameter("from", "The first day, local to the space.", required=True),
+        day_parameter("to", "The last day, included.", required=True),
+        choice(
+            "by",
+            ("hour", "day", "seat", "zone", "group", "space", "weekday-hour"),
+            "What a row is; `day` when left out.",
+        ),
+        FORMAT,
+    ),
+    problems=("forbidden", "unknown-space", "report-too-large"),
+    other_media_types=(CSV_TYPE,),
+)
+async def occupancy(context: RequestContext, _: None) -> web.Response:
+    """How seats were used.
+
+    `share` is booked time over open time, by today's hours and seats, so it can exceed 1. Hours are wall-clock hours. By `group`,
+    a user in two groups counts in both, and the empty key is everybody without one. Seats are read one after another, so the
+    report is not a snapshot of one instant.
+    """
+    query = context.query
+    first, last = query["from"], query["to"]
+    by = query.get("by", "day")
+    days = (last - first).days + 1
+    if days < 1:
+        raise parameter_refusal("to", "must not be before `from`")
+    if days > MAX_REPORT_DAYS:
+        raise parameter_refusal("to", f"may be {MAX_REPORT_DAYS} days from `from` at most")
+    await administrator(context)
+    state, archive = context.services.replica.state, context.services.replica.archive
+    context.index = context.services.replica.applied_index
+    spaces = _chosen(state, query.get("space_id"), by)
+    seat_days = days * sum(len(list(state.occupancy.seat_ids(space.id))) for space in spaces)
+    if seat_days > MAX_REPORT_SEAT_DAYS:
+        detail = f"{seat_days} seats times days; {MAX_REPORT_SEAT_DAYS} are the limit. Ask for fewer days or one space."
+        raise Refusal("report-too-large", detail, members={"limit": MAX_REPORT_SEAT_DAYS})
+    with context.services.concurrency.report():
+        hourly = by in ("hour", "weekday-hour")
+        tallies = [
+            (space, await tally_of(state, archive, space, first, days, hourly=hourly))
+            async for space in paced(spaces, 1)
+        ]
+        total = _sum([tally.all for _, tally in tallies])
+        if by == "group":
+            rows = await _group_rows(state, archive, span_of(spaces[0], first, last), total.open_minutes)
+        else:
+            rows = _rows(state, tallies, first, by)
+    one = spaces[0] if query.get("space_id") else None
+    view = OccupancyView(
+        one.id if one else None,
+        one.timezone if one else None,
+        first.isoformat(),
+        last.isoformat(),
+        by,
+        total.taken_minutes,
+        total.open_minutes,
+        rows,
+    )
+    if query.get("format") == "csv":
+        names = OccupancyRowView.__struct_fields__
+        table = await csv_of(names, ([getattr(row, name) for name in names] for row in view.rows))
+        return csv_answer(table, f"occupancy-{by}-{view.first_date}-{view.last_date}", context.index)
+    return json_answer(view, context.index)
+
+
+def span_of(space: Space, first: date, last: date) -> Span:
+    """The cells of some local days."""
+    zone = zone_of(space.timezone)
+    edges = [first_instant(zone, day, 0) // CELL_SECONDS for day in (first, last + timedelta(days=1))]
+    return Span(space, edges[0], edges[1])
+
+
+async def _group_rows(
+    state: State, archive: ArchiveReader, span: Span, open_minutes: int
+) -> list[OccupancyRowView]:
+    """Each group's share of the open time; "" is everybody else. Bitmaps hold no users, so bookings are counted."""
+    minutes = await minutes_by_group(state, archive, span)
+    names = {group.id: group.name for group in state.accounts.groups.values()} | {"": ""}
+    return [_row(key, name, Count(minutes[key], open_minutes)) for key, name in names.items()]
+
+
+def _chosen(state: State, space_id: str | None, by: str) -> list[Space]:
+    if space_id is None:
+        if by != "space":
+            raise parameter_refusal("space_id", "is needed unless `by` is `space`: zones differ")
+        return list(state.spaces.by_id.values())
+    space = state.spaces.by_id.get(space_id)
+    if space is None:
+        raise Refusal("unknown-space")
+    return [space]
+
+
+def _rows(state: State, tallies: list[tuple[Space, Tally]], first: date, by: str) -> list[OccupancyRowView]:
+    if by == "space":
+        return [_row(space.id, space.name, tally.all) for space, tally in tallies]
+    ((space, tally),) = tallies
+    match by:
+        case "day":
+            names = [(first + timedelta(days=number)).isoformat() for number in range(len(tally.days))]
+            return [_row(name, name, count) for name, count in zip(names, tally.days, strict=True)]
+        case "seat":
+            labels = {seat.id: seat.label for seat in space.seats}
+            return [
+                _row(seat_id, labels.get(seat_id, seat_id), count) for seat_id, count in tally.seats.items()
+            ]
+        case "zone":
+            zones: dict[str, list[Count]] = {}
+            for seat_id, count in tally.seats.items():
+                details = state.spaces.details_of(space.id, seat_id)
+                zones.setdefault("" if details is None else details.zone, []).append(count)
+            return [_row(zone, zone, _sum(counts)) for zone, counts in sorted(zones.items())]
+        case "hour":
+            hours = [_sum([weekday[hour] for weekday in tally.cells]) for hour in range(HOURS)]
+            return [_row(f"{hour:02}", f"{hour:02}:00", hours[hour], hour=hour) for hour in range(HOURS)]
+    return [
+        _row(f"{day}-{hour:02}", f"{day} {hour:02}:00", count, weekday=day, hour=hour)
+        for day, weekday in enumerate(tally.cells, 1)
+        for hour, count in enumerate(weekday)
+    ]
+
+
+def _row(
+    key: str, label: str, count: Count, *, weekday: int | None = None, hour: int | None = None
+) -> OccupancyRowView:
+    taken, opened = count.taken_minutes, count.open_minutes
+    return OccupancyRowView(
+        key, label, weekday, hour, taken, opened, round(taken / opened, 4) if opened else None
+    )
+
+
+def _sum(counts: list[Count]) -> Count:
+    total = Count()
+    for count in counts:
+        total.taken_minutes += count.taken_minutes
+        total.open_minutes += count.open_minutes
+    return total

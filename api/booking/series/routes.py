@@ -1,0 +1,404 @@
+"""Recurring bookings: create and read a series, move or cancel its remainder. Also cancels all of a user's bookings on given days."""
+
+from __future__ import annotations
+
+from datetime import date, datetime, time, timedelta
+from typing import Annotated, Literal
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.booking_lookup import find_bookings, visible_series
+from deskraft.api.auth.handlers import carried_out, limit_fields, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.history import ALL_SERIES, series_of_user
+from deskraft.api.booking.bookings.resolve import (
+    LocalDate,
+    LocalTime,
+    WishBody,
+    booking_command,
+    local_of,
+    parse_time,
+)
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, CANCEL_PROBLEMS
+from deskraft.api.booking.bookings.schemas import ReasonBody
+from deskraft.api.booking.moves import MOVE_PROBLEMS, slots_of
+from deskraft.api.booking.series.recurrence import (
+    MAX_RULE_CHARACTERS,
+    Occurrences,
+    cell_on,
+    occurrences,
+    parse_rule,
+)
+from deskraft.api.core.bodies import Body, Name, SlotCount
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, choice
+from deskraft.api.core.local_time import (
+    cell_of_instant,
+    grid_for,
+    instant_of_cell,
+    instant_of_ms,
+    local_date,
+    open_cells,
+    parse_date,
+    zone_of,
+)
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.paging import next_link
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import booking_view, etag, status_at, views_of
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.statemachine.booking.moves import at_its_time
+from deskraft.statemachine.commands import (
+    BookSeat,
+    BookSeries,
+    CancelSeries,
+    GiveUpDays,
+    MoveBooking,
+    MoveSeries,
+)
+from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records import (
+    CELL_MS,
+    CELL_SECONDS,
+    LIVE,
+    BasketResult,
+    Booking,
+    Series,
+    SeriesResult,
+    Space,
+)
+from deskraft.statemachine.records.spaces import Hours
+from deskraft.statemachine.state import State
+from deskraft.wire.bookings import (
+    BookingView,
+    GivenUpView,
+    MovedView,
+    OccurrenceView,
+    PlannedView,
+    SeriesMovedView,
+    SeriesPageView,
+    SeriesRecordView,
+    SeriesView,
+)
+
+SERIES_PATH = "/api/v1/series/"
+MAX_DAYS_GIVEN_UP = 366  # by one request
+WHOLE_DAY = Hours(0, 24 * 60)
+MAX_SCANNED_SERIES = 200  # for one page, each with up to MAX_SERIES_BOOKINGS bookings to look at
+
+SERIES_WHEN = choice("when", ("upcoming", "past"), "Whether a booking of it is still to come.")
+
+
+class SeriesBody(WishBody, frozen=True, kw_only=True, omit_defaults=True):
+    """The first place, and the rule by which it comes again."""
+
+    rrule: Annotated[
+        str,
+        Meta(
+            max_length=MAX_RULE_CHARACTERS,
+            description=(
+                "RFC 5545: FREQ=DAILY or WEEKLY with BYDAY, or MONTHLY with BYDAY (2TU: the second Tuesday) or BYMONTHDAY; with INTERVAL, "
+                f"and COUNT or UNTIL; {MAX_SERIES_BOOKINGS} days at most."
+            ),
+            examples=["FREQ=WEEKLY;BYDAY=TU,TH;COUNT=10"],
+        ),
+    ]
+    mode: Annotated[Literal["all", "free"], Meta(description="All days or none, or whichever are free.")] = (
+        "all"
+    )
+
+
+class RestBody(ReasonBody, frozen=True, omit_defaults=True):
+    """What to give up; the body may be left out."""
+
+    from_booking_id: Annotated[
+        Name | None, Meta(description="Only this booking and those that begin later.")
+    ] = None
+
+
+class MoveSeriesBody(Body, frozen=True, omit_defaults=True):
+    """Changes to the bookings of a series that have not begun. Omitted fields are unchanged; the days never change."""
+
+    from_booking_id: Annotated[
+        Name | None, Meta(description="Only this booking and those that begin later.")
+    ] = None
+    seat_id: Annotated[Name | None, Meta(description="Another seat of the same space.")] = None
+    time: LocalTime | None = None
+    slots: SlotCount | None = None
+
+
+class DaysOffBody(ReasonBody, frozen=True, kw_only=True, omit_defaults=True):
+    """Days on which I will not come; each space has its own clocks."""
+
+    first: LocalDate
+    last: Annotated[LocalDate | None, Meta(description="The same as `first` when left out.")] = None
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/series",
+    "Book a series",
+    {201: PlannedView},
+    body=SeriesBody,
+    problems=(*BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
+    example={
+        "space_id": "hq",
+        "seat_id": "A1",
+        "date": "2026-12-01",
+        "time": "10:00",
+        "rrule": "FREQ=WEEKLY;BYDAY=TU,TH;COUNT=10",
+        "mode": "all",
+    },
+)
+async def create(context: RequestContext, body: SeriesBody) -> web.Response:
+    rule = parse_rule(body.rrule)
+    start_cell = local = None
+    if body.starts_at is not None:
+        if body.date is not None or body.time is not None:
+            raise Refusal("invalid-body", errors=[("/starts_at", "stands beside date and time")])
+        start_cell = cell_of_instant(body.starts_at)
+    elif body.date is None or body.time is None:
+        raise Refusal("invalid-body", errors=[("/starts_at", "or date and time are missing")])
+    else:
+        local = local_of(body.date, body.time)
+    found = Occurrences((), ())
+
+    def make(state: State) -> BookSeries | None:
+        nonlocal found
+        space = state.spaces.by_id.get(body.space_id)
+        if space is None:
+            return None
+        found = occurrences(rule, space, *(local or _local(space, start_cell or 0)))
+        if not found.cells:
+            raise Refusal("invalid-body", errors=[("/rrule", "names no day")])
+        commands = [booking_command(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
+        series_id = uuid7(context.services.replica.now_ms())
+        return BookSeries(series_id, body.rrule, body.mode == "all", tuple(commands))
+
+    outcome = await carried_out(context, body, make, "unknown-space")
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    planned = outcome.result
+    assert isinstance(planned, SeriesResult)
+    state = context.services.replica.state
+    space = state.spaces.by_id.get(body.space_id)
+    zone = zone_of(space.timezone if space else "UTC")
+    items = [
+        OccurrenceView(
+            instant_of_cell(start, zone),
+            each.code,
+            None
+            if each.booking is None
+            else booking_view(each.booking, state, each.booking.status, each.booking.user_id),
+            views_of(each.alternatives, state),
+            *limit_fields(each),
+        )
+        for start, each in zip(planned.starts, planned.items, strict=True)
+    ]
+    view = PlannedView(planned.series_id, body.rrule, items, [each.isoformat() for each in found.passed_over])
+    location = ("Location", SERIES_PATH + planned.series_id)
+    return json_answer(view, outcome.index, status=201, extra=(location,))
+
+
+def _local(space: Space, cell: int) -> tuple[date, time]:
+    """The space's local date and time at the start of a cell."""
+    shown = datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(space.timezone))
+    return shown.date(), shown.time()
+
+
+@CALLS.get(
+    "/api/v1/series/{series_id}", "One of my series", {200: SeriesView}, problems=("series-not-found",)
+)
+async def get(context: RequestContext, _: None) -> web.Response:
+    """One series of the user's; an administrator sees anybody's."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    replica = context.services.replica
+    series = await visible_series(replica, user, context.request.match_info["series_id"])
+    now_ms = replica.now_ms()
+    bookings = await find_bookings(replica, series.booking_ids)
+    items = [booking_view(booking, state, status_at(booking, now_ms), user.id) for booking in bookings]
+    view = SeriesView(series.id, series.user_id, series.rule, items)
+    shown = [
+        (item.revision, item.status, item.timezone, item.seat_label, item.subject is None) for item in items
+    ]
+    return json_answer(view, context.index, extra=(etag(series.revision, shown),))
+
+
+@CALLS.get(
+    "/api/v1/series", "My series, newest first", {200: SeriesPageView}, query=(SERIES_WHEN, LIMIT, CURSOR)
+)
+async def mine(context: RequestContext, _: None) -> web.Response:
+    """The user's series, newest first, a page at a time."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    query = context.query
+    limit, when = query.get("limit", DEFAULT_LIMIT), query.get("when")
+    now_ms = context.services.replica.now_ms()
+    found, cursor = await series_of_user(context.services.replica, user.id).page(
+        limit,
+        None if when == "upcoming" else ALL_SERIES,
+        query.get("cursor"),
+        lambda series: when is None or _is_past(state, series, now_ms) == (when == "past"),
+        MAX_SCANNED_SERIES,
+    )
+    items = [record_view(series) for series in found]
+    extra = [("Link", next_link(context, cursor))] if cursor else []
+    return json_answer(SeriesPageView(items, cursor), context.index, extra=extra)
+
+
+def record_view(series: Series) -> SeriesRecordView:
+    """A series without its bookings."""
+    made_at = instant_of_ms(series.created_at_ms)
+    return SeriesRecordView(series.id, series.rule, made_at, list(series.booking_ids))
+
+
+def _is_past(state: State, series: Series, now_ms: int) -> bool:
+    bookings = filter(None, map(state.bookings.by_id.get, series.booking_ids))
+    return all(each.status not in LIVE or each.end_cell * CELL_MS <= now_ms for each in bookings)
+
+
+@CALLS.post(
+    "/api/v1/series/{series_id}/cancel",
+    "Cancel the rest of a series",
+    {200: GivenUpView},
+    body=RestBody,
+    body_optional=True,
+    problems=("series-not-found", *CANCEL_PROBLEMS),
+    example={"from_booking_id": EXAMPLE_ID, "reason": "The project is over"},
+)
+async def cancel(context: RequestContext, body: RestBody) -> web.Response:
+    series_id = context.request.match_info["series_id"]
+    if not series_id.isascii() or len(series_id) > 64:
+        raise Refusal("series-not-found")  # no id of ours; the log need not see it
+    command = CancelSeries(series_id, body.from_booking_id or "", body.reason)
+    outcome = await carried_out(context, body, lambda _: command, "series-not-found")
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    return _given_up(context, outcome)
+
+
+def _given_up(context: RequestContext, outcome: Outcome) -> web.Response:
+    assert isinstance(outcome.result, BasketResult)
+    state = context.services.replica.state
+    reader_id = context.identity().user_id
+    cancelled: list[BookingView] = []
+    kept: list[BookingView] = []
+    for each in outcome.result.items:
+        if each.booking is not None:
+            view = booking_view(each.booking, state, each.booking.status, reader_id)
+            (cancelled if each.code == "ok" else kept).append(view)
+    return json_answer(GivenUpView(cancelled, kept), outcome.index)
+
+
+@CALLS.post(
+    "/api/v1/series/{series_id}/move",
+    "Move the rest of a series",
+    {200: SeriesMovedView},
+    body=MoveSeriesBody,
+    problems=("series-not-found", *MOVE_PROBLEMS),
+    example={"seat_id": "A2", "time": "11:00"},
+)
+async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
+    series_id = context.request.match_info["series_id"]
+    if body.seat_id is None and body.time is None and body.slots is None:
+        raise Refusal("invalid-body", errors=[("", "says nothing that would change")])
+    at = None if body.time is None else parse_time(body.time)
+    if body.time is not None and at is None:
+        raise Refusal(
+            "invalid-body", errors=[("/time", "must be a local time such as 10:00, without an offset")]
+        )
+
+    def make(state: State) -> MoveSeries | None:
+        series = state.bookings.series.get(series_id)
+        if series is None:
+            return None
+        if body.from_booking_id is not None and body.from_booking_id not in series.booking_ids:
+            raise Refusal("booking-not-found")
+        now_cell = context.services.replica.now_ms() // CELL_MS
+        first_cell = now_cell + 1
+        if first := state.bookings.by_id.get(body.from_booking_id or ""):  # an archived one has begun
+            first_cell = max(first_cell, first.start_cell)
+        bookings = filter(None, map(state.bookings.by_id.get, series.booking_ids))
+        left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
+        if not left:
+            raise Refusal("booking-completed", "Nothing of the series is still to come.")
+        return MoveSeries(series_id, tuple(_move_of(state, each, body, at) for each in left))
+
+    try:
+        outcome = await carried_out(context, body, make, "series-not-found")
+    except Refusal as refusal:
+        replica = context.services.replica
+        if refusal.code != "series-not-found" or not replica.state.archive.mark.rows:
+            raise
+        await visible_series(replica, context.user_of(replica.state, context.identity()), series_id)
+        raise Refusal("booking-completed", "Nothing of the series is still to come.") from None
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    assert isinstance(outcome.result, BasketResult)
+    state = context.services.replica.state
+    reader_id = context.identity().user_id
+    items = [
+        MovedView(
+            each.code,
+            booking_view(each.booking, state, each.booking.status, reader_id),
+            views_of(each.alternatives, state),
+            *limit_fields(each),
+        )
+        for each in outcome.result.items
+        if each.booking is not None
+    ]
+    return json_answer(SeriesMovedView(items), outcome.index)
+
+
+def _move_of(state: State, booking: Booking, body: MoveSeriesBody, at: time | None) -> MoveBooking:
+    """The same day at another time, or the same time on another seat. On a day whose clocks jump over the time it stays when it is."""
+    space, seat_id = state.spaces.by_id[booking.space_id], body.seat_id or booking.seat_id
+    start_cell = booking.start_cell
+    if at is not None:
+        found = cell_on(space, local_date(space, start_cell), at)
+        start_cell = start_cell if found is None else found
+    if start_cell == booking.start_cell and body.slots is None:
+        return MoveBooking(booking.revision, at_its_time(booking, seat_id, space.revision))
+    slots = body.slots or slots_of(booking.end_cell - booking.start_cell, space)
+    grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
+    return MoveBooking(booking.revision, BookSeat(booking.id, space.id, seat_id, start_cell, slots, grid))
+
+
+@CALLS.post(
+    "/api/v1/bookings/cancel-days",
+    "Cancel all I have on some days",
+    {200: GivenUpView},
+    body=DaysOffBody,
+    problems=("too-many-affected",),
+    example={"first": "2026-12-28", "last": "2027-01-08", "reason": "Holiday"},
+)
+async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Response:
+    first, last = parse_date(body.first), parse_date(body.last or body.first)
+    if first is None or last is None or not first <= last < first + timedelta(MAX_DAYS_GIVEN_UP):
+        name = "/first" if first is None else "/last"
+        reason = f"must be a date such as 2026-12-01, and `last` no more than {MAX_DAYS_GIVEN_UP} days later"
+        raise Refusal("invalid-body", errors=[(name, reason)])
+
+    def make(state: State) -> GiveUpDays:
+        ranges = tuple(
+            (
+                each.id,
+                open_cells(each.timezone, WHOLE_DAY, first)[0],
+                open_cells(each.timezone, WHOLE_DAY, last)[1],
+            )
+            for each in state.spaces.by_id.values()
+        )
+        return GiveUpDays(ranges, body.reason)
+
+    outcome = await carried_out(context, body, make, "unknown-space")
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    return _given_up(context, outcome)

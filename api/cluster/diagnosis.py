@@ -1,0 +1,73 @@
+"""Collects facts about the node's host for `deskraft cluster doctor`, without evaluating them.
+
+The client evaluates them, as it has those of all members.
+"""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.cluster.health import INSIDERS, require_local_or_admin
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.node.runtime import machine
+from deskraft.wire.cluster import CertificateView, DiagnosisView
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/cluster/diagnosis",
+    "What this node finds out about its machine",
+    {200: DiagnosisView},
+    access="node",
+    problems=INSIDERS,
+)
+async def diagnosis(context: RequestContext, _: None) -> web.Response:
+    """This node's own measurements; no peer is contacted.
+
+    `secrets` identifies the lines of the secret file without revealing them.
+    """
+    require_local_or_admin(context)
+    services = context.services
+    replica, secret = services.replica, services.secret
+    statistics, backups = replica.statistics(), services.backups
+    open_files, max_open_files = machine.open_files()
+    memory, max_memory = machine.memory_bytes()
+    zones = {space.timezone for space in replica.state.spaces.by_id.values()}
+    view = DiagnosisView(
+        node_id=services.node_id,
+        clock_ahead_seconds=round(statistics.clock_skew_seconds, 3),
+        open_files=open_files,
+        max_open_files=max_open_files,
+        memory_bytes=memory,
+        max_memory_bytes=max_memory,
+        disk_free_bytes=statistics.disk_free_bytes,
+        disk_reserve_bytes=statistics.disk_reserve_bytes,
+        sync_seconds=round(statistics.journal_sync_seconds / max(statistics.journal_syncs, 1), 6),
+        timezone_data=machine.timezone_data(),
+        unknown_timezones=sorted(name for name in zones if not machine.knows_timezone(name)),
+        secrets=list(secret.kids),
+        backup_keys=len(secret.backup_keys),
+        certificates=[
+            CertificateView(each.setting, instant_of_ms(int(each.ends_at * 1000)))
+            for each in services.certificates.there()
+        ],
+        public_url=services.config.web.public_url,
+        backup_every_minutes=sum(each.every_minutes for each in replica.state.backup_schedule),
+        last_backup_at=instant_of_ms(backups.last_made_at * 1000)
+        if backups and backups.last_made_at
+        else None,
+        backup_trouble=backups.trouble if backups else "",
+        stalls=services.loop_lag.recent_stalls(),
+        bookings=len(replica.state.bookings.by_id),
+        archive_rows=statistics.archive_rows,
+        archive_indexed_rows=statistics.archive_indexed_rows,
+        archive_damaged_segments=statistics.archive_damaged_segments,
+        archive_blocks_snapshots=statistics.archive_blocks_snapshots,
+        is_indexing=replica.archive.is_indexing(replica.state),
+        damaged_segments=list(statistics.archive_damaged),
+    )
+    return json_answer(view, replica.applied_index)

@@ -1,0 +1,196 @@
+"""Health and status endpoints. Answered from the node alone.
+
+Membership, leader and readiness are public. Load and history would help an attacker, so they are limited to local clients,
+administrators and, with `metrics` in cluster.yml, clients of that address.
+"""
+
+from __future__ import annotations
+
+from aiohttp import web
+from msgspec.structs import replace
+
+from deskraft.api.accounts.sso.upkeep import is_seeding
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.services import Services
+from deskraft.api.cluster import metrics
+from deskraft.api.core.client_address import is_from_this_machine
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import content_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
+from deskraft.statemachine.records.cluster_flags import BACKUPS_CHOSEN
+from deskraft.wire.cluster import (
+    ClusterStatus,
+    LiveView,
+    MemberStatus,
+    PublicClusterView,
+    PublicMemberView,
+    ReadyView,
+    SightingsView,
+    SightingView,
+)
+
+REQUIRE_HEADER = "Deskraft-Require"
+SETUP_MS = 3_000  # after the birth
+
+
+INSIDERS = ("unauthenticated", "not-in-scope", "forbidden", "password-change-needed", "factor-setup-needed")
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/cluster", "The cluster as this node sees it", {200: ClusterStatus}, access="node")
+async def cluster(context: RequestContext, _: None) -> web.Response:
+    """The cluster as this node sees it: all of it for administrators and for who has the members' secret, for others what clients need.
+
+    Nodes with the same `applied_index` must show the same `digest`. Only the leader knows `match_index`.
+    """
+    status = context.services.replica.status()
+    status = replace(
+        status, members=[replace(member, url=url_of(context, member)) for member in status.members]
+    )
+    return json_answer(status if _may_see_all(context) else _public(status), status.applied_index)
+
+
+def _may_see_all(context: RequestContext) -> bool:
+    """By this node's state. Never refuses: a caller who cannot be authenticated, as without a leader, is unprivileged."""
+    try:
+        if context.services.member_tokens.opens(context.bearer_token()):
+            return True
+        return context.user_of(context.services.replica.state, context.identity()).role == "admin"
+    except Refusal:
+        return False
+
+
+def _public(status: ClusterStatus) -> PublicClusterView:
+    members = [
+        PublicMemberView(
+            each.id,
+            each.raft,
+            each.api,
+            each.role,
+            each.reachable,
+            each.match_index,
+            each.url,
+            each.program,
+            each.versions,
+        )
+        for each in status.members
+    ]
+    return PublicClusterView(
+        cluster=status.cluster,
+        node_id=status.node_id,
+        role=status.role,
+        leader_id=status.leader_id,
+        term=status.term,
+        commit_index=status.commit_index,
+        applied_index=status.applied_index,
+        digest=status.digest,
+        members=members,
+        version=status.version,
+    )
+
+
+def url_of(context: RequestContext, member: MemberStatus) -> str:
+    """Where clients reach a member: as cluster.yml says, else where it listens. Who has come by HTTPS is not sent on by less."""
+    named = context.services.config.nodes.get(member.id)
+    url = (named.url if named is not None else "") or f"http://{member.api}"
+    return url.replace("http://", "https://", 1) if context.client.origin.startswith("https:") else url
+
+
+@CALLS.get(
+    "/api/v1/cluster/sightings",
+    "What this node has seen happen to the cluster",
+    {200: SightingsView},
+    access="node",
+    problems=INSIDERS,
+)
+async def sightings(context: RequestContext, _: None) -> web.Response:
+    """The cluster events that this node has observed.
+
+    The last 64, in memory and newest first. Other nodes may have observed different ones.
+    """
+    services = context.services
+    require_local_or_admin(context)
+    seen = [
+        SightingView(instant_of_ms(each.at_ms), each.kind, each.member_id, each.term)
+        for each in services.replica.sightings()
+    ]
+    return json_answer(SightingsView(services.node_id, seen), services.replica.applied_index)
+
+
+@CALLS.get("/livez", "Whether the process is alive", {200: LiveView}, access="node")
+async def livez(context: RequestContext, _: None) -> web.Response:
+    """The process is alive."""
+    return json_answer(LiveView("alive"), context.services.replica.applied_index)
+
+
+@CALLS.get("/readyz", "Whether the node can serve", {200: ReadyView}, access="node")
+async def readyz(context: RequestContext, _: None) -> web.Response:
+    """The node can serve.
+
+    With the header `Deskraft-Require: archive` it must also have built the index of its archive: ask that before you stop the next member.
+    """
+    replica = context.services.replica
+    reason = "The node is stopping." if replica.stopping else replica.not_ready_because()
+    if reason is None and _is_setting_up(context.services):
+        reason = "the new cluster is being set up"
+    if reason is None and _requires_archive(context) and replica.archive.is_indexing(replica.state):
+        reason = f"this node has indexed {replica.archive.indexed_rows} of the {replica.state.archive.mark.rows} rows of its archive"
+    if reason is not None:
+        raise Refusal("unavailable", reason)
+    return json_answer(ReadyView("ready"), replica.applied_index)
+
+
+def _requires_archive(context: RequestContext) -> bool:
+    """A header, because a rolling upgrade also asks earlier releases, which refuse unknown parameters. Raises `Refusal`."""
+    required = context.request.headers.get(REQUIRE_HEADER)
+    if required not in (None, "archive"):
+        raise parameter_refusal(REQUIRE_HEADER, "must be archive")
+    return required is not None
+
+
+def _is_setting_up(services: Services) -> bool:
+    """Whether entries that follow the birth by themselves are still to come. Some may never come, as beside an older program."""
+    state, bootstrap = services.replica.state, services.config.bootstrap
+    founder = next(iter(state.accounts.users.values()), None)
+    if founder is None or services.replica.now_ms() - founder.created_at_ms >= SETUP_MS:
+        return False
+    wanted = services.outbox.outbox.wants if services.outbox else {}
+    return bool(
+        state.version < state.versions[-1]
+        or is_seeding(services)
+        or (bootstrap and bootstrap.backup and BACKUPS_CHOSEN not in state.cluster_flags)
+        or any(kind in wanted and kind not in state.outbox.sinks for kind in OPENED_BY_THE_LEADER)
+    )
+
+
+@CALLS.get(
+    "/metrics", "Prometheus metrics", {200: str}, access="node", problems=INSIDERS, media_type="text/plain"
+)
+async def prometheus(context: RequestContext, _: None) -> web.Response:
+    """Counters and gauges."""
+    services = context.services
+    if services.config.web.metrics is None:
+        require_local_or_admin(context)
+    text = metrics.render(
+        services.metrics,
+        services.passwords,
+        services.streams,
+        services.replica,
+        services.collector,
+        services.loop_lag,
+        services.certificates,
+        services.backups,
+    )
+    return content_answer(text.encode(), metrics.MEDIA_TYPE, services.replica.applied_index)
+
+
+def require_local_or_admin(context: RequestContext) -> None:
+    """Let programs of this machine pass, and administrators as far as this node knows. Raises `Refusal`."""
+    if is_from_this_machine(context.request):
+        return
+    services = context.services
+    state = services.replica.state
+    if context.user_of(state, context.identity()).role != "admin":
+        raise Refusal("forbidden", "Only administrators may see this.")

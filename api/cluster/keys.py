@@ -1,0 +1,111 @@
+"""Listing and rotating keys, and the public key set by which others verify access tokens."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from jwt.utils import base64url_encode
+from msgspec import Meta
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.key_upkeep import new_signing_key
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.services import Services
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.config.sealing import is_current, unseal
+from deskraft.statemachine.key_ring import signing_at, verifying_at
+from deskraft.statemachine.limits import MAX_SIGNING_AGE_MS
+from deskraft.statemachine.records.key_ring import Algorithm, DataKey, RotateSigningKey, SigningKey
+from deskraft.wire.keys import DataKeyView, JwksView, JwkView, KeysView, SigningKeyView
+
+DAY_MS = 24 * 3600 * 1000
+DEFAULT_AGE_DAYS = 90
+
+
+class RotateKeyBody(Body, frozen=True):
+    """What is left out stays as it is; for the first key that is EdDSA and 90 days. `revoke`: earlier keys of the ring verify no longer."""
+
+    algorithm: Algorithm | None = None
+    max_age_days: Annotated[int, Meta(ge=0, le=MAX_SIGNING_AGE_MS // DAY_MS)] | None = None
+    revoke: bool = False
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/.well-known/jwks.json", "The public keys of access tokens", {200: JwksView}, access="public")
+async def jwks(context: RequestContext, _: None) -> web.Response:
+    state, services = await context.read_state(), context.services
+    keys = [
+        JwkView(
+            "OKP",
+            "Ed25519",
+            key.algorithm,
+            "sig",
+            key.id,
+            base64url_encode(key.verifies.public_bytes_raw()).decode(),
+        )
+        for key in map(
+            services.signing_ring.open, verifying_at(state.signing_keys, services.replica.now_ms())
+        )
+        if key is not None and not isinstance(key.verifies, bytes)
+    ]
+    return json_answer(JwksView(keys), context.index)
+
+
+@CALLS.get("/api/v1/admin/keys", "Signing keys and data keys", {200: KeysView}, problems=("forbidden",))
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    services, now_ms = context.services, context.services.replica.now_ms()
+    view = KeysView(
+        [_signing_view(services, key, now_ms) for key in verifying_at(state.signing_keys, now_ms)],
+        [_data_view(services.secret, key) for key in state.data_keys.values()],
+    )
+    return json_answer(view, context.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/keys/rotate",
+    "Rotate the signing key",
+    {204: None},
+    body=RotateKeyBody,
+    body_optional=True,
+    problems=("forbidden",),
+    step_up="log",
+    example={"algorithm": "EdDSA", "max_age_days": 90},
+)
+async def rotate(context: RequestContext, body: RotateKeyBody) -> web.Response:
+    state, _user = await administrated(context)
+    before = (
+        state.signing_keys[-1]
+        if state.signing_keys
+        else SigningKey("", "EdDSA", b"", DEFAULT_AGE_DAYS * DAY_MS)
+    )
+    max_age_ms = before.max_age_ms if body.max_age_days is None else body.max_age_days * DAY_MS
+    algorithm = body.algorithm or before.algorithm
+    key = await new_signing_key(context.services, algorithm, max_age_ms, context.remaining_seconds())
+    return empty_answer((await context.carry_out(RotateSigningKey(key, body.revoke), body)).index)
+
+
+def _signing_view(services: Services, key: SigningKey, now_ms: int) -> SigningKeyView:
+    if services.signing_ring.open(key) is None:
+        status = "lost"
+    elif key == signing_at(services.replica.state.signing_keys, now_ms):
+        status = "signing"
+    else:
+        status = "next" if key.signs_from_ms > now_ms else "retiring"
+    return SigningKeyView(
+        key.id, key.algorithm, status, instant_of_ms(key.signs_from_ms), key.max_age_ms // DAY_MS
+    )
+
+
+def _data_view(secret: Keyring, key: DataKey) -> DataKeyView:
+    status = "current" if is_current(secret, key.wrapped) else "stale"
+    if unseal(secret, key.wrapped, key.id) is None:
+        status = "lost"
+    return DataKeyView(key.id, status, bool(key.wrapped.recipients))

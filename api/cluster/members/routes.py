@@ -1,0 +1,279 @@
+"""Cluster administration: membership, leadership and snapshots.
+
+A membership change is a log entry, but not a state machine command. `recorded_actions.once` wraps it in replicated audit records,
+which also enforce the `Idempotency-Key`.
+
+The administrator role is checked after a linearizable read, so that other users cannot cause log writes, and again on apply when the
+action is recorded. Every decision is also logged locally (logger `deskraft.audit`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import msgspec
+from aiohttp import web
+
+from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.cluster.members.schemas import AddMemberBody, ReplaceBody, TransferBody
+from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.node.config.cluster_file import member_address
+from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.raft.membership import Change, ChangeKind
+from deskraft.node.replica import ChangeRefusedError, OutcomeUnknownError, UnavailableError
+from deskraft.statemachine.records import User
+from deskraft.wire.cluster import ChangeView, LeaderView, SnapshotView
+
+CHANGE_PROBLEMS = (
+    "unknown-member",
+    "change-pending",
+    "not-caught-up",
+    "would-lose-quorum",
+    "wrong-clock",
+    "member-exists",
+    "address-taken",
+    "too-many-members",
+    "too-many-voters",
+    "member-alive",
+    "not-a-voter",
+    "change-refused",
+)
+
+_RECORDS: dict[ChangeKind, tuple[str, str]] = {
+    "add": ("asked-to-add-member", "member-added"),
+    "promote": ("asked-to-promote-member", "member-promoted"),
+    "remove": ("asked-to-remove-member", "member-removed"),
+    "replace": ("asked-to-replace-disk", "disk-given-up"),
+}
+
+audit = logging.getLogger("deskraft.audit")
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/cluster/members",
+    "Add a member",
+    {201: ChangeView, 200: ChangeView},
+    body=AddMemberBody,
+    problems=(
+        "member-exists",
+        "address-taken",
+        "too-many-members",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    step_up="node",
+    example={"id": "n4", "raft": "10.0.0.4:7001", "api": "10.0.0.4:8001"},
+)
+async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
+    """Make a member: a learner at first.
+
+    Like all membership changes, it is idempotent: `changed` is false if nothing had to be done, and true once the change is
+    committed. The audit log records the request and, separately, its completion.
+    """
+    user = await administrator(context)
+    try:
+        address = member_address(body.id, body.raft, body.api)
+    except Mistake as mistake:
+        raise Refusal("invalid-body", errors=[("/" + mistake.key, mistake.text)]) from None
+    return await _change(context, user, body, Change("add", body.id, address.raft, address.api))
+
+
+@CALLS.post(
+    "/api/v1/cluster/members/{id}/promote",
+    "Let a learner vote",
+    {200: ChangeView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=(
+        "unknown-member",
+        "not-caught-up",
+        "too-many-voters",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    step_up="node",
+)
+async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Let a learner vote."""
+    user = await administrator(context)
+    return await _change(context, user, body, Change("promote", context.request.match_info["id"]))
+
+
+@CALLS.delete(
+    "/api/v1/cluster/members/{id}",
+    "Remove a member",
+    {200: ChangeView},
+    problems=("unknown-member", "would-lose-quorum", "change-pending", "change-refused", "forbidden"),
+    step_up="node",
+)
+async def remove(context: RequestContext, _: None) -> web.Response:
+    """End a membership."""
+    user = await administrator(context)
+    return await _change(context, user, EmptyBody(), Change("remove", context.request.match_info["id"]))
+
+
+@CALLS.post(
+    "/api/v1/cluster/members/{id}/replace",
+    "Replace the disk of a member",
+    {200: ChangeView},
+    body=ReplaceBody,
+    body_optional=True,
+    problems=(
+        "unknown-member",
+        "would-lose-quorum",
+        "member-alive",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    step_up="node",
+    example={"incarnation": "0123456789abcdef0123456789abcdef"},
+)
+async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
+    """Give up a member's disk and wait for another one.
+
+    With `incarnation`, nothing is done if the member has another disk by now.
+    """
+    user = await administrator(context)
+    change = Change("replace", context.request.match_info["id"], disk=body.incarnation or "")
+    return await _change(context, user, body, change)
+
+
+@CALLS.post(
+    "/api/v1/cluster/transfer",
+    "Make another member the leader",
+    {200: LeaderView},
+    body=TransferBody,
+    body_optional=True,
+    problems=(
+        "unknown-member",
+        "not-caught-up",
+        "not-a-voter",
+        "wrong-clock",
+        "change-pending",
+        "change-refused",
+        "forbidden",
+    ),
+    example={"to": "n2"},
+)
+async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
+    """Have another member lead."""
+    user = await administrator(context)
+    replica = context.services.replica
+
+    async def carry_out(target: RecordedTarget) -> LeaderView:
+        leader_id = replica.status().leader_id
+        if body.to is None and leader_id and target.leader not in ("", leader_id):
+            return LeaderView(leader_id)  # the leader has changed since the request
+        with _audited(user, "transfer", body.to or "-"):
+            leader_id = await replica.transfer_leadership(body.to, context.remaining_seconds())
+        _note(user, "transfer", leader_id, "ok")
+        return LeaderView(leader_id)
+
+    act = RecordedAction("asked-to-transfer-leadership", "leadership-transferred", body.to or "")
+    target = RecordedTarget(leader=replica.status().leader_id or "")
+    view = await once(context, body, act, target, carry_out, LeaderView)
+    return json_answer(view, context.index)
+
+
+@CALLS.post(
+    "/api/v1/cluster/snapshot",
+    "Write a snapshot on this node",
+    {200: SnapshotView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden",),
+)
+async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Write a snapshot on this node.
+
+    After a 503 the writing continues; ask again.
+    """
+    user = await administrator(context)
+    replica, node_id = context.services.replica, context.services.node_id
+
+    async def carry_out(_: RecordedTarget) -> SnapshotView:
+        with _audited(user, "snapshot", node_id):
+            index = await replica.write_snapshot(context.remaining_seconds())
+        _note(user, "snapshot", node_id, "ok", index)
+        return SnapshotView(node_id, index)
+
+    act = RecordedAction("asked-for-snapshot", "snapshot-written", node_id)
+    view = await once(context, body, act, RecordedTarget(), carry_out, SnapshotView)
+    return json_answer(view, context.index)
+
+
+async def _change(context: RequestContext, user: User, body: Body, change: Change) -> web.Response:
+    replica = context.services.replica
+    status = replica.status()
+    member = next((each for each in status.members if each.id == change.member_id), None)
+    disk = change.disk or (member and member.incarnation) or ""
+    target = RecordedTarget(
+        status.configuration_index, disk if change.kind == "replace" else "", member is not None
+    )
+
+    async def carry_out(target: RecordedTarget) -> ChangeView:
+        wanted = msgspec.structs.replace(change, disk=target.disk)
+        try:
+            with _audited(user, change.kind, change.member_id):
+                result = await replica.change_members(wanted, context.remaining_seconds())
+        except Refusal as refusal:
+            if change.kind == "remove" and refusal.code == "unknown-member" and target.known:
+                # It is gone since this was asked for.
+                return ChangeView(replica.status().configuration_index, True)
+            raise
+        changed = result.index > target.entry
+        _note(user, change.kind, change.member_id, "ok" if changed else "so-already", result.index)
+        context.index = max(result.index, replica.applied_index)
+        return ChangeView(result.index, changed)
+
+    act = RecordedAction(*_RECORDS[change.kind], change.member_id)
+    view = await once(context, body, act, target, carry_out, ChangeView)
+    status_code = 201 if view.changed and change.kind == "add" else 200
+    extra = (("Location", "/api/v1/cluster"),) if status_code == 201 else ()
+    return json_answer(view, context.index, status=status_code, extra=extra)
+
+
+@contextmanager
+def _audited(user: User, change: str, member_id: str) -> Iterator[None]:
+    """Logs every failure; a refusal becomes a problem response."""
+    try:
+        yield
+    except ChangeRefusedError as error:
+        _note(user, change, member_id, error.code)
+        raise _refusal(error) from None
+    except UnavailableError:
+        _note(user, change, member_id, "unavailable")
+        raise
+    except (OutcomeUnknownError, asyncio.CancelledError):  # the dispatcher's time limit cancels
+        _note(user, change, member_id, "outcome-unknown")
+        raise
+
+
+def _refusal(error: ChangeRefusedError) -> Refusal:
+    if error.code == "not-leader":  # the leader changed once more than there was time to ask
+        return Refusal("unavailable", error.detail)
+    if error.code not in CHANGE_PROBLEMS:
+        # An unmapped code is still a refusal.
+        return Refusal("change-refused", f"{error.detail} ({error.code})")
+    return Refusal(error.code, error.detail)
+
+
+def _note(user: User, change: str, member_id: str, outcome: str, index: int = 0) -> None:
+    audit.info(
+        "event=membership change=%s member=%s by=%s outcome=%s index=%d",
+        change, member_id, user.login, outcome, index,
+    )  # fmt: skip

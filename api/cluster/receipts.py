@@ -1,0 +1,136 @@
+"""Receipts: evidence that a client can verify later on any member.
+
+Every response carries `Deskraft-Index` and, while the node retains it, `Deskraft-Digest`: the hash of the state's chain at that index
+(`node.raft.digest_history`). A client that keeps the two has a receipt; `GET /api/v1/cluster/receipts/{index}` of any member returns
+its digest at that index. And a seat's day can be read as it was at an index, to see what a response was based on.
+
+Both are limited to what the node retains in memory; older indexes get 410.
+"""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.auth.request_context import MAX_INDEX_DIGITS, RequestContext
+from deskraft.api.core.endpoint import DATE, Parameter
+from deskraft.api.core.local_time import first_instant, instant_of_cell, zone_of
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.records import CELL_SECONDS
+from deskraft.wire.cluster import ReceiptView
+from deskraft.wire.spaces import SeatHistoryView, SlotView
+
+MINUTES_PER_DAY = 24 * 60
+
+
+CALLS = Routes()
+
+
+def _index(text: str) -> int | None:
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else None
+
+
+def _parse_as_of(text: str) -> int:
+    index = _index(text)
+    if index is None:
+        raise parameter_refusal("as_of", "must be a log index")
+    return index
+
+
+AS_OF = Parameter(
+    "as_of",
+    "A log index: answer as things stood when that entry had been applied, and the next had not.",
+    {"type": "integer", "minimum": 0},
+    _parse_as_of,
+)
+
+
+@CALLS.get(
+    "/api/v1/cluster/receipts/{index}",
+    "The digest at an index, on this node",
+    {200: ReceiptView},
+    access="node",
+    problems=("not-found", "not-applied-yet", "forgotten"),
+)
+async def receipt(context: RequestContext, _: None) -> web.Response:
+    """This node's digest at an index.
+
+    If it equals the `Deskraft-Digest` of a response with that `Deskraft-Index`, this node has the same history up to there. A
+    node remembers the last 65,536 indexes, or those since the snapshot that it started from.
+    """
+    replica = context.services.replica
+    index = _index(context.request.match_info["index"])
+    if index is None:
+        raise Refusal("not-found", "An index is a whole number.")
+    digest = replica.receipt(index)
+    if digest is None:
+        raise _out_of_reach(index, replica.oldest_receipt, replica.applied_index)
+    view = ReceiptView(
+        context.services.node_id, index, digest.hex(), replica.oldest_receipt, replica.applied_index
+    )
+    return json_answer(view, index)
+
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/seats/{seat_id}/day",
+    "When a seat is taken on a day, now or as of an index",
+    {200: SeatHistoryView},
+    access="public",
+    query=(DATE, AS_OF),
+    problems=("not-found", "not-applied-yet", "forgotten"),
+)
+async def seat_day(context: RequestContext, _: None) -> web.Response:
+    """When a seat is taken on a local day, now or as it was at an index.
+
+    Adjacent bookings are merged, and owners are not shown. A node remembers only recent changes since its start or last installed
+    snapshot; another may remember more.
+    """
+    state = await context.read_state()
+    index = context.query.get("as_of", context.index)
+    recent = state.occupancy.recent
+    if not recent.floor <= index <= context.index:
+        raise _out_of_reach(index, recent.floor, context.index)
+    space_id, seat_id = context.request.match_info["space_id"], context.request.match_info["seat_id"]
+    space, days = state.spaces.by_id.get(space_id), state.occupancy.seat(space_id, seat_id)
+    if space is None or days is None:
+        raise Refusal("not-found", "There is no such seat.")
+    zone, day = zone_of(space.timezone), context.query["date"]
+    start_cell = first_instant(zone, day, 0) // CELL_SECONDS
+    end_cell = -(-first_instant(zone, day, MINUTES_PER_DAY) // CELL_SECONDS)
+    bits = recent.cells_as_of(index, days, start_cell, end_cell)
+    if start_cell < state.archive.mark.used_until_cell:
+        not_taken_since = recent.cells_as_of(index, days, start_cell, end_cell, also=-1)
+        archived = await context.services.replica.archive.taken(
+            state.archive.view(), space_id, [seat_id], start_cell, end_cell
+        )
+        bits |= archived[seat_id] & not_taken_since
+    taken = [
+        SlotView(instant_of_cell(start_cell + first, zone), instant_of_cell(start_cell + end, zone))
+        for first, end in runs_of(bits)
+    ]
+    digest = context.services.replica.receipt(index)
+    view = SeatHistoryView(
+        space_id, seat_id, day.isoformat(), space.timezone, index, digest.hex() if digest else None, taken
+    )
+    return json_answer(view, index)
+
+
+def runs_of(bits: int) -> list[tuple[int, int]]:
+    """The runs of ones in a bitmap, as half-open ranges of bit numbers in rising order."""
+    runs = []
+    at = 0
+    while bits:
+        zeros = (bits & -bits).bit_length() - 1
+        bits >>= zeros
+        ones = (~bits & (bits + 1)).bit_length() - 1
+        runs.append((at + zeros, at + zeros + ones))
+        bits >>= ones
+        at += zeros + ones
+    return runs
+
+
+def _out_of_reach(index: int, oldest: int, newest: int) -> Refusal:
+    if index > newest:
+        return Refusal("not-applied-yet", f"This node has applied {newest}.", members={"newest": newest})
+    return Refusal("forgotten", f"This node remembers from {oldest} on.", members={"oldest": oldest})

@@ -1,0 +1,160 @@
+"""Reading cluster.yml and the secret file again while the node runs: SIGHUP, or `POST /api/v1/cluster/reload`.
+
+Everything is loaded and validated first, so an invalid file changes nothing. `node.config.reload` lists the reloadable settings. All
+lines of the secret file are reloaded; peer links keep their key until they reconnect. Passwords of `smtp` and `nats` come from the
+environment, which is fixed at start-up.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import signal
+from contextlib import suppress
+
+from aiohttp import web
+
+from deskraft.api.accounts.sso.upkeep import reseal
+from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.key_upkeep import maintain_keys
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.services import Services
+from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
+from deskraft.api.core.bodies import EmptyBody
+from deskraft.api.core.cors import Origins
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
+from deskraft.node.backup_locations import check_s3
+from deskraft.node.config.cluster_file import ConfigError, load_config
+from deskraft.node.config.delivery import with_passwords
+from deskraft.node.config.keyring import Keyring, SecretError
+from deskraft.node.config.reload import Reread, reread
+from deskraft.node.config.sealing import unseal
+from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.delivery.transports.factory import transports_of
+from deskraft.node.runtime import logs
+from deskraft.node.transport.certificates import Certificates
+from deskraft.wire.cluster import ReloadView
+
+SECRET = "secret"  # noqa: S105 - what a changed secret file is called
+
+log = logging.getLogger("deskraft.node")
+
+
+CALLS = Routes()
+
+
+async def take_up(services: Services) -> ReloadView:
+    """Read both files and apply them. Raises `Refusal` with one line when one of them is wrong; then nothing has changed."""
+    async with services.reloading:  # serialised, so that the latest read wins
+        try:
+            read, secret, certificates = await asyncio.to_thread(_read, services)
+            outbox = with_passwords(read.config.outbox)
+            transports = transports_of(
+                read.config.cluster, outbox, services.secret, read.config.web.public_url
+            )
+        except (ConfigError, SecretError) as error:
+            raise _refused(str(error)) from None
+        except Mistake as mistake:
+            raise _refused(f"cluster.yml: {mistake.key}: {mistake.text}") from None
+        # Nothing is awaited until all of it is in force.
+        if lost := _lost_by(services, secret):
+            raise _refused(
+                f"the secret file does not open the data keys {', '.join(lost)}: keep the old line beside the new one until "
+                "deskraft key list says current. To give them up, restart the node"
+            )
+        if certificates.peers is not None and (
+            in_clear := services.replica.use_certificate(certificates.peers)
+        ):
+            text = f"not linked by TLS in both directions: {', '.join(in_clear)}. Keep mode: accept until they are"
+            raise _refused(f"cluster.yml: peer_tls.mode: {text}")
+        renewed = certificates.differing_from(services.certificates)
+        services.certificates = certificates
+        changed = sorted({*read.changed, *renewed})
+        if not services.secret.backup_keys and set(services.secret.kids) - set(secret.kids):
+            log.warning(
+                "event=secret-removed: earlier backups may open only with the former secret file. Keep a copy of it"
+            )
+        changed += [SECRET] if services.secret.take_over(secret) else []
+        services.config = read.config
+        services.passwords.breached = read.config.web.authentication.breached_passwords
+        services.access_log.config = read.config.web
+        services.origins = Origins(services.replica, read.config)
+        logs.configure(read.config.web, services.node_id)
+        if services.backups is not None:
+            services.backups.use(read.config.s3)
+        if services.outbox is not None:
+            services.outbox.replace(transports)  # also when nothing differs: the files that they name may
+        log.info("event=reloaded changed=%s restart=%s", _listed(changed), _listed(read.restart))
+        if "outbox.webhook_allow" in changed:
+            former = services.webhooks
+            services.webhooks = WebhookTools(services.secret, read.config.outbox.webhook_allow)
+            await former.poster.close()
+        await reseal(services)  # now: the next step of a rotation may follow at once
+        await maintain_keys(services)
+    return ReloadView(services.node_id, changed, read.restart)
+
+
+def _read(services: Services) -> tuple[Reread, Keyring, Certificates]:
+    config = services.config
+    secret = Keyring.load(config.secret_file)
+    read = Reread(config, [], []) if config.source is None else reread(config, load_config(config.source))
+    check_s3(read.config.s3)
+    return read, secret, Certificates.load(read.config, services.node_id)
+
+
+def _lost_by(services: Services, secret: Keyring) -> list[str]:
+    """The data keys that the present secret opens and this one does not."""
+    return [
+        key.id
+        for key in services.replica.state.data_keys.values()
+        if unseal(services.secret, key.wrapped, key.id) and not unseal(secret, key.wrapped, key.id)
+    ]
+
+
+def _refused(why: str) -> Refusal:
+    log.warning("event=reload-refused: %s", why)
+    return Refusal("change-refused", f"Nothing was changed. {why}")
+
+
+def _listed(names: list[str]) -> str:
+    return ",".join(names) or "-"
+
+
+def reload_on_signal(services: Services) -> None:
+    """From now on SIGHUP does what the call does."""
+    tasks = set[asyncio.Task[None]]()
+
+    async def reload() -> None:
+        with suppress(Refusal):  # it is in the log
+            await take_up(services)
+
+    def begin() -> None:
+        task = asyncio.create_task(reload())
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
+
+    asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, begin)
+
+
+@CALLS.post(
+    "/api/v1/cluster/reload",
+    "Have this node read its configuration again",
+    {200: ReloadView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("change-refused", "forbidden"),
+    step_up="node",
+)
+async def reload(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Read this node's files again."""
+    await administrator(context)
+
+    async def carry_out(_: RecordedTarget) -> ReloadView:
+        return await take_up(context.services)
+
+    act = RecordedAction("asked-to-reload", "configuration-reloaded", context.services.node_id)
+    view = await once(context, body, act, RecordedTarget(), carry_out, ReloadView)
+    return json_answer(view, context.index)

@@ -1,0 +1,172 @@
+"""Replicated cluster settings: the backup schedule and the registration policy."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.delivery.notifications.routes import sends_mail
+from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.statemachine.accounts.registration import asks_for_address
+from deskraft.statemachine.backups import OFF
+from deskraft.statemachine.limits import (
+    MAX_BACKUP_FOLDER_CHARS,
+    MAX_BACKUP_MINUTES,
+    MAX_BACKUPS_KEPT,
+    MAX_LAPSE_DAYS,
+    MAX_MAIL_DOMAINS,
+    MAX_PROOF_BITS,
+    MAX_USERS,
+    MIN_BACKUP_MINUTES,
+    MIN_LAPSE_DAYS,
+)
+from deskraft.statemachine.records.backups import LOCATION_PATTERN, ScheduleBackups
+from deskraft.statemachine.records.registration import Registration, RegistrationRule, SetRegistration
+from deskraft.statemachine.state import State
+from deskraft.wire.cluster import BackupScheduleView, SettingsView
+
+
+class BackupScheduleBody(Struct, frozen=True, forbid_unknown_fields=True):
+    """A backup every so many minutes into a folder, where the newest are kept."""
+
+    every_minutes: Annotated[int, Meta(ge=MIN_BACKUP_MINUTES, le=MAX_BACKUP_MINUTES)]
+    keep: Annotated[int, Meta(ge=1, le=MAX_BACKUPS_KEPT, description="How many are kept there.")]
+    folder: Annotated[
+        str,
+        Meta(
+            pattern=LOCATION_PATTERN,
+            max_length=MAX_BACKUP_FOLDER_CHARS,
+            description="An absolute path on whichever node leads, or `s3://bucket/prefix`.",
+        ),
+    ]
+
+
+MailDomain = Annotated[str, Meta(max_length=253, examples=["example.org"])]
+
+
+class SettingsBody(Body, frozen=True, omit_defaults=True):
+    """The settings to change: either `backups` (null turns scheduled backups off) or the registration fields."""
+
+    backups: BackupScheduleBody | UnsetType | None = UNSET
+    registration: Annotated[
+        Registration | UnsetType, Meta(description="Who may make an account; `domain`: who reads mail there.")
+    ] = UNSET
+    mail_domains: Annotated[tuple[MailDomain, ...], Meta(max_length=MAX_MAIL_DOMAINS)] | UnsetType = UNSET
+    registrations_per_network: (
+        Annotated[int, Meta(ge=0, le=MAX_USERS, description="In a day; 0: no limit.")] | UnsetType
+    ) = UNSET
+    proof_of_work_bits: (
+        Annotated[int, Meta(ge=0, le=MAX_PROOF_BITS, description="0: no proof.")] | UnsetType
+    ) = UNSET
+    lapse_days: (
+        Annotated[
+            int,
+            Meta(
+                ge=0, le=MAX_LAPSE_DAYS, description="Unused accounts are erased then: 30 or more; 0: never."
+            ),
+        ]
+        | UnsetType
+    ) = UNSET
+    confirm_by_mail: Annotated[
+        bool | UnsetType, Meta(description="Also where anybody may, they confirm an address first.")
+    ] = UNSET
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/settings", "Settings of the whole cluster", {200: SettingsView}, problems=("forbidden",)
+)
+async def get(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    return json_answer(_view(state), context.index)
+
+
+@CALLS.patch(
+    "/api/v1/admin/settings",
+    "Change settings of the whole cluster",
+    {200: SettingsView},
+    body=SettingsBody,
+    problems=("forbidden", "no-mail"),
+    step_up="log",
+    example={"backups": {"every_minutes": 360, "keep": 28, "folder": "/var/backups/deskraft"}},
+)
+async def change(context: RequestContext, body: SettingsBody) -> web.Response:
+    """Omitted fields stay. `backups` cannot be changed together with other fields."""
+    state, _user = await administrated(context)
+    rule = _rule(state, body)
+    wanted = body.backups
+    if wanted is not UNSET:
+        if rule is not None:
+            reason = "is changed by itself: send what you say of registration in another request"
+            raise Refusal("invalid-body", errors=[("/backups", reason)])
+        schedule = (
+            OFF if wanted is None else ScheduleBackups(wanted.every_minutes, wanted.keep, wanted.folder)
+        )
+        await context.carry_out(schedule, body)
+    elif rule is not None:
+        await context.carry_out(SetRegistration(rule), body)
+    return json_answer(_view(context.services.replica.state), context.index)
+
+
+def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
+    """The new registration rule; None when the body does not set one. Raises `Refusal`."""
+    given = (
+        body.registration,
+        body.mail_domains,
+        body.confirm_by_mail,
+        body.registrations_per_network,
+        body.proof_of_work_bits,
+        body.lapse_days,
+    )
+    if all(each is UNSET for each in given):
+        return None
+    before = state.registration.rule
+    domains = before.domains
+    if body.mail_domains is not UNSET:
+        domains = tuple(dict.fromkeys(each.lower().removeprefix("@") for each in body.mail_domains))
+        for number, each in enumerate(domains):
+            if not is_address(f"x@{each}"):
+                raise Refusal("invalid-body", errors=[(f"/mail_domains/{number}", "is not a domain")])
+    rule = RegistrationRule(
+        before.registration if body.registration is UNSET else body.registration,
+        domains,
+        before.by_mail if body.confirm_by_mail is UNSET else body.confirm_by_mail,
+        before.per_network if body.registrations_per_network is UNSET else body.registrations_per_network,
+        before.proof_bits if body.proof_of_work_bits is UNSET else body.proof_of_work_bits,
+        before.lapse_days if body.lapse_days is UNSET else body.lapse_days,
+    )
+    if 0 < rule.lapse_days < MIN_LAPSE_DAYS:
+        raise Refusal("invalid-body", errors=[("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")])
+    if rule.registration == "domain" and not domains:
+        raise Refusal("invalid-body", errors=[("/mail_domains", "names none")])
+    if asks_for_address(rule) and not sends_mail(state):
+        raise Refusal("no-mail")
+    return rule
+
+
+def _view(state: State) -> SettingsView:
+    schedule, rule = next(iter(state.backup_schedule), None), state.registration.rule
+    backups = (
+        None
+        if schedule is None
+        else BackupScheduleView(schedule.every_minutes, schedule.keep, schedule.folder)
+    )
+    return SettingsView(
+        backups,
+        rule.registration,
+        list(rule.domains),
+        rule.by_mail,
+        rule.per_network,
+        rule.proof_bits,
+        rule.lapse_days,
+    )

@@ -1,0 +1,28 @@
+"""Holding the cluster's version during an upgrade."""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.cluster.members.schemas import UpgradeBody
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.versions import HoldUpgrades
+from deskraft.wire.cluster import UpgradeView
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/cluster/upgrade",
+    "Hold the cluster's version, or let it rise",
+    {200: UpgradeView},
+    body=UpgradeBody,
+    problems=("forbidden",),
+    example={"held": True},
+)
+async def hold(context: RequestContext, body: UpgradeBody) -> web.Response:
+    """Keep the cluster's version, or let it rise."""
+    await context.carry_out(HoldUpgrades(body.held), body)
+    return json_answer(UpgradeView(context.services.replica.state.version, body.held), context.index)

@@ -1,0 +1,67 @@
+"""Request counters, and the lines of the Prometheus text format."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Sequence
+
+BUCKETS_SECONDS = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.5, 1.0, 2.5)
+
+
+class RequestMetrics:
+    """How many requests each route answered, how, and how fast."""
+
+    def __init__(self) -> None:
+        self._answers: dict[tuple[str, str, int], int] = {}
+        self._buckets: dict[str, list[int]] = {}
+        self._seconds: dict[str, float] = {}
+        self.in_flight = 0
+
+    def observe(self, route: str, method: str, status: int, seconds: float) -> None:
+        """Count one answer."""
+        key = (route, method, status)
+        self._answers[key] = self._answers.get(key, 0) + 1
+        buckets = self._buckets.get(route)
+        if buckets is None:
+            buckets = self._buckets[route] = [0] * (len(BUCKETS_SECONDS) + 1)
+            self._seconds[route] = 0.0
+        buckets[bisect_left(BUCKETS_SECONDS, seconds)] += 1
+        self._seconds[route] += seconds
+
+    def lines(self) -> list[str]:
+        """The series of this object."""
+        lines = header_lines(
+            "deskraft_http_requests_total", "counter", "Requests answered, by route, method and status."
+        )
+        for (route, method, status), count in sorted(self._answers.items()):
+            labels = f'route="{route}",method="{method}",status="{status}"'
+            lines.append(f"deskraft_http_requests_total{{{labels}}} {count}")
+        lines += header_lines(
+            "deskraft_http_request_seconds", "histogram", "Time to answer a request, by route."
+        )
+        for route, buckets in sorted(self._buckets.items()):
+            name = "deskraft_http_request_seconds"
+            lines += histogram_lines(name, f'route="{route}"', BUCKETS_SECONDS, buckets, self._seconds[route])
+        return lines + value_lines(
+            "deskraft_http_in_flight", "gauge", "Requests being answered.", self.in_flight
+        )
+
+
+def header_lines(name: str, kind: str, text: str) -> list[str]:
+    return [f"# HELP {name} {text}", f"# TYPE {name} {kind}"]
+
+
+def histogram_lines(
+    name: str, label: str, bounds: Sequence[float], counts: Sequence[int], sum_seconds: float
+) -> list[str]:
+    """One series; `counts` has one more than `bounds`, for what is above them all."""
+    lines, total = [], 0
+    for bound, count in zip((*bounds, "+Inf"), counts, strict=True):
+        total += count
+        lines.append(f'{name}_bucket{{{label}{"," if label else ""}le="{bound}"}} {total}')
+    labels = f"{{{label}}}" if label else ""
+    return [*lines, f"{name}_sum{labels} {sum_seconds:.6f}", f"{name}_count{labels} {total}"]
+
+
+def value_lines(name: str, kind: str, text: str, value: float) -> list[str]:
+    return [*header_lines(name, kind, text), f"{name} {value}"]

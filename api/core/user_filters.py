@@ -1,0 +1,49 @@
+"""Query parameters that select users, in lists, exports and the audit log."""
+
+from __future__ import annotations
+
+from deskraft.api.core.endpoint import Parameter, choice
+from deskraft.api.core.problems import parameter_refusal
+from deskraft.statemachine.accounts.administration import is_erased
+from deskraft.statemachine.records import User
+from deskraft.statemachine.state import State
+
+MAX_SEARCH_CHARACTERS = 64
+
+
+def _parse_search(text: str) -> str:
+    return _bounded("search", text).casefold()
+
+
+def _bounded(name: str, text: str) -> str:
+    if not 0 < len(text) <= MAX_SEARCH_CHARACTERS:
+        raise parameter_refusal(name, f"must have 1 to {MAX_SEARCH_CHARACTERS} characters")
+    return text
+
+
+SEARCH = Parameter(
+    "search",
+    "A part of the login, or the whole id.",
+    {"type": "string", "minLength": 1, "maxLength": MAX_SEARCH_CHARACTERS},
+    _parse_search,
+)
+ROLE = choice("role", ("user", "admin"), "Only users with this role.")
+BLOCKED = choice("blocked", ("yes", "no"), "Only users who are blocked, or are not.")
+SUBJECT = Parameter(
+    "subject",
+    "Only what was done to this id.",
+    {"type": "string", "minLength": 1, "maxLength": MAX_SEARCH_CHARACTERS},
+    lambda text: _bounded("subject", text),
+)
+
+
+def is_wanted(user: User, state: State, search: str | None, role: str | None, blocked: str | None) -> bool:
+    """Whether a filter lets a user through."""
+    if is_erased(user) or (role is not None and user.role != role):
+        return False
+    if search is not None and search not in user.login.casefold() and search != user.id:
+        return False
+    if blocked is None:
+        return True
+    standing = state.accounts.standings.get(user.id)
+    return (standing is not None and standing.blocked_at_ms > 0) == (blocked == "yes")

@@ -1,0 +1,1 @@
+"""Endpoints of what leaves the cluster: events, mails, webhooks and calendars."""

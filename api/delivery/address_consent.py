@@ -1,0 +1,141 @@
+"""The "That was not me" page, linked from confirmation mails, for recipients who have no account and did not request a code.
+
+Programs that look through mails follow every link, so a GET shows a button and changes nothing; the POST behind the button does it. Mail
+programs that offer to be rid of such mails send the same POST by themselves (RFC 8058): no cookie, no log-in, and a body that says nothing
+more than the address does.
+
+The page needs no script and nothing else from the node, for it is all that its reader will ever see of it. It speaks Russian to whose browser does.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import html
+from typing import Literal, NamedTuple
+
+from aiohttp import web
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import EmptyBody
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import content_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.accounts.address_consent import names_unconfirmed
+from deskraft.statemachine.commands.delivery import DeclineAddress
+
+
+class _Words(NamedTuple):
+    title: str
+    question: str
+    button: str
+    done: str
+
+
+_WORDS: dict[Literal["ru", "en"], _Words] = {
+    "ru": _Words(
+        "Это были не вы?",
+        "Кто-то указал ваш адрес, чтобы получать письма о бронях. "
+        "Если это были не вы, нажмите кнопку, и полгода коды сюда приходить не будут.",
+        "Это не я",
+        "Готово. Полгода коды сюда приходить не будут. Страницу можно закрыть.",
+    ),
+    "en": _Words(
+        "Wasn’t it you?",
+        "Somebody has entered your address to get emails about desk bookings. "
+        "If that was not you, press the button, and we will not send codes here for half a year.",
+        "That was not me",
+        "Done. We will not send codes here for half a year. You can close this page.",
+    ),
+}
+_STYLE = (
+    ":root{color-scheme:light dark;font:1.1rem/1.5 system-ui,sans-serif}"
+    "body{max-width:34rem;margin:15vh auto;padding:0 1rem}button{font:inherit;padding:.6rem 1.2rem;cursor:pointer}"
+)
+_STYLE_HASH = base64.b64encode(hashlib.sha256(_STYLE.encode()).digest()).decode()
+_HEADERS = (
+    (
+        "Content-Security-Policy",
+        f"default-src 'none'; style-src 'sha256-{_STYLE_HASH}'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
+    ),
+    ("Referrer-Policy", "no-referrer"),
+    ("X-Frame-Options", "DENY"),
+    ("Vary", "Accept-Language"),
+)
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/not-me/{link}",
+    "Ask whether an address should get no more codes",
+    {200: str},
+    access="node",
+    problems=("not-found",),
+    media_type="text/html",
+)
+async def ask(context: RequestContext, _: None) -> web.Response:
+    """A page with a button.
+
+    Changes nothing, because mail scanners follow links.
+    """
+    _read(context)
+    words = _words(context)
+    button = f'<form method="post"><button>{html.escape(words.button)}</button></form>'
+    return _page(context, words.question, button)
+
+
+@CALLS.post(
+    "/not-me/{link}",
+    "Send no more codes to this address",
+    {200: str},
+    access="public",
+    problems=("not-found",),
+    media_type="text/html",
+    keyed=False,
+)
+async def decline(context: RequestContext, _: None) -> web.Response:
+    """Mail no more codes there.
+
+    Blocks codes for 180 days, and removes the address from the account unless it was confirmed. Also serves RFC 8058.
+    """
+    user_id, mailbox = _read(context)
+    state = context.services.replica.state
+    if mailbox not in state.notifications.declined or names_unconfirmed(state, user_id, mailbox):
+        outcome = await context.execute(
+            DeclineAddress(user_id, mailbox), scope="not-me", key=None, body=EmptyBody(), session_id=""
+        )
+        if not outcome.ok:
+            raise Refusal(outcome.code)
+    return _page(context, _words(context).done)
+
+
+def _read(context: RequestContext) -> tuple[str, str]:
+    found = context.services.refusal_links.read(context.request.match_info["link"])
+    if found is None:
+        raise Refusal("not-found", "This link is not whole. Copy all of it from the email.")
+    return found
+
+
+def _language(context: RequestContext) -> Literal["ru", "en"]:
+    accepted = context.request.headers.get("Accept-Language", "").lower().split(",")
+    return "ru" if any(each.strip().startswith("ru") for each in accepted) else "en"
+
+
+def _words(context: RequestContext) -> _Words:
+    return _WORDS[_language(context)]
+
+
+def _page(context: RequestContext, text: str, more: str = "") -> web.Response:
+    language = _language(context)
+    title = html.escape(_WORDS[language].title)
+    body = (
+        f'<!DOCTYPE html>\n<html lang="{language}"><head><meta charset="utf-8">'
+        f'<meta name="viewport" content="width=device-width"><title>{title}</title><style>{_STYLE}</style></head>\n'
+        f"<body><main><h1>{title}</h1><p>{html.escape(text)}</p>{more}</main></body></html>\n"
+    )
+    index = context.index or context.services.replica.applied_index
+    answer = content_answer(body.encode(), "text/html; charset=utf-8", index, extra=_HEADERS)
+    answer.headers["Cache-Control"] = "no-store"
+    return answer

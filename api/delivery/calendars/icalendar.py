@@ -1,0 +1,131 @@
+"""Bookings as an iCalendar object, those of a user or of a place: RFC 5545, with the properties of RFC 7986 that make it a feed.
+
+A single booking is encoded by `node.delivery.icalendar`. Calendar clients also rely on this:
+- A booking that was cancelled, or released as a no-show, stays for CANCELLED_DAYS with `STATUS:CANCELLED`; a reader that only merges,
+  and never deletes what a feed no longer names, would otherwise keep it for ever.
+- The same bookings give the same bytes: `DTSTAMP` is the time of the last change and not of the reading.
+
+Limits: MAX_EVENTS of the newest MAX_SCANNED bookings; past ones stay for PAST_DAYS. For a space or seat: the nearest MAX_EVENTS from
+yesterday to DAYS_AHEAD days ahead; cancelled bookings are omitted, so that the feed is not a history of people.
+"""
+
+from __future__ import annotations
+
+import hashlib
+
+from msgspec.structs import replace
+
+from deskraft.api.booking.bookings.history import bookings_of_user
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.serializers import seats_shown, subject_of
+from deskraft.node.archive.reader import ANY_TIME, Wanted
+from deskraft.node.delivery.icalendar import content, event_lines, label_of, text
+from deskraft.node.replica import Replica
+from deskraft.statemachine.booking.policies import is_staff
+from deskraft.statemachine.records import CELL_MS, LIVE, Booking
+from deskraft.statemachine.records.calendar_feed import CalendarFeed
+from deskraft.statemachine.records.spaces import seat_name
+from deskraft.statemachine.state import State
+
+PAST_DAYS = 90
+CANCELLED_DAYS = 30
+DAYS_AHEAD = 92
+MAX_EVENTS = 1_000  # beyond it: the newest are in the feed
+MAX_SCANNED = 5_000  # beyond it: of the newest bookings, those that belong are in the feed
+EVENTS_A_TURN = 100
+REFRESH = "PT1H"
+_DAY_MS = 24 * 3600 * 1000
+
+
+async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms: int) -> bytes:
+    """The iCalendar document of a feed."""
+    state = replica.state
+    name = f"Deskraft {text(cluster)}"
+    if feed.space_id:
+        space = state.spaces.by_id[feed.space_id]
+        name = text(f"{label_of(space, feed.seat_id)}, {space.name}" if feed.seat_id else space.name)
+    lines = [
+        *_head(cluster),
+        f"NAME:{name}",
+        f"X-WR-CALNAME:{name}",  # readers older than RFC 7986
+        f"REFRESH-INTERVAL;VALUE=DURATION:{REFRESH}",
+        f"X-PUBLISHED-TTL:{REFRESH}",
+    ]
+    parts = [content(lines)]
+    found = _of_place(state, feed, now_ms) if feed.space_id else await _shown(replica, feed.user_id, now_ms)
+    async for booking in paced(found, EVENTS_A_TURN):
+        if not feed.space_id:
+            lines = _event(state, booking, cluster, subject_of(booking, state))
+        elif feed.names and is_staff(state, feed.user_id, feed.space_id):
+            lines = _event(state, booking, cluster, _name_of(state, booking))
+        else:
+            lines = _taken(state, booking, cluster)
+        parts.append(content(lines))
+    return b"".join((*parts, content(["END:VCALENDAR"])))
+
+
+def calendar_of_booking(state: State, booking: Booking, cluster: str) -> bytes:
+    """One booking, to be taken over once."""
+    return content([*_head(cluster), *_event(state, booking, cluster), "END:VCALENDAR"])
+
+
+def _head(cluster: str) -> tuple[str, ...]:
+    return (
+        "BEGIN:VCALENDAR",
+        "VERSION:2.0",
+        f"PRODID:-//Deskraft//{text(cluster)}//EN",
+        "CALSCALE:GREGORIAN",
+        "METHOD:PUBLISH",
+    )
+
+
+def _event(state: State, booking: Booking, cluster: str, who: str = "") -> list[str]:
+    space = state.spaces.by_id.get(booking.space_id)
+    label = "" if space is None else state.spaces.labels_of(space).get(booking.seat_id, booking.seat_id)
+    return event_lines(booking, space, cluster, _changed_ms(state, booking), who=who, label=label)
+
+
+def _taken(state: State, booking: Booking, cluster: str) -> list[str]:
+    """An anonymous event for a taken seat. The booking id is private, so a hash replaces it."""
+    name = hashlib.blake2b(booking.id.encode(), digest_size=16).hexdigest()
+    return _event(state, replace(booking, id=name), cluster)
+
+
+def _name_of(state: State, booking: Booking) -> str:
+    """The name of a booking's owner; empty if erased."""
+    user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
+    return user.login if user is not None else details.guest if details is not None else ""
+
+
+def _of_place(state: State, feed: CalendarFeed, now_ms: int) -> list[Booking]:
+    """The live bookings of a space or seat from yesterday on, by day and seat. Whole days, so the last one may go beyond MAX_EVENTS."""
+    space_id = feed.space_id
+    shown = seats_shown(state, state.spaces.by_id[space_id], feed.user_id)
+    listed = (feed.seat_id,) if feed.seat_id else [seat.id for seat in shown]
+    seats = [days for each in listed if (days := state.bookings.live_by_seat.get(seat_name(space_id, each)))]
+    today = now_ms // _DAY_MS
+    found: list[Booking] = []
+    for day in range(today - 1, today + DAYS_AHEAD + 1):
+        if len(found) >= MAX_EVENTS:
+            break
+        found += [state.bookings.by_id[each] for days in seats for each in days.get(day, ())]
+    return found
+
+
+async def _shown(replica: Replica, user_id: str, now_ms: int) -> list[Booking]:
+    """Oldest first."""
+    state, since_ms = replica.state, now_ms - PAST_DAYS * _DAY_MS
+
+    def fits(booking: Booking) -> bool:
+        return booking.end_cell * CELL_MS >= since_ms and (
+            booking.status in LIVE or _changed_ms(state, booking) >= now_ms - CANCELLED_DAYS * _DAY_MS
+        )
+
+    wanted = Wanted(ends=(since_ms // CELL_MS, ANY_TIME[1]))
+    shown, _ = await bookings_of_user(replica, user_id).page(MAX_EVENTS, wanted, None, fits, MAX_SCANNED)
+    return shown[::-1]
+
+
+def _changed_ms(state: State, booking: Booking) -> int:
+    steps = state.bookings.steps_of(booking)
+    return steps[-1].at_ms if steps else booking.cancelled_at_ms or booking.created_at_ms

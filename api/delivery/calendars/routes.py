@@ -1,0 +1,167 @@
+"""Calendar feeds: per-user secret URLs and their content, and a single booking as a file.
+
+A feed URL is a capability: its holder can read the user's bookings, or those of a space or seat, and can do nothing else. Its secret
+is 256 bits, derived from the feed's id and the members' secret, so that a repeated request gets the same URL without any node storing
+it; the state holds a SHA-256 of it. A reader's secret is hashed and looked up by that hash: the timing reveals nothing about existing
+secrets.
+
+A URL stops working when its user revokes or replaces it or erases the account, and while the user is blocked. A feed shows other
+people's names only while its user is staff of the space. A wrong URL gets a plain 404.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+from msgspec.structs import replace
+
+from deskraft.api.auth.booking_lookup import visible_booking
+from deskraft.api.auth.feed_secrets import hash_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody, Name
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.delivery.calendars.icalendar import calendar_of, calendar_of_booking
+from deskraft.node.archive.turns import CALLER
+from deskraft.statemachine.accounts.administration import is_blocked
+from deskraft.statemachine.limits import MAX_ID_CHARS
+from deskraft.statemachine.records.calendar_feed import CalendarFeed, CloseCalendar, OpenCalendar
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import CalendarsView, CalendarView
+
+MEDIA_TYPE = "text/calendar"
+_CONTENT_TYPE = MEDIA_TYPE + "; charset=utf-8"
+_SECRET = re.compile(r"[A-Za-z0-9_-]{43}")
+
+
+class CalendarBody(Body, frozen=True, omit_defaults=True):
+    """What the feed shows; the body is optional."""
+
+    space_id: Annotated[Name | None, Meta(description="All bookings of a space; null: one's own.")] = None
+    seat_id: Annotated[Name | None, Meta(description="Only those of this seat of it.")] = None
+    names: Annotated[bool, Meta(description="Whose they are. For staff of the space.")] = False
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/me/calendars",
+    "A new secret address for calendars",
+    {201: CalendarView},
+    body=CalendarBody,
+    body_optional=True,
+    problems=("forbidden", "unknown-space", "unknown-seat", "too-many-calendars", "no-room"),
+    example={"space_id": "hq", "seat_id": "A1"},
+)
+async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response:
+    """A new address; the one before for the same ends.
+
+    Without a body it covers the caller's bookings. `names` is for the space's staff, is audited, and lasts while they are staff.
+    """
+    if body.space_id is None and (body.seat_id is not None or body.names):
+        raise Refusal("invalid-body", errors=[("/space_id", "is missing")])
+    services = context.services
+    feed_id = uuid7(services.replica.now_ms())
+    secret_hash = hash_of(services.feed_secrets.new(feed_id))
+    command = OpenCalendar(feed_id, secret_hash, body.space_id or "", body.seat_id or "", body.names)
+    outcome = await context.carry_out(command, body)
+    assert isinstance(outcome.result, CalendarFeed)
+    return json_answer(view_of(context, outcome.result), context.index, status=201)
+
+
+@CALLS.get("/api/v1/me/calendars", "My secret addresses for calendars", {200: CalendarsView})
+async def list_feeds(context: RequestContext, _: None) -> web.Response:
+    """The caller's feed URLs.
+
+    `path` and `url` are null after the cluster's secret was replaced; the address still works.
+    """
+    identity = context.identity()
+    state = await context.read_state()
+    feeds = state.accounts.calendars.get(context.user_of(state, identity).id, {})
+    return json_answer(CalendarsView([view_of(context, feed) for feed in feeds.values()]), context.index)
+
+
+@CALLS.delete("/api/v1/me/calendars/{calendar_id}", "Delete a secret address", {204: None})
+async def close_feed(context: RequestContext, _: None) -> web.Response:
+    """One address less."""
+    feed_id = context.request.match_info["calendar_id"][: MAX_ID_CHARS + 1]
+    await context.carry_out(CloseCalendar(feed_id), EmptyBody())
+    return empty_answer(context.index)
+
+
+@CALLS.get(
+    "/api/v1/bookings/{booking_id}/calendar",
+    "A booking as a file for calendars",
+    {200: str},
+    problems=("booking-not-found",),
+    media_type=MEDIA_TYPE,
+)
+async def get_booking(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
+    content = calendar_of_booking(state, booking, context.services.config.cluster)
+    answer = content_answer(content, _CONTENT_TYPE, context.index)
+    answer.headers["Cache-Control"] = "no-store"
+    return answer
+
+
+@CALLS.get(
+    "/calendar/{secret}.ics",
+    "The bookings behind a secret address",
+    {200: str},
+    access="public",
+    problems=("not-found",),
+    media_type=MEDIA_TYPE,
+)
+async def read_feed(context: RequestContext, _: None) -> web.Response:
+    """The bookings behind an address.
+
+    RFC 5545, in UTC. `UID` is stable and `SEQUENCE` grows with each change. A personal feed keeps cancelled bookings for 30 days
+    and past ones for 90. A space's feed covers yesterday and the next 92 days. Each has at most 1,000 events. A blocked user's
+    feeds are 404.
+    """
+    secret = context.request.match_info["secret"]
+    state = await context.read_state()
+    feed = state.accounts.calendars_by_hash.get(hash_of(secret)) if _SECRET.fullmatch(secret) else None
+    if feed is None or is_blocked(state, feed.user_id):
+        raise Refusal("not-found")
+    services = context.services
+    CALLER.set(feed.user_id)
+    content = await calendar_of(services.replica, feed, services.config.cluster, services.replica.now_ms())
+    tag = f'"{hashlib.blake2b(content, digest_size=16).hexdigest()}"'
+    # A capability in the address: it must not leave in a Referer, nor stay in a shared cache.
+    private = (("ETag", tag), ("Referrer-Policy", "no-referrer"))
+    answer = content_answer(content, _CONTENT_TYPE, context.index, extra=private)
+    answer.headers["Cache-Control"] = "private, no-cache"
+    return answer
+
+
+def feeds_of(context: RequestContext, state: State, user_id: str) -> list[CalendarView]:
+    """The feeds of a user without their secret addresses."""
+    feeds = state.accounts.calendars.get(user_id, {}).values()
+    return [replace(view_of(context, feed), path=None, url=None) for feed in feeds]
+
+
+def view_of(context: RequestContext, feed: CalendarFeed) -> CalendarView:
+    """A feed with its address, for its owner."""
+    secret = context.services.feed_secrets.of(feed)
+    path = None if secret is None else f"/calendar/{secret}.ics"
+    return CalendarView(
+        id=feed.id,
+        space_id=feed.space_id or None,
+        seat_id=feed.seat_id or None,
+        names=feed.names,
+        path=path,
+        url=None if path is None else f"{context.client.origin}{path}",
+        created_at=instant_of_ms(feed.created_at_ms),
+    )

@@ -1,0 +1,214 @@
+"""`GET /api/v1/events`: the feed of the cluster, as a stream of server-sent events or page by page.
+
+A stream resumes from its reader's position (`Last-Event-ID`, or `last_event_id` for a page that fails over) on any node: all have the
+same feed. The position is checked after a linearizable read, so an unknown position is unknown to every node, and not the result of
+lag. Visibility: `node/delivery/cloudevents.py`; writing streams: `hub.py`.
+"""
+
+from __future__ import annotations
+
+from urllib.parse import urlencode
+
+from aiohttp import HttpVersion11, web
+from msgspec import Struct
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acting_user
+from deskraft.api.auth.tokens import Identity
+from deskraft.api.core.endpoint import LIMIT, Parameter
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import INDEX_HEADER, content_answer, raw_json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import staff_of
+from deskraft.api.delivery.events.encoder import EventFilter
+from deskraft.api.delivery.events.hub import Stream, first_message
+from deskraft.node.delivery.cloudevents import place_from, place_text
+from deskraft.node.replica import Replica
+from deskraft.statemachine.accounts.factor_checks import must_enrol
+from deskraft.statemachine.event_log import EventPosition
+from deskraft.statemachine.records import User
+from deskraft.statemachine.state import State
+from deskraft.wire.events import EventsView
+
+MEDIA_TYPE = "text/event-stream"
+DEFAULT_PAGE_EVENTS = 50
+MAX_EXAMINED_EVENTS = 2_000  # for one page, when a filter or what is not the reader's hides most of them
+MAX_FILTER_WORDS = 20
+MAX_FILTER_CHARACTERS = 1_000
+
+# A stream keeps its response; copies of these share their strings.
+_HEADERS = content_answer(b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no"),)).headers
+_HEADERS["Cache-Control"] = "no-store"
+
+
+CALLS = Routes()
+
+
+def _parse_place(text: str) -> EventPosition:
+    place = place_from(text)
+    if place is None:
+        raise parameter_refusal("after", "must be the id of an event, `index.position`, or 0")
+    return place
+
+
+def _words(name: str) -> Parameter:
+    def parse(text: str) -> tuple[str, ...]:
+        words = tuple(dict.fromkeys(text.split(",")))
+        if not all(words) or len(words) > MAX_FILTER_WORDS or len(text) > MAX_FILTER_CHARACTERS:
+            raise parameter_refusal(name, f"must be 1 to {MAX_FILTER_WORDS} words with commas between them")
+        return tuple(sorted(words))
+
+    if name == "space":
+        description = "Only what happens in these spaces: ids with commas between them."
+    else:
+        description = (
+            "Only these types, each whole or as it begins (`deskraft.booking`), with commas between them."
+        )
+    return Parameter(name, description, {"type": "string", "maxLength": MAX_FILTER_CHARACTERS}, parse)
+
+
+@CALLS.get(
+    "/api/v1/events",
+    "What has happened: live, or page by page",
+    {200: EventsView},
+    access="optional",
+    query=(
+        Parameter(
+            "after",
+            "A page of what came after this event, as JSON. `0`: from the beginning.",
+            {"type": "string", "pattern": "^(0|[0-9]{1,16}\\.[0-9]{1,10})$"},
+            _parse_place,
+        ),
+        LIMIT,
+        _words("space"),
+        _words("type"),
+        Parameter(
+            "last_event_id",
+            "The same as the header `Last-Event-ID`, for a stream that goes on at another node.",
+            {"type": "string", "maxLength": 100},
+            str,
+        ),
+    ),
+    problems=("unknown-space",),
+    other_media_types=(MEDIA_TYPE,),
+    streamed=True,
+)
+async def events(context: RequestContext, _: None) -> web.Response:
+    """Events, as a live stream or as a page."""
+    query = context.query
+    identity = context.identity_if_given()
+    place = await _place_asked_for(context)
+    state = await context.read_state()
+    view = _view(context, state, identity)
+    if "after" in query or "limit" in query:
+        return _page(context, state, view)
+    return _stream(context, state, view, identity, place)
+
+
+async def _place_asked_for(context: RequestContext) -> EventPosition | None:
+    """The position after which the stream resumes; None: now. A malformed position is treated as unknown."""
+    text = context.request.headers.get("Last-Event-ID") or context.query.get("last_event_id")
+    if not text:
+        return None
+    place = place_from(text)
+    replica = context.services.replica
+    if place is None:
+        return (0, -1)
+    if context.query.get("consistency") == "stale" and place[0] > replica.applied_index:
+        await replica.wait_until_applied(place[0], context.remaining_seconds())
+    return place
+
+
+def _view(context: RequestContext, state: State, identity: Identity | None) -> EventFilter:
+    query = context.query
+    user_id, administrator = "", False
+    desks: tuple[str, ...] = ()
+    if identity is not None:
+        user = context.user_of(state, identity)
+        user_id, (administrator, desks) = user.id, _rights(state, user, identity)
+    spaces = query.get("space", ())
+    for space_id in spaces:
+        if space_id not in state.spaces.by_id:
+            raise Refusal("unknown-space")
+    return EventFilter(user_id, administrator, desks, spaces, query.get("type", ()))
+
+
+def _rights(state: State, user: User, identity: Identity) -> tuple[bool, tuple[str, ...]]:
+    """Whether the reader sees everything, and whose front desks. Other people's log-ins and accounts need the scope `admin:events`."""
+    if user.role == "admin" and identity.scopes and "admin:events" not in identity.scopes:
+        return False, tuple(state.spaces.by_id)
+    return user.role == "admin", staff_of(state, user.id)
+
+
+class _Permission(Struct):
+    """Called to learn whether a reader may still read. Each stream keeps one; a closure takes several times the memory."""
+
+    replica: Replica
+    identity: Identity | None
+    view: EventFilter
+
+    def __call__(self) -> bool:
+        identity, view = self.identity, self.view
+        if identity is None:
+            return True
+        now_ms, state = self.replica.now_ms(), self.replica.state
+        if now_ms >= identity.expires_ms:
+            return False
+        session = state.session(identity.session_id, now_ms)
+        if session is None or identity.is_replaced(session, now_ms):
+            return False
+        if state.accounts.factor_policy and must_enrol(state, session.user_id):
+            return False
+        return _rights(state, acting_user(state, session), identity) == (view.administrator, view.staff_of)
+
+
+def _stream(
+    context: RequestContext,
+    state: State,
+    view: EventFilter,
+    identity: Identity | None,
+    place: EventPosition | None,
+) -> web.Response:
+    services, request = context.services, context.request
+    services.streams.admit(view.user_id)
+    answer = web.Response(body=b"", headers=_HEADERS.copy())
+    answer.headers[INDEX_HEADER] = str(context.index)
+    if request.method == "HEAD":
+        return answer
+    transport = request.transport
+    if transport is None:
+        raise ConnectionError("the connection is gone")
+    begins, first = first_message(place, state.feed)
+    alive = _Permission(services.replica, identity, view)
+    chunked = request.version >= HttpVersion11
+    stream = Stream(transport, view, begins, alive, chunked=chunked)
+    answer.body = services.streams.body(stream, first)
+    return answer
+
+
+def _page(context: RequestContext, state: State, view: EventFilter) -> web.Response:
+    query, feed = context.query, state.feed
+    place: EventPosition | None = query.get("after")
+    reset = False
+    if place is None:
+        place = feed.lost_through
+    elif place < feed.lost_through or not feed.has(place):
+        place, reset = feed.lost_through, True
+    limit = query.get("limit", DEFAULT_PAGE_EVENTS)
+    texts, position = context.services.streams.encoder.page(feed, place, view, limit, MAX_EXAMINED_EVENTS)
+    more = feed.last is not None and position < feed.last
+    text = place_text(position)
+    following = f'"{text}"' if more else "null"
+    body = b'{"items":[%s],"next":%s,"position":"%s","reset":%s}' % (
+        b",".join(texts),
+        following.encode(),
+        text.encode(),
+        b"true" if reset else b"false",
+    )
+    extra = []
+    if more:
+        request = context.request
+        rest = [(name, value) for name, value in request.query.items() if name != "after"]
+        path = f"{request.rel_url.raw_path}?{urlencode([*rest, ('after', text)])}"
+        extra = [("Link", f'<{path}>; rel="next"')]
+    return raw_json_answer(body, context.index, extra=extra)

@@ -1,0 +1,98 @@
+"""Reads, previews and sets custom mail templates, for all spaces or one. Placeholders are validated here; the log stores the texts."""
+
+from __future__ import annotations
+
+from typing import get_args
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.endpoint import SPACE
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.delivery.mail_texts.schemas import MailTextBody
+from deskraft.node.delivery.mail_content import sample, usual_words, with_footer
+from deskraft.node.delivery.mail_mime import html_of, plain_of
+from deskraft.node.delivery.mail_templates import validate_template
+from deskraft.statemachine.records.mail_texts import MailText, PutMailText, TextKind
+from deskraft.statemachine.records.notifications import Language
+from deskraft.wire.mail_texts import MailPreviewView, MailTextsView, MailTextView
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/mail-texts",
+    "What emails say",
+    {200: MailTextsView},
+    query=(SPACE,),
+    problems=("forbidden", "unknown-space"),
+)
+async def mail_texts(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    space_id = context.query.get("space_id", "")
+    if space_id and space_id not in state.spaces.by_id:
+        raise Refusal("unknown-space")
+    views = []
+    language: Language
+    kind: TextKind
+    for language in get_args(Language):
+        for kind in get_args(TextKind):
+            own = state.notifications.texts.get((space_id, language, kind))
+            subject, opening = usual_words(language, kind)
+            views.append(
+                MailTextView(
+                    language, kind, own.subject if own else "", own.opening if own else "", subject, opening
+                )
+            )
+    return json_answer(MailTextsView(space_id or None, views), context.index)
+
+
+@CALLS.put(
+    "/api/v1/admin/mail-texts",
+    "Write an email in your own words, or in the usual ones again",
+    {204: None},
+    body=MailTextBody,
+    problems=("forbidden", "unknown-space", "no-room"),
+    example={"language": "en", "kind": "confirmed", "opening": "{usual} The door code is 4711."},
+)
+async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Response:
+    """`{seat}`, `{space}`, `{when}` and `{reason}` are filled in, and `{usual}` is the default text. Other braces are refused. An
+    empty field restores the default. A space's text overrides the general one.
+    """
+    outcome = await context.carry_out(PutMailText(_checked(body)), body)
+    return empty_answer(outcome.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/mail-texts/preview",
+    "See an email before it is used",
+    {200: MailPreviewView},
+    body=MailTextBody,
+    keyed=False,
+    problems=("forbidden", "unknown-space"),
+    example={"language": "en", "kind": "confirmed", "opening": "{usual} The door code is 4711."},
+)
+async def preview(context: RequestContext, body: MailTextBody) -> web.Response:
+    state, _user = await administrated(context)
+    text = _checked(body)
+    space = (
+        state.spaces.by_id.get(text.space_id)
+        if text.space_id
+        else next(iter(state.spaces.by_id.values()), None)
+    )
+    if space is None:
+        raise Refusal("unknown-space")
+    letter = sample(state, space, text, context.services.replica.now_ms())
+    letter = with_footer(letter, context.services.config.cluster, "")
+    return json_answer(MailPreviewView(letter.subject, plain_of(letter), html_of(letter)), context.index)
+
+
+def _checked(body: MailTextBody) -> MailText:
+    faults = [(f"/{name}", validate_template(getattr(body, name))) for name in ("subject", "opening")]
+    errors = [(pointer, fault) for pointer, fault in faults if fault is not None]
+    if errors:
+        raise Refusal("invalid-body", errors=errors)
+    return MailText(body.space_id or "", body.language, body.kind, body.subject.strip(), body.opening.strip())

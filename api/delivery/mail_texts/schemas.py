@@ -1,0 +1,27 @@
+"""Request bodies for custom mail templates."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Meta
+
+from deskraft.api.core.bodies import Body, Name
+from deskraft.statemachine.limits import MAX_MAIL_OPENING_CHARS, MAX_MAIL_SUBJECT_CHARS
+from deskraft.statemachine.records.mail_texts import TextKind
+from deskraft.statemachine.records.notifications import Language
+
+_BRACES = "`{seat}`, `{space}`, `{when}`, `{reason}` and `{usual}`, the usual sentence, are filled in. Empty: as usual."
+
+
+class MailTextBody(Body, frozen=True, omit_defaults=True):
+    """The words for one kind of mail in one language."""
+
+    language: Language
+    kind: TextKind
+    space_id: Annotated[
+        Name | None,
+        Meta(description="Only for bookings there; else for all spaces that have no words of their own."),
+    ] = None
+    subject: Annotated[str, Meta(max_length=MAX_MAIL_SUBJECT_CHARS, description=_BRACES)] = ""
+    opening: Annotated[str, Meta(max_length=MAX_MAIL_OPENING_CHARS, description=_BRACES)] = ""

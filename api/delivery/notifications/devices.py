@@ -1,0 +1,119 @@
+"""Web Push subscriptions: the browsers that receive a user's reminders and notices of changes by others to their bookings.
+
+They exist where people reach the nodes by HTTPS under one address, the `public_url` of cluster.yml: a browser subscribes to that address alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from hashlib import blake2b
+from typing import Annotated, Literal
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.key_upkeep import store_key
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.node.delivery.transports.factory import can_push
+from deskraft.node.delivery.transports.push_encryption import (
+    AUTH_BYTES,
+    PushKeys,
+    is_point,
+    to_bytes,
+    to_text,
+)
+from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_literal, target_of
+from deskraft.statemachine.commands.accounts import AddDevice, RemoveDevice
+from deskraft.statemachine.limits import MAX_DEVICE_CHARS, MAX_ID_CHARS
+from deskraft.statemachine.records import Device
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import DevicesView, DeviceView
+
+ID_BYTES = 12
+
+
+class DeviceBody(Body, frozen=True):
+    """A subscription as a browser gives it (`PushSubscription.toJSON()`), and the language of its user."""
+
+    endpoint: Annotated[str, Meta(max_length=MAX_DEVICE_CHARS)]
+    p256dh: Annotated[str, Meta(max_length=MAX_DEVICE_CHARS)]
+    auth: Annotated[str, Meta(max_length=MAX_DEVICE_CHARS)]
+    language: Literal["ru", "en"] = "en"
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/devices", "Browsers that notify me", {200: DevicesView})
+async def get_devices(context: RequestContext, _: None) -> web.Response:
+    """`public_key` is the Web Push `applicationServerKey`; it is null unless `public_url` uses HTTPS."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    keys = PushKeys(context.services.secret)
+    key = to_text(keys.public(keys.active_kid)) if can_push(context.services.config.web.public_url) else None
+    return json_answer(DevicesView(key, devices_of(state, user.id)), context.index)
+
+
+def devices_of(state: State, user_id: str) -> list[DeviceView]:
+    """The browsers of a user, oldest first."""
+    chosen = state.accounts.choices.get(user_id)
+    return [
+        DeviceView(each.id, each.endpoint, each.language)
+        for each in (() if chosen is None else chosen.devices)
+    ]
+
+
+@CALLS.post(
+    "/api/v1/me/devices",
+    "Let a browser notify me",
+    {201: DeviceView},
+    body=DeviceBody,
+    problems=("no-push", "no-room"),
+    example={
+        "endpoint": "https://push.example/send/c1KrmpTuRm",
+        "p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4",
+        "auth": "BTBZMqHH6r4Tts7J_aSIgg",
+    },
+)
+async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
+    """Takes the fields of `PushSubscription.toJSON()`. A sixth device replaces the oldest."""
+    services = context.services
+    if not can_push(services.config.web.public_url):
+        raise Refusal("no-push")
+    errors = []
+    try:
+        target = target_of(body.endpoint)
+        refuse_literal(target, AllowedHosts.of(services.config.outbox.webhook_allow))
+        if target.url.scheme != "https":
+            errors.append(("/endpoint", "has to begin with https://"))
+    except BadUrlError as error:
+        errors.append(("/endpoint", str(error)))
+    if not _is(body.p256dh, is_point):
+        errors.append(("/p256dh", "is not the public key of a browser"))
+    if not _is(body.auth, lambda raw: len(raw) == AUTH_BYTES):
+        errors.append(("/auth", f"is not {AUTH_BYTES} bytes in base64url"))
+    if errors:
+        raise Refusal("invalid-body", errors=errors)
+    name = blake2b(body.endpoint.encode(), digest_size=ID_BYTES).hexdigest()
+    device = Device(name, body.endpoint, body.p256dh, body.auth, body.language, services.secret.active_kid)
+    await store_key(services, "push", device.kid, context.remaining_seconds())
+    outcome = await context.carry_out(AddDevice(device), body)
+    return json_answer(DeviceView(name, body.endpoint, body.language), outcome.index, status=201)
+
+
+@CALLS.delete("/api/v1/me/devices/{device_id}", "Let a browser notify me no more", {204: None})
+async def remove_device(context: RequestContext, _: None) -> web.Response:
+    command = RemoveDevice(context.request.match_info["device_id"][: MAX_ID_CHARS + 1])
+    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+
+
+def _is(text: str, judge: Callable[[bytes], bool]) -> bool:
+    try:
+        return judge(to_bytes(text))
+    except ValueError:
+        return False

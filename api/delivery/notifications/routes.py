@@ -1,0 +1,148 @@
+"""Email notification settings and address confirmation.
+
+Nothing is mailed to an address before its user has shown the code that was mailed to it. The code is checked here, since it takes the
+members' secret; the command that follows names the address that it was good for, and the log refuses it when the user has entered
+another one meanwhile.
+"""
+
+from __future__ import annotations
+
+import math
+
+from aiohttp import web
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.delivery.notifications.schemas import ALL_KINDS, MORE_KINDS, CodeBody, NotificationsBody
+from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.monthly_report import month_at
+from deskraft.statemachine.accounts.address_consent import obstacle
+from deskraft.statemachine.commands import Command
+from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
+from deskraft.statemachine.records.notifications import Notifications
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import NotificationsView
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/notifications", "My email notifications", {200: NotificationsView})
+async def get_notifications(context: RequestContext, _: None) -> web.Response:
+    """My notification settings."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    return json_answer(notifications_view(state, user.id), context.index)
+
+
+@CALLS.put(
+    "/api/v1/me/notifications",
+    "Change my email notifications",
+    {200: NotificationsView},
+    body=NotificationsBody,
+    problems=(
+        "too-many-addresses",
+        "too-many-codes",
+        "too-many-from-network",
+        "address-declined",
+        "too-many-notifications",
+        "no-room",
+    ),
+    step_up="log",
+    example={
+        "address": "ada@example.com",
+        "language": "en",
+        "kinds": ["cancelled", "promoted"],
+        "remind_minutes": 60,
+    },
+)
+async def set_notifications(context: RequestContext, body: NotificationsBody) -> web.Response:
+    """Replace my notification settings; another address is mailed a code.
+
+    A new address gets only a confirmation code, and sending it again requests another. A null address is deleted. Earlier events
+    are not mailed. Codes are limited per user, mailbox and network; case, dots and `+` suffixes do not distinguish mailboxes.
+    """
+    if body.address is not None and not is_address(body.address):
+        raise Refusal("invalid-body", errors=[("/address", "is not an address that mail can be sent to")])
+    wanted = ALL_KINDS if body.kinds is None else tuple(body.kinds)
+    if len(set(wanted)) != len(wanted):
+        raise Refusal("invalid-body", errors=[("/kinds", "names one of them more than once")])
+    address, network = body.address or "", context.services.throttle.name_of_client(context.client.address)
+    month = month_at(context.services.replica.now_ms()) if body.monthly_report else 0
+    kinds = tuple(each for each in ALL_KINDS if each in wanted)
+    more = tuple(each for each in MORE_KINDS if each in wanted)
+    command = SetNotifications(address, body.language, kinds, body.remind_minutes, network, month, more)
+    try:
+        return await _done(context, command, body)
+    except Refusal as refusal:
+        raise _with_end(context, refusal, command) from None
+
+
+@CALLS.post(
+    "/api/v1/me/notifications/confirm",
+    "Confirm my address with the code from the email",
+    {200: NotificationsView},
+    body=CodeBody,
+    problems=("not-found", "wrong-code", "address-changed", "no-room"),
+    example={"code": "7K2M9-QX4TD"},
+)
+async def confirm_address(context: RequestContext, body: CodeBody) -> web.Response:
+    """Show the code that was mailed to me."""
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    settings = state.notifications.settings.get(user.id)
+    if settings is None or not settings.address:
+        raise Refusal("not-found", "You have given no address.")
+    if not context.services.address_codes.confirms(body.code, user.id, settings.address):
+        raise Refusal("wrong-code")
+    return await _done(context, ConfirmAddress(settings.address), body)
+
+
+async def _done(context: RequestContext, command: Command, body: Body) -> web.Response:
+    outcome = await context.carry_out(command, body)
+    assert isinstance(outcome.result, Notifications)
+    return json_answer(_view(outcome.result, context.services.replica.state), context.index)
+
+
+def _with_end(context: RequestContext, refusal: Refusal, command: SetNotifications) -> Refusal:
+    """The same refusal, and when it ends if it is one that time ends."""
+    replica = context.services.replica
+    user_id, now_ms = context.identity().user_id, replica.now_ms()
+    found = obstacle(replica.state, user_id, command.address, command.network, now_ms)
+    if found is None or found.code != refusal.code or not found.until_ms:
+        return refusal
+    until = instant_of_ms(found.until_ms).text
+    headers = {"Retry-After": str(math.ceil((found.until_ms - now_ms) / 1000))}
+    return Refusal(
+        refusal.code, f"A code can be mailed from {until} on.", members={"until": until}, headers=headers
+    )
+
+
+def notifications_view(state: State, user_id: str) -> NotificationsView:
+    """A user's notification settings; all off by default."""
+    settings = state.notifications.settings.get(user_id)
+    if settings is None:
+        return NotificationsView(None, False, "en", list(ALL_KINDS), 0, sends_mail(state))
+    return _view(settings, state)
+
+
+def _view(settings: Notifications, state: State) -> NotificationsView:
+    return NotificationsView(
+        settings.address or None,
+        settings.confirmed,
+        settings.language,
+        [*settings.kinds, *settings.more],
+        settings.remind_minutes,
+        sends_mail(state),
+        settings.report_month > 0,
+    )
+
+
+def sends_mail(state: State) -> bool:
+    """Whether this cluster sends any."""
+    return any(sink.kind == "mail" for sink in state.outbox.sinks.values())

@@ -1,0 +1,45 @@
+"""Request bodies for notification settings and address confirmation."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from msgspec import Meta
+
+from deskraft.api.core.bodies import Body
+from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS
+from deskraft.statemachine.limits import MAX_REMIND_MINUTES
+from deskraft.statemachine.records.notifications import Language, MailKind, MoreKind
+
+ALL_KINDS: tuple[MailKind, ...] = ("confirmed", "moved", "cancelled", "released", "affected", "promoted")
+MORE_KINDS: tuple[MoreKind, ...] = ("colleagues", "requests")
+MAX_CODE_CHARACTERS = 32  # with room for how people write one
+
+
+class NotificationsBody(Body, frozen=True):
+    """My notification settings. They replace the previous ones."""
+
+    address: Annotated[
+        Annotated[str, Meta(max_length=MAX_ADDRESS_CHARACTERS)] | None,
+        Meta(description="Of mail, in ASCII; null: nothing is mailed.", examples=["ann@example.com"]),
+    ]
+    language: Language
+    kinds: Annotated[
+        Annotated[list[Literal[MailKind, MoreKind]], Meta(max_length=len(ALL_KINDS) + len(MORE_KINDS))]
+        | None,
+        Meta(
+            description="Each once; left out or null: all about my own bookings, which are neither `colleagues` nor `requests`."
+        ),
+    ] = None
+    remind_minutes: Annotated[
+        int, Meta(ge=0, le=MAX_REMIND_MINUTES, description="Before the start of a booking; 0: no reminder.")
+    ] = 0
+    monthly_report: Annotated[
+        bool, Meta(description="How the spaces were used whose front desk I tend, once a month.")
+    ] = False
+
+
+class CodeBody(Body, frozen=True):
+    """The code that was mailed to the address."""
+
+    code: Annotated[str, Meta(max_length=MAX_CODE_CHARACTERS, examples=["7K2M9-QX4TD"])]

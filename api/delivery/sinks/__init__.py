@@ -1,0 +1,1 @@
+"""Sinks of the outbox, including webhooks."""

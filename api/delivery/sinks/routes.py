@@ -1,0 +1,228 @@
+"""Administration of all kinds of sinks: inspect, pause, manage dead letters. Webhooks are created in `webhooks.py`.
+
+Every action is one command, authorised and audited on apply.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import UNSET, Meta, UnsetType
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.paging import next_link
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, story_of
+from deskraft.statemachine.commands import Command
+from deskraft.statemachine.commands.delivery import (
+    DropLetters,
+    EventPosition,
+    RemoveSink,
+    ReplayLetters,
+    SetSink,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records.delivery import Letters, Sink
+from deskraft.statemachine.state import State
+from deskraft.wire.sinks import MAX_LETTERS_NAMED, CountView, LettersView, LetterView, SinksView, SinkView
+
+EventId = Annotated[str, Meta(pattern=r"^[0-9]{1,15}\.[0-9]{1,9}$")]
+
+
+class LettersBody(Body, frozen=True):
+    """Which dead letters: the ids of their events; all of the sink when left out, and only then."""
+
+    ids: Annotated[tuple[EventId, ...], Meta(min_length=1, max_length=MAX_LETTERS_NAMED)] | UnsetType = UNSET
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/admin/sinks", "Where events are delivered to", {200: SinksView}, problems=("forbidden",))
+async def sinks(context: RequestContext, _: None) -> web.Response:
+    """All sinks."""
+    state, _user = await administrated(context)
+    return json_answer(
+        SinksView([sink_view(state, each) for each in state.outbox.sinks.values()]), context.index
+    )
+
+
+@CALLS.get(
+    "/api/v1/admin/sinks/{sink_id}", "One sink", {200: SinkView}, problems=("sink-not-found", "forbidden")
+)
+async def sink(context: RequestContext, _: None) -> web.Response:
+    """One sink."""
+    state, _user = await administrated(context)
+    return json_answer(sink_view(state, _found(context, state)), context.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/pause",
+    "Pause a sink",
+    {200: SinkView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+)
+async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Deliver nothing until it is resumed."""
+    return _shown(context, await context.carry_out(SetSink(_sink_id(context), "paused"), body))
+
+
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/resume",
+    "Resume a sink",
+    {200: SinkView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+)
+async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Resume from the sink's cursor, after a pause or a 410 response."""
+    return _shown(context, await context.carry_out(SetSink(_sink_id(context), "active"), body))
+
+
+@CALLS.delete(
+    "/api/v1/admin/sinks/{sink_id}",
+    "Remove a sink and all that waits for it",
+    {204: None},
+    problems=("forbidden", "sink-not-found"),
+)
+async def remove(context: RequestContext, _: None) -> web.Response:
+    """Forget a sink with all that waits for it."""
+    await context.carry_out(RemoveSink(_sink_id(context)), EmptyBody())
+    return empty_answer(context.index)
+
+
+@CALLS.get(
+    "/api/v1/admin/sinks/{sink_id}/dead-letters",
+    "Events that a sink did not take",
+    {200: LettersView},
+    query=(LIMIT, CURSOR),
+    problems=("sink-not-found", "forbidden"),
+)
+async def letters(context: RequestContext, _: None) -> web.Response:
+    """A page of dead letters."""
+    state, _user = await administrated(context)
+    found = _found(context, state)
+    after: EventPosition = (-1, 0)
+    if "cursor" in context.query:
+        given = place_from(context.query["cursor"])
+        if given is None:
+            raise parameter_refusal("cursor", "is not one that this call has given")
+        after = given
+    limit = context.query.get("limit", DEFAULT_LIMIT)
+    rows = [row for place, row in sorted(state.outbox.dead_letters[found.id].items()) if place > after]
+    cluster = context.services.config.cluster
+    items = []
+    for row in rows[:limit]:
+        story = story_of(row.event)
+        event = cloud_event(cluster, row.place, story, story)
+        items.append(
+            LetterView(place_text(row.place), row.attempts, instant_of_ms(row.at_ms), row.why, event)
+        )
+    cursor = items[-1].id if len(rows) > limit else None
+    extra = [("Link", next_link(context, cursor))] if cursor else []
+    return json_answer(LettersView(items, cursor), context.index, extra=extra)
+
+
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/dead-letters/replay",
+    "Try dead letters again",
+    {200: CountView},
+    body=LettersBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+    example={"ids": ["1204.0"]},
+)
+async def replay(context: RequestContext, body: LettersBody) -> web.Response:
+    """Try dead letters again.
+
+    Without `ids`, as many as there is room for. An empty list is refused.
+    """
+    return await _to_letters(context, body, lambda places: ReplayLetters(_sink_id(context), places))
+
+
+@CALLS.post(
+    "/api/v1/admin/sinks/{sink_id}/dead-letters/drop",
+    "Delete dead letters",
+    {200: CountView},
+    body=LettersBody,
+    body_optional=True,
+    problems=("sink-not-found", "forbidden"),
+    example={"ids": ["1204.0"]},
+)
+async def drop(context: RequestContext, body: LettersBody) -> web.Response:
+    """Forget dead letters."""
+    return await _to_letters(context, body, lambda places: DropLetters(_sink_id(context), places))
+
+
+async def _to_letters(
+    context: RequestContext, body: LettersBody, made: Callable[[tuple[EventPosition, ...]], Command]
+) -> web.Response:
+    places = () if body.ids is UNSET else tuple(_place(each, at) for at, each in enumerate(body.ids))
+    outcome = await context.carry_out(made(places), body)
+    assert isinstance(outcome.result, Letters)
+    return json_answer(CountView(outcome.result.count), context.index)
+
+
+def _place(event_id: str, at: int) -> EventPosition:
+    place = place_from(event_id)
+    if place is None:  # the pattern lets a line end through
+        raise Refusal("invalid-body", errors=[(f"/ids/{at}", "is not the id of an event")])
+    return place
+
+
+def sink_view(state: State, sink: Sink) -> SinkView:
+    """A sink as administrators see it, without its keys."""
+    held = state.outbox.held.get(sink.id, {})
+    return SinkView(
+        id=sink.id,
+        kind=sink.kind,
+        state=sink.state,
+        created_at=instant_of_ms(sink.created_at_ms),
+        cursor=place_text(sink.cursor),
+        behind=state.feed.count_after(sink.cursor),
+        held=len(held),
+        dead_letters=len(state.outbox.dead_letters.get(sink.id, ())),
+        delivered=sink.delivered,
+        missed=sink.missed,
+        dropped=sink.dropped,
+        troubled_since=instant_of_ms(sink.troubled_ms) if sink.troubled_ms else None,
+        why=sink.why,
+        next_attempt_at=instant_of_ms(min(row.due_ms for row in held.values())) if held else None,
+        revision=sink.revision,
+        url=sink.webhook.url if sink.webhook is not None else None,
+    )
+
+
+def _shown(context: RequestContext, outcome: Outcome) -> web.Response:
+    view = sink_view(context.services.replica.state, _sink_in(outcome))
+    return json_answer(view, context.index)
+
+
+def _sink_in(outcome: Outcome) -> Sink:
+    assert isinstance(outcome.result, Sink)
+    return outcome.result
+
+
+def _found(context: RequestContext, state: State) -> Sink:
+    found = state.outbox.sinks.get(context.request.match_info["sink_id"])
+    if found is None:
+        raise Refusal("sink-not-found")
+    return found
+
+
+def _sink_id(context: RequestContext) -> str:
+    sink_id = context.request.match_info["sink_id"]
+    if not sink_id.isascii() or len(sink_id) > 64:
+        raise Refusal("sink-not-found")  # no id of ours; the log need not see it
+    return sink_id

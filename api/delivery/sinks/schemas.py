@@ -1,0 +1,79 @@
+"""Requests about webhooks."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from msgspec import UNSET, Meta, UnsetType
+
+from deskraft.api.core.bodies import Body
+from deskraft.api.spaces.spaces.schemas import SpaceId
+from deskraft.node.delivery.transports.ssrf_guard import MAX_URL_CHARACTERS
+from deskraft.statemachine.limits import MAX_OVERLAP_MS, MAX_WEBHOOK_TYPES
+
+MAX_DESCRIPTION_CHARACTERS = 200
+MAX_OVERLAP_HOURS = MAX_OVERLAP_MS // 3_600_000
+DEFAULT_OVERLAP_HOURS = 24
+
+Url = Annotated[
+    str,
+    Meta(
+        min_length=1,
+        max_length=MAX_URL_CHARACTERS,
+        description="http or https, without a password; its address has to be public, or allowed by the operator.",
+        examples=["https://example.org/hooks/deskraft"],
+    ),
+]
+Description = Annotated[str, Meta(max_length=MAX_DESCRIPTION_CHARACTERS)]
+EventType = Annotated[
+    str,
+    Meta(
+        max_length=64,
+        pattern=r"^deskraft\.[a-z]+(-[a-z]+)*(\.[a-z]+(-[a-z]+)*)*$",
+        description="A type of event, or the beginning of several up to a dot.",
+        examples=["deskraft.booking", "deskraft.booking.confirmed"],
+    ),
+]
+EventTypes = Annotated[
+    tuple[EventType, ...], Meta(max_length=MAX_WEBHOOK_TYPES, description="None: all types.")
+]
+SpaceIds = Annotated[
+    tuple[SpaceId, ...],
+    Meta(max_length=MAX_WEBHOOK_TYPES, description="What happens in these spaces alone; none: everything."),
+]
+
+
+class NewWebhookBody(Body, frozen=True, omit_defaults=True):
+    """A new webhook: its destination and event filters."""
+
+    url: Url
+    description: Description = ""
+    types: EventTypes = ()
+    space_ids: SpaceIds = ()
+    chat: Annotated[
+        Literal["slack", "mattermost", "teams", "telegram"] | None,
+        Meta(
+            description="Send lines of text to an incoming webhook of this chat, instead of events. They name nobody."
+        ),
+    ] = None
+    language: Annotated[Literal["en", "ru"], Meta(description="Of the lines for a chat.")] = "en"
+
+
+class WebhookChangeBody(Body, frozen=True, omit_defaults=True):
+    """Changes to a webhook; `state` must be sent on its own."""
+
+    url: Url | UnsetType = UNSET
+    description: Description | UnsetType = UNSET
+    types: EventTypes | UnsetType = UNSET
+    space_ids: SpaceIds | UnsetType = UNSET
+    state: Annotated[
+        Literal["active", "paused"] | UnsetType, Meta(description="`active` also ends `disabled`.")
+    ] = UNSET
+
+
+class RotateBody(Body, frozen=True, omit_defaults=True):
+    """For how long the secret so far signs beside the new one."""
+
+    overlap_hours: Annotated[
+        int, Meta(ge=0, le=MAX_OVERLAP_HOURS, description="0: the secret so far ends at once.")
+    ] = DEFAULT_OVERLAP_HOURS

@@ -1,0 +1,331 @@
+"""Webhook administration. Events are delivered by the outbox (`node/delivery/outbox.py`).
+
+A secret is shown in the answer to the request that made it, and to a repetition of that request under its `Idempotency-Key`; it can be shown again
+there because it is made from a name that the state keeps (`node/delivery/transports/webhook_signature.py`), and nowhere else.
+
+A test event is sent by the node that is asked, at once and once; it does not pass through the log.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+import msgspec
+from aiohttp import web
+from msgspec import UNSET
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.key_upkeep import store_webhook_key
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.delivery.sinks.schemas import NewWebhookBody, RotateBody, WebhookChangeBody
+from deskraft.node.delivery.chat_messages import test_line
+from deskraft.node.delivery.cloudevents import place_text
+from deskraft.node.delivery.security_stream import SECURITY_TYPE
+from deskraft.node.delivery.transports import Delivered
+from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookMessage, chat_message, result_of
+from deskraft.statemachine.commands import Command
+from deskraft.statemachine.commands.delivery import (
+    CreateWebhook,
+    RemoveSink,
+    ReviseWebhook,
+    RotateWebhook,
+    SetSink,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records.delivery import Sink, Webhook
+from deskraft.statemachine.state import State
+from deskraft.wire.webhooks import WebhooksView, WebhookTestView, WebhookView, WebhookWithSecretView
+
+TEST_TYPE = "deskraft.webhook.test"
+# For the addresses of a name that is entered; a slower one is judged when it is connected to.
+ANSWER_SECONDS = 0.1  # of the budget, reserved to report a test's result
+HOUR_MS = 3_600_000
+
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/admin/webhooks", "Webhooks", {200: WebhooksView}, problems=("forbidden",))
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    """All webhooks, the oldest first."""
+    state, _user = await administrated(context)
+    views = [
+        _view(state, sink, sink.webhook) for sink in state.outbox.sinks.values() if sink.webhook is not None
+    ]
+    return json_answer(WebhooksView(views, None), context.index)
+
+
+@CALLS.get(
+    "/api/v1/admin/webhooks/{webhook_id}",
+    "One webhook",
+    {200: WebhookView},
+    problems=("sink-not-found", "forbidden"),
+)
+async def get(context: RequestContext, _: None) -> web.Response:
+    """One webhook."""
+    state, _user = await administrated(context)
+    sink, webhook = _found(state, context)
+    return json_answer(_view(state, sink, webhook), context.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/webhooks",
+    "Create a webhook",
+    {201: WebhookWithSecretView},
+    body=NewWebhookBody,
+    problems=("too-many-sinks", "no-room", "forbidden"),
+    step_up="node",  # an export that outlives the session
+    example={
+        "url": "https://hooks.example.org/deskraft",
+        "description": "Lights on the second floor",
+        "types": ["deskraft.booking.confirmed", "deskraft.booking.cancelled"],
+    },
+)
+async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
+    """Deliver events somewhere, from now on.
+
+    `types` match whole or up to a dot; `space_ids` excludes events of other spaces or of none. The secret is shown once.
+    """
+    state, _user = await administrated(context)  # authorise before any DNS lookup
+    _check_spaces(state, body.space_ids)
+    _check_security(body.types, is_narrowed=bool(body.space_ids or body.chat))
+    tools = context.services.webhooks
+    await tools.check(body.url)
+    sink_id = uuid7(context.services.replica.now_ms())
+    command = CreateWebhook(
+        sink_id,
+        body.url,
+        body.description,
+        body.types,
+        body.space_ids,
+        await _new_key_name(context),
+        body.chat or "",
+        body.language if body.chat else "",
+    )
+    outcome = await _carry_out(context, body, command)
+    assert isinstance(outcome.result, Sink)
+    location = (("Location", f"{_PATH}/{outcome.result.id}"),)
+    return json_answer(_with_secret(context, outcome.result), context.index, status=201, extra=location)
+
+
+@CALLS.patch(
+    "/api/v1/admin/webhooks/{webhook_id}",
+    "Change, pause or resume a webhook",
+    {200: WebhookView},
+    body=WebhookChangeBody,
+    problems=("sink-not-found", "no-room", "forbidden"),
+    step_up="node",
+    example={"state": "paused"},
+)
+async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Response:
+    """Change, pause or resume a webhook."""
+    state, _user = await administrated(context)
+    sink, webhook = _found(state, context)
+    command: Command
+    if body.state is not UNSET:
+        if body != WebhookChangeBody(state=body.state):
+            raise Refusal("invalid-body", errors=[("/state", "stands alone")])
+        command = SetSink(sink.id, body.state)
+    else:
+        url = webhook.url if body.url is UNSET else body.url
+        space_ids = webhook.space_ids if body.space_ids is UNSET else body.space_ids
+        description = webhook.description if body.description is UNSET else body.description
+        types = webhook.types if body.types is UNSET else body.types
+        _check_spaces(state, space_ids)
+        _check_security(types, is_narrowed=bool(space_ids or webhook.chat))
+        if url != webhook.url:
+            await context.services.webhooks.check(url)
+        command = ReviseWebhook(sink.id, url, description, types, space_ids)
+    outcome = await _carry_out(context, body, command)
+    return _answer(context, outcome)
+
+
+@CALLS.post(
+    "/api/v1/admin/webhooks/{webhook_id}/rotate",
+    "Change the secret of a webhook",
+    {200: WebhookWithSecretView},
+    body=RotateBody,
+    body_optional=True,
+    problems=("sink-not-found", "no-room", "signing-key-lost", "forbidden"),
+    step_up="log",
+    example={"overlap_hours": 24},
+)
+async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
+    """Another secret; the one so far signs, too, for some hours."""
+    name = await _new_key_name(context)
+    command = RotateWebhook(_sink_id(context), name, body.overlap_hours * HOUR_MS)
+    outcome = await _carry_out(context, body, command)
+    assert isinstance(outcome.result, Sink)
+    return json_answer(_with_secret(context, outcome.result), context.index)
+
+
+@CALLS.delete(
+    "/api/v1/admin/webhooks/{webhook_id}",
+    "Remove a webhook",
+    {204: None},
+    problems=("sink-not-found", "forbidden"),
+)
+async def remove(context: RequestContext, _: None) -> web.Response:
+    """Remove a webhook.
+
+    Its pending events and dead letters are discarded.
+    """
+    await _carry_out(context, EmptyBody(), RemoveSink(_sink_id(context)))
+    return empty_answer(context.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/webhooks/{webhook_id}/test",
+    "Send a test event now",
+    {200: WebhookTestView},
+    body=EmptyBody,
+    body_optional=True,
+    keyed=False,
+    problems=("sink-not-found", "signing-key-lost", "forbidden"),
+)
+async def test(context: RequestContext, _: EmptyBody) -> web.Response:
+    """Send a test event, whatever the state of the webhook, and return the result."""
+    state, _user = await administrated(context)
+    sink, webhook = _found(state, context)
+    services = context.services
+    now_ms = services.replica.now_ms()
+    names = webhook.keys_at(now_ms)
+    keys = [key for name in names if (key := services.webhooks.keys.raw(sink.id, name, state)) is not None]
+    if not keys:
+        raise Refusal("signing-key-lost")
+    event_id = f"test-{uuid7(now_ms)}"
+    message = WebhookMessage(event_id, now_ms, _test_event(context, sink.id, event_id, now_ms))
+    if webhook.chat:
+        message = chat_message(webhook, event_id, now_ms, test_line(webhook.language or "en"))
+    loop = asyncio.get_running_loop()
+    begun = loop.time()
+    status, why = None, None
+    try:
+        async with asyncio.timeout(max(context.remaining_seconds() - ANSWER_SECONDS, 0)):
+            answer = await services.webhooks.poster.post(webhook.url, message, keys)
+        status, result = answer.status, result_of(answer)
+        why = None if isinstance(result, Delivered) else result.why
+    except PostFailedError as error:
+        why = str(error)
+    except TimeoutError:
+        why = f"no answer within {loop.time() - begun:.1f} s"
+    duration_ms = int(1000 * (loop.time() - begun))
+    return json_answer(WebhookTestView(why is None, status, why, duration_ms), context.index)
+
+
+async def _new_key_name(context: RequestContext) -> str:
+    name = context.services.webhooks.keys.new_name()
+    await store_webhook_key(context.services, name, context.remaining_seconds())
+    return name
+
+
+def _test_event(context: RequestContext, sink_id: str, event_id: str, now_ms: int) -> bytes:
+    return msgspec.json.encode(
+        {
+            "specversion": "1.0",
+            "id": event_id,
+            "source": f"/deskraft/{context.services.config.cluster}",
+            "type": TEST_TYPE,
+            "subject": f"webhooks/{sink_id}",
+            "time": instant_of_ms(now_ms).text,
+            "datacontenttype": "application/json",
+            "data": {"webhook_id": sink_id},
+        }
+    )
+
+
+def _sink_id(context: RequestContext) -> str:
+    """The id in the path, of a webhook: other sinks are tended elsewhere. This node may not know it yet."""
+    sink_id = context.request.match_info["webhook_id"]
+    sink = context.services.replica.state.outbox.sinks.get(sink_id)
+    if not sink_id.isascii() or len(sink_id) > 64 or (sink is not None and sink.webhook is None):
+        raise Refusal("sink-not-found")
+    return sink_id
+
+
+def _found(state: State, context: RequestContext) -> tuple[Sink, Webhook]:
+    sink = state.outbox.sinks.get(context.request.match_info["webhook_id"])
+    if sink is None or sink.webhook is None:
+        raise Refusal("sink-not-found")
+    return sink, sink.webhook
+
+
+def _check_security(types: tuple[str, ...], *, is_narrowed: bool) -> None:
+    """The security log is sent whole, or its chains could not be verified."""
+    if any(each.startswith(SECURITY_TYPE) for each in types) and (is_narrowed or types != (SECURITY_TYPE,)):
+        reason = f"{SECURITY_TYPE} needs a webhook of its own, without other types, spaces or a chat"
+        raise Refusal("invalid-body", errors=[("/types", reason)])
+
+
+def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:
+    errors = [
+        (f"/space_ids/{number}", "there is no such space")
+        for number, space_id in enumerate(space_ids)
+        if space_id not in state.spaces.by_id
+    ]
+    if errors:
+        raise Refusal("invalid-body", errors=errors)
+
+
+async def _carry_out(context: RequestContext, body: Body, command: Command) -> Outcome:
+    identity = context.identity()
+    outcome = await context.execute(
+        command,
+        scope=identity.user_id,
+        key=context.idempotency_key() if context.call.takes_key else None,
+        body=body,
+        session_id=identity.session_id,
+    )
+    if not outcome.ok:
+        raise Refusal(outcome.code)
+    return outcome
+
+
+def _answer(context: RequestContext, outcome: Outcome) -> web.Response:
+    assert isinstance(outcome.result, Sink)
+    assert outcome.result.webhook is not None
+    state = context.services.replica.state
+    return json_answer(_view(state, outcome.result, outcome.result.webhook), context.index)
+
+
+def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
+    assert sink.webhook is not None
+    secret = context.services.webhooks.keys.shown(
+        sink.id, sink.webhook.keys[0].name, context.services.replica.state
+    )
+    if secret is None:  # a retry after the secret file's line was removed
+        raise Refusal("signing-key-lost")
+    view = _view(context.services.replica.state, sink, sink.webhook)
+    return WebhookWithSecretView(**msgspec.structs.asdict(view), secret=secret)
+
+
+def _view(state: State, sink: Sink, webhook: Webhook) -> WebhookView:
+    until_ms = webhook.keys[1].until_ms if len(webhook.keys) > 1 else 0
+    return WebhookView(
+        id=sink.id,
+        url=webhook.url,
+        description=webhook.description,
+        types=webhook.types,
+        space_ids=webhook.space_ids,
+        state=sink.state,
+        created_at=instant_of_ms(sink.created_at_ms),
+        told_through=place_text(sink.cursor),
+        delivered=sink.delivered,
+        waiting=len(state.outbox.held.get(sink.id, ())),
+        dead_letters=len(state.outbox.dead_letters.get(sink.id, ())),
+        missed=sink.missed,
+        dropped=sink.dropped,
+        troubled_since=instant_of_ms(sink.troubled_ms) if sink.troubled_ms else None,
+        why=sink.why or None,
+        old_secret_until=instant_of_ms(until_ms) if until_ms else None,
+        chat=webhook.chat or None,
+    )
+
+
+_PATH = "/api/v1/admin/webhooks"

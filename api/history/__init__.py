@@ -1,1 +1,0 @@
-"""Reads that span the state and the archive."""

@@ -1,1 +1,0 @@
-"""Data keys, and the keys that sign access tokens."""

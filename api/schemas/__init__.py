@@ -1,1 +1,0 @@
-"""The types of request bodies; those of answers are in `deskraft.wire`."""

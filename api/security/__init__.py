@@ -1,1 +1,0 @@
-"""The security log, and defences against bots and unused accounts."""

@@ -1,0 +1,1 @@
+"""Closing days from a table or from a country's public holidays."""

@@ -1,0 +1,187 @@
+"""Bulk exceptions to a space's hours, from a table or a country's public holidays. They are validated and applied as one space change, with
+the same list of affected bookings (`spaces.py`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any
+
+from aiohttp import web
+from msgspec.structs import replace
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.endpoint import Parameter, choice
+from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.spaces.closing_days.public_holidays import (
+    Holiday,
+    countries,
+    holidays_of,
+    rules_with_holidays,
+)
+from deskraft.api.spaces.imports.foreign_tables import LineError, Row, read_table
+from deskraft.api.spaces.imports.routes import MAX_IMPORT_BYTES
+from deskraft.api.spaces.imports.schemas import ClosuresBody
+from deskraft.api.spaces.spaces.admin import CHANGE_PROBLEMS, DRY_RUN, shape
+from deskraft.api.spaces.spaces.patch import rules_with_days
+from deskraft.api.spaces.spaces.schemas import DaysBody
+from deskraft.statemachine.limits import MAX_REASON_CHARS, MAX_SPECIAL_DAYS
+from deskraft.statemachine.records import CELL_MS, Space
+from deskraft.statemachine.records.spaces import SpaceRules
+from deskraft.wire.problems import LineView
+from deskraft.wire.spaces import SpaceChangeView
+from deskraft.wire.tables import HolidaysView, HolidayView
+
+_UNKNOWN = "or its region has no holidays that are known here"
+_COUNTRY_CHARACTERS = 2
+_REGION_CHARACTERS = 50
+
+Change = Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]]
+
+
+CALLS = Routes()
+
+
+def _parse_country(text: str) -> str:
+    if len(text) != _COUNTRY_CHARACTERS or not text.isascii() or not text.isupper():
+        raise parameter_refusal("country", "must be a code of two letters such as RU")
+    return text
+
+
+def _parse_region(text: str) -> str:
+    if len(text) > _REGION_CHARACTERS:
+        raise parameter_refusal("region", "is not one of that country")
+    return text
+
+
+def _parse_year(text: str) -> int:
+    if not (text.isascii() and text.isdigit() and len(text) == 4 and FIRST_YEAR <= int(text) <= LAST_YEAR):
+        raise parameter_refusal("year", f"must be from {FIRST_YEAR} to {LAST_YEAR}")
+    return int(text)
+
+
+@CALLS.post(
+    "/api/v1/admin/spaces/{space_id}/closures",
+    "Close a space on many days: those of a table, or public holidays",
+    {200: SpaceChangeView},
+    body=ClosuresBody,
+    max_body_bytes=MAX_IMPORT_BYTES,
+    query=(DRY_RUN,),
+    problems=("import-refused", *CHANGE_PROBLEMS),
+    matched=True,
+    example={"country": "RU", "year": 2027, "language": "ru"},
+)
+async def close_days(context: RequestContext, body: ClosuresBody) -> web.Response:
+    """Takes CSV with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
+    remaining public holidays. Holidays do not replace special hours.
+    """
+    await administrated(context)
+    if (body.csv is None) == (body.country is None):
+        raise Refusal("invalid-body", errors=[("/csv", "or a country is needed, and not both")])
+    if body.csv is not None:
+        try:
+            rows = await asyncio.to_thread(read_table, body.csv, "closures")
+        except LineError as error:
+            raise _refused(error.line, error.code, error.detail, error.value) from None
+        return await shape(context, body, lambda space, rules: ({}, _with_rows(rows, space, rules)))
+    if body.country is None or body.year is None:
+        raise Refusal("invalid-body", errors=[("/year", "is missing")])
+    days = await holidays_of(body.country, body.region, body.year, body.language)
+    if days is None:
+        raise Refusal("invalid-body", errors=[("/country", _UNKNOWN)])
+    now_cell = context.services.replica.now_ms() // CELL_MS
+    return await shape(context, body, _with_holidays(days, now_cell))
+
+
+def _with_holidays(days: list[Holiday], now_cell: int) -> Change:
+    def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:
+        fresh = rules_with_holidays(days, rules, local_date(space, now_cell))
+        special = sorted([*rules.special_days, *fresh], key=lambda each: each.first_day)
+        if len(special) > MAX_SPECIAL_DAYS:
+            detail = f"{MAX_SPECIAL_DAYS} stretches of dates can have hours of their own"
+            raise Refusal("invalid-body", errors=[("/year", detail)])
+        return {}, replace(rules, special_days=tuple(special))
+
+    return change
+
+
+def _with_rows(rows: list[Row], space: Space, rules: SpaceRules) -> SpaceRules:
+    for row in rows:
+        named = row.get("space")
+        if named and named.casefold() not in (space.id, space.name.casefold()):
+            raise _refused(
+                row.line, "unknown-space", f"it is of {named}, and these are the days of {space.id}"
+            )
+        if len(row.get("reason")) > MAX_REASON_CHARS:
+            raise _refused(row.line, "invalid-body", f"a reason may have {MAX_REASON_CHARS} characters")
+        days_body = DaysBody(
+            first=row.get("first"),
+            last=row.get("last") or None,
+            opens=row.get("opens") or None,
+            closes=row.get("closes") or None,
+            reason=row.get("reason"),
+        )
+        try:
+            rules = rules_with_days(days_body, rules)
+        except Refusal as refusal:
+            detail = "; ".join(f"{pointer[1:]} {reason}" for pointer, reason in refusal.errors)
+            raise _refused(row.line, refusal.code, detail or refusal.detail) from None
+    return rules
+
+
+def _refused(line: int, code: str, detail: str, value: str = "") -> Refusal:
+    return Refusal("import-refused", members={"lines": [LineView(line, code, detail, value)]})
+
+
+@CALLS.get(
+    "/api/v1/admin/holidays",
+    "Public holidays of a country, or which countries there are",
+    {200: HolidaysView},
+    query=(
+        Parameter(
+            "country",
+            "ISO 3166-1, such as `RU`. Left out: the answer has the countries. Without a year: it has the regions of this one.",
+            {"type": "string", "pattern": "^[A-Z]{2}$", "examples": ["RU"]},
+            _parse_country,
+        ),
+        Parameter(
+            "region",
+            "One of the regions of the country.",
+            {"type": "string", "maxLength": _REGION_CHARACTERS},
+            _parse_region,
+        ),
+        Parameter(
+            "year",
+            "Whose holidays are asked for.",
+            {"type": "integer", "minimum": FIRST_YEAR, "maximum": LAST_YEAR},
+            _parse_year,
+        ),
+        choice("language", ("en", "ru"), "Of the names, where they are known in it; `en` when left out."),
+    ),
+    problems=("forbidden",),
+)
+async def holidays(context: RequestContext, _: None) -> web.Response:
+    """Lists days for a country and year, regions for a country, or else all countries. Governments may move holidays at short
+    notice.
+    """
+    await administrated(context)
+    query = context.query
+    country, year = query.get("country"), query.get("year")
+    if year is None:
+        found = await countries(country)
+        if not found:
+            raise parameter_refusal("country", _UNKNOWN)
+        return json_answer(HolidaysView(found, []), context.index)
+    if country is None:
+        raise parameter_refusal("country", "is missing")
+    days = await holidays_of(country, query.get("region", ""), year, query.get("language", "en"))
+    if days is None:
+        raise parameter_refusal("country", _UNKNOWN)
+    return json_answer(
+        HolidaysView([], [HolidayView(on.isoformat(), name) for on, name in days]), context.index
+    )

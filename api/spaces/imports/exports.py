@@ -1,0 +1,180 @@
+"""Tables of people, seats, bookings and closures as CSV, for administrators. An import reads them again (`foreign_tables.py`)."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Iterator
+from dataclasses import replace
+from datetime import date, timedelta
+from operator import itemgetter
+from typing import Any
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, choice
+from deskraft.api.core.local_time import first_instant, instant_of_cell, instant_of_ms, zone_of
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import status_at
+from deskraft.api.core.spreadsheet import CSV_TYPE, csv_answer, csv_of
+from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
+from deskraft.api.spaces.spaces.seat_fields import text_of
+from deskraft.node.archive.reader import scan
+from deskraft.statemachine.booking.history import is_checked_in
+from deskraft.statemachine.records import CELL_SECONDS, Booking, Space
+from deskraft.statemachine.records.seat_fields import Condition
+from deskraft.statemachine.records.spaces import SeatDetails
+from deskraft.statemachine.state import State
+from deskraft.wire.spaces import Clock
+
+MAX_EXPORTED = 20_000  # rows: some tenths of a second of work
+SCANNED_A_TURN = 2_000  # users scanned before yielding to the event loop
+
+COLUMNS: dict[str, tuple[str, ...]] = {
+    "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id"),
+    "seats": ("space_id", "seat_id", "label", "zone", "attributes", "x", "y", "retired", "floor", "turn", "fields"),
+    "bookings": (
+        "space_id", "seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "created_at", "id",
+    ),
+    "closures": ("space_id", "first", "last", "opens", "closes", "reason"),
+}  # fmt: skip
+"""The columns of each table."""
+
+Cells = tuple[Any, ...]
+
+WHAT = replace(choice("what", tuple(COLUMNS), "Which table."), required=True)
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/export",
+    "Export people, seats, bookings or closures as CSV",
+    {200: str},
+    query=(WHAT, SPACE, FROM, TO, STATUS, SEARCH, ROLE, BLOCKED),
+    problems=("forbidden", "unknown-space", "report-too-large"),
+    media_type=CSV_TYPE,
+    compressed=True,
+    step_up="node",
+)
+async def export(context: RequestContext, _: None) -> web.Response:
+    state, _user = await administrated(context)
+    what, space_id = context.query["what"], context.query.get("space_id")
+    if space_id is not None and space_id not in state.spaces.by_id:
+        raise Refusal("unknown-space")
+    spaces = [each for each in state.spaces.by_id.values() if space_id in (None, each.id)]
+    rows: list[Cells] = []
+    with context.services.concurrency.report():
+        async for row in _ROWS[what](context, state, spaces):
+            rows.append(row)
+            if len(rows) > MAX_EXPORTED:
+                detail = f"More than {MAX_EXPORTED} rows. Ask for fewer: one space, or some days."
+                raise Refusal("report-too-large", detail, members={"limit": MAX_EXPORTED})
+    return csv_answer(await csv_of(COLUMNS[what], rows), what, context.index)
+
+
+async def _people(context: RequestContext, state: State, _: list[Space]) -> AsyncIterator[Cells]:
+    query = context.query
+    position = 0
+    while ids := list(state.accounts.user_ids.slice(position, SCANNED_A_TURN)):
+        for user_id in ids:
+            user = state.accounts.users[user_id]
+            if not is_wanted(user, state, query.get("search"), query.get("role"), query.get("blocked")):
+                continue
+            standing = state.accounts.standings.get(user_id)
+            groups, staff_of, blocked = ((), (), False) if standing is None else (
+                standing.groups, standing.staff_of, standing.blocked_at_ms > 0
+            )  # fmt: skip
+            made = instant_of_ms(user.created_at_ms).isoformat()
+            yield user.login, user.role, ",".join(groups), ",".join(staff_of), _yes(blocked), made, user.id
+        position += len(ids)
+        await asyncio.sleep(0)
+
+
+async def _seats(_: RequestContext, state: State, spaces: list[Space]) -> AsyncIterator[Cells]:
+    for space in spaces:
+        labels = {seat.id: seat.label for seat in space.seats}
+        gone = sorted(set(state.occupancy.seat_ids(space.id)) - labels.keys())
+        for seat_id in (*labels, *gone):
+            seat = state.spaces.details_of(space.id, seat_id) or SeatDetails(
+                space.id, seat_id, labels[seat_id]
+            )
+            words = " ".join(seat.attributes)
+            fields = ",".join(text_of(Condition(each.field_id, "is", each.value)) for each in seat.values)
+            more = _yes(seat.retired), seat.floor, seat.turn, fields
+            yield space.id, seat_id, seat.label, seat.zone, words, seat.x, seat.y, *more
+        await asyncio.sleep(0)
+
+
+async def _bookings(context: RequestContext, state: State, spaces: list[Space]) -> AsyncIterator[Cells]:
+    ranges = {
+        space.id: _cells_of(space, context.query.get("from"), context.query.get("to")) for space in spaces
+    }
+    wanted, now_ms = context.query.get("status"), context.services.replica.now_ms()
+    zones = {space.id: zone_of(space.timezone) for space in spaces}
+    rows: list[tuple[int, Cells]] = []
+    async for bookings in scan(state, context.services.replica.archive, ranges):
+        async for booking in paced([state.bookings.full(each) for each in bookings]):
+            if wanted in (None, status := status_at(booking, now_ms)):
+                rows.append((booking.created_at_ms, _booking(state, booking, status, zones)))
+        if len(rows) > MAX_EXPORTED:
+            break
+    for _, row in sorted(rows, key=itemgetter(0)):
+        yield row
+
+
+def _booking(state: State, booking: Booking, status: str, zones: dict[str, Any]) -> Cells:
+    zone = zones[booking.space_id]
+    user, details = state.accounts.users.get(booking.user_id), state.bookings.details_of(booking)
+    return (
+        booking.space_id,
+        booking.seat_id,
+        instant_of_cell(booking.start_cell, zone).isoformat(),
+        instant_of_cell(booking.end_cell, zone).isoformat(),
+        status,
+        _yes(is_checked_in(state, booking)),
+        None if user is None else user.login,
+        None if details is None else details.guest,
+        None if details is None else details.note,
+        instant_of_ms(booking.created_at_ms, zone).isoformat(),
+        booking.id,
+    )
+
+
+def _cells_of(space: Space, first: date | None, last: date | None) -> tuple[int, int]:
+    """In which cells a booking begins that begins on these local days."""
+    zone = zone_of(space.timezone)
+    begin = 0 if first is None else first_instant(zone, first, 0) // CELL_SECONDS
+    end = 2**40 if last is None else first_instant(zone, last + timedelta(days=1), 0) // CELL_SECONDS
+    return begin, end
+
+
+async def _closures(_: RequestContext, state: State, spaces: list[Space]) -> AsyncIterator[Cells]:
+    for space in spaces:
+        for row in _days(state, space):
+            yield row
+        await asyncio.sleep(0)
+
+
+def _days(state: State, space: Space) -> Iterator[Cells]:
+    rules = state.spaces.rules.get(space.id)
+    for each in () if rules is None else rules.special_days:
+        dates = [date.fromordinal(day).isoformat() for day in (each.first_day, each.last_day)]
+        hours = each.hours
+        clocks = (None, None) if hours.closed else (_clock(hours.opens_minutes), _clock(hours.closes_minutes))
+        yield space.id, *dates, *clocks, each.reason
+
+
+def _clock(minutes: int) -> Clock:
+    return f"{minutes // 60:02}:{minutes % 60:02}"
+
+
+def _yes(true: bool) -> str:
+    return "yes" if true else "no"
+
+
+_ROWS = {"people": _people, "seats": _seats, "bookings": _bookings, "closures": _closures}

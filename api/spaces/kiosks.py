@@ -1,0 +1,142 @@
+"""Kiosks: screens at the door that show which seats are free now. Staff sets them up; a screen needs its key and no log-in.
+
+The key is a capability in an address, as that of a calendar feed (`account/calendar_feed.py`), and is made and kept alike. On the page it
+stands behind the `#`, so browsers send it to members alone, and no log of a proxy has it with the page's address.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.feed_secrets import hash_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_as_staff
+from deskraft.api.core.bodies import Body, EmptyBody, Name
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.now import now_view
+from deskraft.api.spaces.qr_codes import page_address, qr_code
+from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_KIOSK_NAME_CHARS
+from deskraft.statemachine.records.kiosks import AddKiosk, Kiosk, RemoveKiosk
+from deskraft.wire.door import KioskNowView, KiosksView, KioskView
+
+_KEY = re.compile(r"[A-Za-z0-9_-]{43}")
+
+
+class KioskBody(Body, frozen=True, omit_defaults=True):
+    """A new screen."""
+
+    name: Annotated[
+        str,
+        Meta(
+            max_length=MAX_KIOSK_NAME_CHARS, pattern=r"\S", description="Where it hangs.", examples=["Lobby"]
+        ),
+    ]
+    seat_id: Annotated[Name | None, Meta(description="The one seat that it shows; null: all of them.")] = None
+    initials: Annotated[
+        bool, Meta(description="Whether it shows those of who sits there. For administrators to allow.")
+    ] = False
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/kiosks",
+    "The kiosks of a space, for staff",
+    {200: KiosksView},
+    problems=("forbidden", "not-found"),
+)
+async def list_kiosks(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user, space_id = context.user_of(state, identity), context.request.match_info["space_id"]
+    if space_id not in state.spaces.by_id:
+        raise Refusal("not-found")
+    if not acts_as_staff(state, user, space_id):
+        raise Refusal("forbidden", "Only the staff of the space may see this.")
+    kiosks = list(state.spaces.kiosks.get(space_id, {}).values())
+    items = [_view(context, each) async for each in paced(kiosks, 2)]  # a QR code takes milliseconds
+    return json_answer(KiosksView(items), context.index)
+
+
+@CALLS.post(
+    "/api/v1/spaces/{space_id}/kiosks",
+    "Set up a kiosk",
+    {201: KioskView},
+    body=KioskBody,
+    problems=("forbidden", "unknown-space", "unknown-seat", "too-many-kiosks", "no-room"),
+    example={"name": "Lobby"},
+)
+async def add(context: RequestContext, body: KioskBody) -> web.Response:
+    """The key gives read-only access without a log-in. Only administrators may allow `initials`, which is audited."""
+    services = context.services
+    kiosk_id = uuid7(services.replica.now_ms())
+    secret_hash = hash_of(services.feed_secrets.new(kiosk_id))
+    space_id = _space_in_path(context)
+    command = AddKiosk(kiosk_id, space_id, body.seat_id or "", body.name, body.initials, secret_hash)
+    outcome = await context.carry_out(command, body)
+    assert isinstance(outcome.result, Kiosk)
+    view = _view(context, outcome.result)
+    location = (("Location", f"/api/v1/kiosks/{view.key}"),) if view.key else ()
+    return json_answer(view, outcome.index, status=201, extra=location)
+
+
+@CALLS.delete(
+    "/api/v1/spaces/{space_id}/kiosks/{kiosk_id}",
+    "Take a kiosk away",
+    {204: None},
+    problems=("forbidden", "unknown-space"),
+)
+async def remove(context: RequestContext, _: None) -> web.Response:
+    kiosk_id = context.request.match_info["kiosk_id"][: MAX_ID_CHARS + 1]
+    outcome = await context.carry_out(RemoveKiosk(_space_in_path(context), kiosk_id), EmptyBody())
+    return empty_answer(outcome.index)
+
+
+@CALLS.get(
+    "/api/v1/kiosks/{key}",
+    "What a kiosk shows",
+    {200: KioskNowView},
+    access="public",
+    problems=("not-found",),
+)
+async def show(context: RequestContext, _: None) -> web.Response:
+    key = context.request.match_info["key"]
+    state = await context.read_state()
+    kiosk = state.spaces.kiosks_by_hash.get(hash_of(key)) if _KEY.fullmatch(key) else None
+    if kiosk is None or is_retired(state, kiosk.space_id):
+        raise Refusal("not-found")
+    space, now_ms = state.spaces.by_id[kiosk.space_id], context.services.replica.now_ms()
+    now = now_view(state, space, now_ms, kiosk.seat_id, initials=kiosk.initials)
+    return json_answer(KioskNowView(kiosk.name, kiosk.seat_id or None, now), context.index)
+
+
+def _space_in_path(context: RequestContext) -> str:
+    space_id = context.request.match_info["space_id"]
+    if len(space_id) > MAX_ID_CHARS:
+        raise Refusal("unknown-space")  # no id of ours; the log need not see it
+    return space_id
+
+
+def _view(context: RequestContext, kiosk: Kiosk) -> KioskView:
+    key = context.services.feed_secrets.of(kiosk)
+    return KioskView(
+        id=kiosk.id,
+        space_id=kiosk.space_id,
+        seat_id=kiosk.seat_id or None,
+        name=kiosk.name,
+        initials=kiosk.initials,
+        created_at=instant_of_ms(kiosk.created_at_ms),
+        key=key,
+        link=None if key is None else qr_code(page_address(context, "door/kiosk", key=key)),
+    )

@@ -1,0 +1,148 @@
+"""Current availability of a space, for use at the door: which seats are free, until when, and what comes next.
+
+The day view (`availability.py`) cannot show this: there a slot that has begun is `past`, taken or not.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from datetime import datetime, timedelta, tzinfo
+from typing import Literal, NamedTuple
+
+from aiohttp import web
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.local_time import instant_of_cell, local_date, window_of, zone_of
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import is_retired, seats_shown
+from deskraft.statemachine.booking.policies import closed_zones
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
+from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, Seat, Space
+from deskraft.statemachine.records.spaces import ZoneRules, seat_name
+from deskraft.statemachine.state import State
+from deskraft.wire.door import NextView, NowView, SeatNowView
+
+DAYS_AHEAD = 14  # in which the next opening is looked for
+_WORD = re.compile(r"[^\W_]+")
+
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/now",
+    "Which seats are free at this moment",
+    {200: NowView},
+    access="optional",
+    with_one_time_password=True,
+    problems=("not-found",),
+)
+async def get_now(context: RequestContext, _: None) -> web.Response:
+    """`until` is null when nothing changes for two weeks."""
+    identity = context.identity_if_given()
+    state = await context.read_state()
+    reader_id = context.user_of(state, identity).id if identity else ""
+    space = state.spaces.by_id.get(context.request.match_info["space_id"])
+    if space is None or is_retired(state, space.id):
+        raise Refusal("not-found", "There is no such space.")
+    view = now_view(state, space, context.services.replica.now_ms(), reader_id=reader_id)
+    return json_answer(view, context.index)
+
+
+def now_view(
+    state: State,
+    space: Space,
+    now_ms: int,
+    seat_id: str = "",
+    *,
+    initials: bool = False,
+    reader_id: str = "",
+) -> NowView:
+    """All seats of a space, or one of them, as a user sees them; "" is an anonymous user."""
+    cell, kept = now_ms // CELL_MS, closed_zones(state, reader_id, space.id)
+    # What has begun was released before, if it ever is.
+    kept = {name: zone for name, zone in kept.items() if not zone.release_minutes}
+    now = _Now(state, zone_of(space.timezone), cell, kept, *_hours(state, space, cell))
+    seats = [
+        _seat_view(now, space, seat, initials=initials)
+        for seat in (space.seats if seat_id else seats_shown(state, space, reader_id))
+        if not seat_id or seat.id == seat_id
+    ]
+    return NowView(space.id, space.name, space.timezone, seats)
+
+
+class _Now(NamedTuple):
+    state: State
+    zone: tzinfo
+    cell: int
+    kept: dict[str, ZoneRules]  # zones of which the reader gets no seat now
+    is_open: bool
+    turns: int | None  # the cell at which that changes
+
+
+def _hours(state: State, space: Space, now_cell: int) -> tuple[bool, int | None]:
+    """Whether the space is open, and the cell at which that changes, if it does within DAYS_AHEAD."""
+    rules, today = state.spaces.rules.get(space.id), local_date(space, now_cell)
+    open_until: int | None = None
+    for number in range(DAYS_AHEAD):
+        start, count = window_of(space, today + timedelta(number), rules)
+        end = start + count * space.slot_cells
+        if not count or end <= now_cell:
+            continue
+        if open_until is None and start > now_cell:
+            return False, start
+        if open_until is not None and start != open_until:
+            return True, open_until
+        open_until = end  # around the clock the days join up
+    return open_until is not None, None
+
+
+def _seat_view(now: _Now, space: Space, seat: Seat, *, initials: bool) -> SeatNowView:
+    taken = _ahead(now, seat_name(space.id, seat.id))
+    current = taken.pop(0) if taken and taken[0].start_cell <= now.cell else None
+    details = now.state.spaces.details_of(space.id, seat.id)
+    outages = [each for each in details.outages if each.end_cell > now.cell] if details is not None else []
+    state: Literal["free", "taken", "closed", "reserved"]
+    until: int | None
+    if current is not None:
+        state, until = "taken", current.end_cell
+    elif not now.is_open:
+        state, until = "closed", now.turns
+    elif outages and outages[0].start_cell <= now.cell:
+        state, until = "closed", outages[0].end_cell
+    else:
+        ends = [now.turns, *(each.start_cell for each in taken[:1]), *(each.start_cell for each in outages)]
+        state = "reserved" if details is not None and details.zone in now.kept else "free"
+        until = min((each for each in ends if each is not None), default=None)
+
+    def who(booking: Booking | None) -> str | None:
+        return _initials_of(now.state, booking) if initials and booking is not None else None
+
+    def at(cell: int) -> datetime:
+        return instant_of_cell(cell, now.zone)
+
+    following = NextView(at(taken[0].start_cell), at(taken[0].end_cell), who(taken[0])) if taken else None
+    return SeatNowView(
+        seat.id, seat.label, state, None if until is None else at(until), who(current), following
+    )
+
+
+def _ahead(now: _Now, name: str) -> list[Booking]:
+    """The first two bookings of a seat that are not over, of today and tomorrow, by their starts."""
+    days, by_id = now.state.bookings.live_by_seat.get(name, {}), now.state.bookings.by_id
+    today = now.cell // CELLS_PER_DAY
+    earlier = range((now.cell - MAX_BOOKING_CELLS) // CELLS_PER_DAY, today)
+    ids = [days[day][-1] for day in earlier if day in days]  # only the last of a day can reach beyond it
+    ids += (*days.get(today, ()), *days.get(today + 1, ()))
+    first = bisect_right(ids, now.cell, key=lambda each: by_id[each].end_cell)
+    return [by_id[each] for each in ids[first : first + 2]]
+
+
+def _initials_of(state: State, booking: Booking) -> str | None:
+    """ "V. O." for Vera Orlova; None if the person was erased."""
+    user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
+    name = user.login if user is not None else details.guest if details is not None else ""
+    return " ".join(f"{word[0].upper()}." for word in _WORD.findall(name)[:2]) or None

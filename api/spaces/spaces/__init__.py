@@ -1,0 +1,1 @@
+"""Reading and changing spaces and their seats."""

@@ -1,0 +1,361 @@
+"""Administration of spaces and seats, on any node.
+
+A change is computed from this node's copy of the space and carries that revision. If the space has changed meanwhile, the command is
+refused and recomputed. With `If-Match` the request fails instead.
+
+A change that affects accepted bookings returns their list and a token for it. Repeated with the token and a decision about them, the
+request is applied if the list is unchanged. `?dry_run=true` changes nothing. The administrator role is checked on apply; for dry runs and
+reads, against the state that is read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from aiohttp import web
+from msgspec import structs
+
+from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.endpoint import choice
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.local_time import UnknownZoneError, zone_of
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import booking_view, etag, is_retired, seat_view, space_etag, space_view
+from deskraft.api.spaces.spaces.closures import closing_of, windows_of_line
+from deskraft.api.spaces.spaces.patch import (
+    details_after,
+    merged_rules,
+    new_details,
+    new_space,
+    rules_with_days,
+)
+from deskraft.api.spaces.spaces.routes import paced_spaces
+from deskraft.api.spaces.spaces.schemas import (
+    ConsentBody,
+    DaysBody,
+    NewSeatBody,
+    NewSpaceBody,
+    SeatChangeBody,
+    SpaceChangeBody,
+)
+from deskraft.statemachine.commands import ChangeConsent, Command, CreateSpace, PutSeat, ReviseSpace
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.records import Booking, Space
+from deskraft.statemachine.records.spaces import SpaceChange, SpaceRules
+from deskraft.statemachine.spaces import affected_by_revision, affected_by_seat, rules_of, token_of
+from deskraft.statemachine.state import State
+from deskraft.wire.problems import AffectedView
+from deskraft.wire.spaces import ManagedSpacesView, ManagedSpaceView, SpaceChangeView
+
+MAX_LISTED = 200  # affected bookings per response; `count` is the total
+
+Make = Callable[[State], Command | None]
+
+DRY_RUN = choice("dry_run", ("true", "false"), "`true` only reports what the change would touch.")
+
+
+_PROBLEMS = ("forbidden", "no-room", "rules-changed")
+CHANGE_PROBLEMS = (
+    "not-found",
+    "unknown-group",
+    "affected-changed",
+    "too-many-affected",
+    "change-too-wide",
+    *_PROBLEMS,
+)
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/admin/spaces",
+    "All spaces, with what is retired",
+    {200: ManagedSpacesView},
+    problems=("forbidden",),
+)
+async def list_all(context: RequestContext, _: None) -> web.Response:
+    """All spaces with what is retired."""
+    state = await _managed_state(context)
+    reader_id = context.identity().user_id
+    views = [pre_encoded(_managed_view(space, state, reader_id)) async for space in paced_spaces(state)]
+    return json_answer(ManagedSpacesView(views, None), context.index)
+
+
+@CALLS.get(
+    "/api/v1/admin/spaces/{space_id}",
+    "A space, with what is retired",
+    {200: ManagedSpaceView},
+    problems=("not-found", "forbidden"),
+)
+async def get(context: RequestContext, _: None) -> web.Response:
+    """One space with what is retired."""
+    state = await _managed_state(context)
+    space = state.spaces.by_id.get(_space_id(context))
+    if space is None:
+        raise Refusal("not-found", "There is no such space.")
+    view = _managed_view(space, state, context.identity().user_id)
+    return json_answer(view, context.index, extra=(space_etag(view.space, more_seats=view.retired_seats),))
+
+
+@CALLS.post(
+    "/api/v1/admin/spaces",
+    "Create a space",
+    {201: SpaceChangeView},
+    body=NewSpaceBody,
+    problems=("space-exists", "too-many-spaces", *_PROBLEMS),
+    example={
+        "id": "neva",
+        "name": "Neva",
+        "timezone": "Europe/Moscow",
+        "opens": "10:00",
+        "closes": "24:00",
+        "slot_minutes": 60,
+        "seats": [{"id": "W1", "label": "W1 by the window"}],
+    },
+)
+async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
+    """Make a space."""
+    command = CreateSpace(new_space(body, _sound_zone(body.timezone, "/timezone")))
+    outcome = await carried_out(context, body, lambda _: command, "not-found")
+    return _answer(context, outcome, status=201)
+
+
+@CALLS.patch(
+    "/api/v1/admin/spaces/{space_id}",
+    "Change a space",
+    {200: SpaceChangeView},
+    body=SpaceChangeBody,
+    query=(DRY_RUN,),
+    problems=CHANGE_PROBLEMS,
+    matched=True,
+    example={"name": "Headquarters", "policy": {"horizon_days": 90, "live_bookings": 5}},
+)
+async def revise(context: RequestContext, body: SpaceChangeBody) -> web.Response:
+    """Change a space."""
+    zone = body.timezone
+    if isinstance(zone, str):
+        _sound_zone(zone, "/timezone")
+    return await shape(
+        context, body, lambda space, rules: (_given(body, space), merged_rules(body, space, rules))
+    )
+
+
+@CALLS.post(
+    "/api/v1/admin/spaces/{space_id}/days",
+    "Set the hours of some dates",
+    {200: SpaceChangeView},
+    body=DaysBody,
+    query=(DRY_RUN,),
+    problems=CHANGE_PROBLEMS,
+    matched=True,
+    example={"first": "2026-12-31", "last": "2027-01-01", "reason": "New Year"},
+)
+async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
+    """Close some dates, give them other hours, or the usual ones again.
+
+    At most 400 local dates. Earlier settings for them are replaced.
+    """
+    return await shape(context, body, lambda space, rules: ({}, rules_with_days(body, rules)))
+
+
+@CALLS.post(
+    "/api/v1/admin/spaces/{space_id}/seats",
+    "Add a seat",
+    {201: SpaceChangeView},
+    body=NewSeatBody,
+    problems=("not-found", "seat-exists", "too-many-seats", *_PROBLEMS),
+    matched=True,
+    example={"id": "N1", "label": "Nook", "zone": "attic", "attributes": ["quiet"], "x": 3, "y": 4},
+)
+async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
+    """Add a seat."""
+    space_id = _space_id(context)
+    base_of = await _base(context)
+
+    def make(state: State) -> PutSeat | None:
+        space = state.spaces.by_id.get(space_id)
+        if space is None:
+            return None
+        details = new_details(body, rules_of(state, space_id))
+        return PutSeat(base_of(space), True, details, ChangeConsent("", "keep", ""))
+
+    return await _carry_out(context, body, make, status=201)
+
+
+@CALLS.patch(
+    "/api/v1/admin/spaces/{space_id}/seats/{seat_id}",
+    "Change a seat",
+    {200: SpaceChangeView},
+    body=SeatChangeBody,
+    query=(DRY_RUN,),
+    problems=CHANGE_PROBLEMS,
+    matched=True,
+    example={"label": "By the window", "attributes": ["window", "monitor"]},
+)
+async def revise_seat(context: RequestContext, body: SeatChangeBody) -> web.Response:
+    """Change a seat.
+
+    `outages` replaces all outages, widened to whole five minutes. In `fields`, null removes a value.
+    """
+    space_id, seat_id = _space_id(context), context.request.match_info["seat_id"]
+    base_of = await _base(context)
+
+    def make(state: State) -> PutSeat | None:
+        space = state.spaces.by_id.get(space_id)
+        if space is None or state.occupancy.seat(space_id, seat_id) is None:
+            return None
+        details = details_after(body, state, space, seat_id)
+        return PutSeat(base_of(space), False, details, _consent(body))
+
+    return await _carry_out(context, body, make)
+
+
+# --- carrying out -------------------------------------------------------------------------------------------
+
+
+async def shape(
+    context: RequestContext,
+    body: ConsentBody,
+    change: Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]],
+) -> web.Response:
+    """Carry out a change of a space, or look what it would touch."""
+    space_id = _space_id(context)
+    now_ms = context.services.replica.now_ms()
+    base_of = await _base(context)
+
+    def make(state: State) -> ReviseSpace | None:
+        space = state.spaces.by_id.get(space_id)
+        if space is None:
+            return None
+        before = rules_of(state, space_id)
+        given, rules = change(space, before)
+        zone = given.get("timezone", space.timezone)
+        closing, until_cell = closing_of(state, space, before, rules, zone, now_ms)
+        name, slot_minutes = given.get("name", space.name), given.get("slot_minutes", space.slot_minutes)
+        shaped = structs.replace(space, timezone=zone, slot_minutes=slot_minutes)
+        windows = windows_of_line(state, shaped, rules)
+        return ReviseSpace(
+            space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, _consent(body), windows
+        )  # fmt: skip
+
+    return await _carry_out(context, body, make)
+
+
+async def _carry_out(context: RequestContext, body: Body, make: Make, status: int = 200) -> web.Response:
+    if context.query.get("dry_run") == "true":
+        return await _dry_run(context, make)
+    outcome = await carried_out(context, body, make, "not-found")
+    if outcome.code == "affected-changed":
+        raise _affected(context, make)
+    return _answer(context, outcome, status=status)
+
+
+async def _dry_run(context: RequestContext, make: Make) -> web.Response:
+    state = await _managed_state(context)
+    command = make(state)
+    if not isinstance(command, ReviseSpace | PutSeat):
+        raise Refusal("not-found", "There is no such space or seat.")
+    space_id = command.space_id if isinstance(command, ReviseSpace) else command.details.space_id
+    seat_id = None if isinstance(command, ReviseSpace) else command.details.seat_id
+    revision = state.spaces.by_id[space_id].revision
+    if command.base_revision != revision:
+        raise Refusal("revision-changed")
+    touched = _touched(state, command)
+    view = SpaceChangeView(
+        True, context.index, space_id, seat_id, revision, len(touched), 0, token_of(touched), _listed(touched, state)
+    )  # fmt: skip
+    return json_answer(view, context.index)
+
+
+def _touched(state: State, command: ReviseSpace | PutSeat) -> list[Booking]:
+    if isinstance(command, PutSeat):
+        return affected_by_seat(state, command.details, state.now_ms)
+    return affected_by_revision(state, command, state.now_ms) or []
+
+
+def _answer(context: RequestContext, outcome: Outcome, status: int = 200) -> web.Response:
+    change = outcome.result
+    if isinstance(change, SpaceChange):
+        view = SpaceChangeView(
+            False, outcome.index, change.space_id, change.seat_id or None, change.revision, change.affected, change.cancelled
+        )  # fmt: skip
+        extra = [etag(change.revision)]
+        if status == 201:
+            extra.append(("Location", f"/api/v1/admin/spaces/{change.space_id}"))
+        return json_answer(view, outcome.index, status=status, extra=extra)
+    if outcome.code == "rules-changed" and "If-Match" in context.request.headers:
+        raise Refusal("revision-changed")
+    if outcome.code in ("unknown-space", "unknown-seat"):
+        raise Refusal("not-found", "There is no such space or seat.")
+    raise refusal_of(context, outcome)
+
+
+def _affected(context: RequestContext, make: Make) -> Refusal:
+    """The refusal of a change that touches other bookings than it named, with the list of this moment."""
+    state = context.services.replica.state
+    command = make(state)
+    assert isinstance(command, ReviseSpace | PutSeat)
+    touched = _touched(state, command)
+    view = AffectedView(len(touched), token_of(touched), state.index, _listed(touched, state))
+    return Refusal("affected-changed", members={"affected": view})
+
+
+def _listed(touched: Sequence[Booking], state: State) -> list[Any]:
+    return [booking_view(booking, state, booking.status, "") for booking in touched[:MAX_LISTED]]
+
+
+# --- reading the request ------------------------------------------------------------------------------------
+
+
+async def _base(context: RequestContext) -> Callable[[Space], str]:
+    """The revision that a change names. With `If-Match` a space of another revision is given an impossible one: the log then
+    answers a repeated request as the first time, and refuses a new one.
+    """
+    expected = context.if_match()
+    if expected is None:
+        return lambda space: space.revision
+    await context.read_state()  # not an older look than the one that the ETag is from
+    return lambda space: space.revision if space.revision == expected else ""
+
+
+def _consent(body: ConsentBody) -> ChangeConsent:
+    return ChangeConsent(body.affected_token, body.if_affected, body.reason)
+
+
+def _given(body: SpaceChangeBody, space: Space) -> dict[str, Any]:
+    named = {"name": body.name, "timezone": body.timezone, "slot_minutes": body.slot_minutes}
+    return {key: value for key, value in named.items() if isinstance(value, str | int)}
+
+
+def _space_id(context: RequestContext) -> str:
+    return context.request.match_info["space_id"]
+
+
+def _sound_zone(name: str, pointer: str) -> str:
+    try:
+        zone_of(name)
+    except UnknownZoneError:
+        raise Refusal(
+            "invalid-body", errors=[(pointer, "is no IANA time zone such as Europe/Moscow")]
+        ) from None
+    return name
+
+
+async def _managed_state(context: RequestContext) -> State:
+    """The state to read from, for an administrator. Raises `Refusal`."""
+    identity = context.identity()
+    state = await context.read_state()
+    if context.user_of(state, identity).role != "admin":
+        raise Refusal("forbidden", "Only administrators may do this.")
+    return state
+
+
+def _managed_view(space: Space, state: State, reader_id: str) -> ManagedSpaceView:
+    listed = {seat.id for seat in space.seats}
+    gone = sorted(seat_id for seat_id in state.occupancy.seat_ids(space.id) if seat_id not in listed)
+    views = [seat_view(seat_id, seat_id, space, state) for seat_id in gone]
+    return ManagedSpaceView(space_view(space, state, reader_id), is_retired(state, space.id), views)

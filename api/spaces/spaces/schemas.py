@@ -1,0 +1,256 @@
+"""Request bodies for changes to spaces and seats.
+
+In the body of a PATCH a field that is left out stays as it is; `null`, where it is allowed, takes away.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from msgspec import UNSET, Meta, UnsetType, field
+
+from deskraft.api.core.bodies import Body
+from deskraft.statemachine.limits import (
+    MAX_DAY_PARTS,
+    MAX_FIELD_OPTIONS,
+    MAX_GROUPS,
+    MAX_HISTORY_MONTHS,
+    MAX_OUTAGES,
+    MAX_PLACE,
+    MAX_REASON_CHARS,
+    MAX_SEAT_FIELDS,
+    MAX_SEATS_PER_SPACE,
+    MAX_ZONES,
+)
+from deskraft.statemachine.records.seat_fields import FieldKind
+from deskraft.statemachine.records.spaces import Attribute
+from deskraft.wire.fields import Instant
+from deskraft.wire.spaces import Clock, Date
+
+MAX_TITLE_CHARACTERS = 100  # names of spaces and zones, labels of seats
+MAX_POLICY = 100_000  # of any number in a policy
+
+SpaceId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["hq"])]
+GroupId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["founders"])]
+SeatId = Annotated[str, Meta(pattern="^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$", examples=["A1"])]
+FieldId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["screen"])]
+Title = Annotated[str, Meta(min_length=1, max_length=MAX_TITLE_CHARACTERS)]
+Option = Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS, pattern="^[^,]+$", description="No commas.")]
+SlotMinutes = Annotated[int, Meta(ge=5, le=1440, multiple_of=5)]
+Reason = Annotated[
+    str, Meta(max_length=MAX_REASON_CHARS, description="Why; shown to those who are affected.")
+]
+Coordinate = Annotated[int, Meta(ge=0, le=MAX_PLACE, description="On the plan, in its own unit.")]
+ReleaseMinutes = Annotated[
+    int,
+    Meta(
+        ge=0,
+        le=MAX_POLICY,
+        multiple_of=5,
+        description="Before the start of a booking, from when on everybody may book there; 0: never.",
+    ),
+]
+PolicyNumber = Annotated[int, Meta(ge=0, le=MAX_POLICY, description="0: no such limit.")]
+Floor = Annotated[
+    str, Meta(max_length=MAX_TITLE_CHARACTERS, description="On whose plan it stands.", examples=["2"])
+]
+Turn = Annotated[int, Meta(ge=0, lt=360, description="How it stands on the plan: clockwise, in degrees.")]
+Attributes = Annotated[tuple[Attribute, ...], Meta(max_length=4)]
+FieldValues = Annotated[
+    dict[str, bool | int | str | None],
+    Meta(
+        max_length=MAX_SEAT_FIELDS,
+        description="By the ids of the `seat_fields` of the space: true, a whole number, or an option. null: nothing.",
+        examples=[{"standing": True, "screen": 27}],
+    ),
+]
+AffectedToken = Annotated[
+    str,
+    Meta(
+        max_length=64,
+        description="The `token` of the list of affected bookings that was looked at; empty: none.",
+    ),
+]
+
+
+class NewSeatBody(Body, frozen=True, omit_defaults=True):
+    """A desk. `label` is what people read on it; its id when left out."""
+
+    id: SeatId
+    label: Title | None = None
+    zone: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] = ""
+    attributes: Attributes = ()
+    x: Coordinate | None = None
+    y: Coordinate | None = None
+    fields: FieldValues = field(default_factory=dict)
+    floor: Floor = ""
+    turn: Turn = 0
+
+
+class PlainSeatBody(Body, frozen=True, omit_defaults=True):
+    """A desk of a new space."""
+
+    id: SeatId
+    label: Title | None = None
+
+
+class NewSpaceBody(Body, frozen=True):
+    """A coworking with the same hours on every day of the week; other hours, zones and attributes are given to it afterwards."""
+
+    id: SpaceId
+    name: Title
+    timezone: Annotated[str, Meta(description="IANA name.", examples=["Europe/Moscow"])]
+    opens: Clock
+    closes: Clock
+    slot_minutes: SlotMinutes
+    seats: Annotated[list[PlainSeatBody], Meta(min_length=1, max_length=MAX_SEATS_PER_SPACE)]
+
+
+class HoursBody(Body, frozen=True):
+    """Opening hours of one day."""
+
+    opens: Clock
+    closes: Clock
+
+
+class WeekBody(Body, frozen=True, omit_defaults=True):
+    """Opening hours by weekday. null: closed. Left out: as before."""
+
+    mon: HoursBody | UnsetType | None = UNSET
+    tue: HoursBody | UnsetType | None = UNSET
+    wed: HoursBody | UnsetType | None = UNSET
+    thu: HoursBody | UnsetType | None = UNSET
+    fri: HoursBody | UnsetType | None = UNSET
+    sat: HoursBody | UnsetType | None = UNSET
+    sun: HoursBody | UnsetType | None = UNSET
+
+
+class PolicyBody(Body, frozen=True, omit_defaults=True):
+    """What users may take. 0 and false: no such limit. Left out: as before."""
+
+    horizon_days: PolicyNumber | UnsetType = UNSET
+    longest_minutes: PolicyNumber | UnsetType = UNSET
+    live_bookings: PolicyNumber | UnsetType = UNSET
+    daily_bookings: PolicyNumber | UnsetType = UNSET
+    one_seat_at_a_time: bool | UnsetType = UNSET
+    cancel_cutoff_minutes: PolicyNumber | UnsetType = UNSET
+    gap_minutes: PolicyNumber | UnsetType = UNSET
+    notice_minutes: PolicyNumber | UnsetType = UNSET
+    daily_minutes: PolicyNumber | UnsetType = UNSET
+    weekly_minutes: PolicyNumber | UnsetType = UNSET
+    monthly_minutes: PolicyNumber | UnsetType = UNSET
+    one_seat_everywhere: bool | UnsetType = UNSET
+    approval_minutes: PolicyNumber | UnsetType = UNSET
+
+
+class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
+    """A zone that is for the members of some groups, or where staff has to approve bookings."""
+
+    zone: Title
+    groups: Annotated[
+        tuple[GroupId, ...], Meta(max_length=MAX_GROUPS, description="None: it is for everybody.")
+    ]
+    release_minutes: ReleaseMinutes = 0
+    hidden: bool = False
+    approval_minutes: Annotated[
+        int,
+        Meta(ge=0, le=MAX_POLICY, description="For which staff can approve a booking; 0: as in the space."),
+    ] = 0
+
+
+class GroupPolicyBody(Body, frozen=True):
+    """What the members of a group may take of the space; what is left out has no limit."""
+
+    group: GroupId
+    policy: PolicyBody
+
+
+class DayPartBody(Body, frozen=True):
+    """A part of the day that people take as one; local times. Its slots are those that lie in it."""
+
+    name: Title
+    starts: Clock
+    ends: Clock
+
+
+class SeatFieldBody(Body, frozen=True, omit_defaults=True):
+    """A custom seat field: present or not (`flag`), a quantity (`number`, with a `unit`), or one of its `options` (`choice`)."""
+
+    id: FieldId
+    name: Title
+    kind: FieldKind = "flag"
+    unit: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] = ""
+    options: Annotated[tuple[Option, ...], Meta(max_length=MAX_FIELD_OPTIONS)] = ()
+
+
+class ConsentBody(Body, frozen=True, omit_defaults=True):
+    """Whether to keep or cancel the accepted bookings that the change affects."""
+
+    if_affected: Literal["keep", "cancel"] = "keep"
+    affected_token: AffectedToken = ""
+    reason: Reason = ""
+
+
+class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
+    """Changes to a space. `zone_rules`, `group_policies`, `day_parts` and `seat_fields` are replaced as a whole.
+
+    Seats lose what the new fields cannot have.
+    """
+
+    name: Title | UnsetType = UNSET
+    timezone: str | UnsetType = UNSET
+    slot_minutes: SlotMinutes | UnsetType = UNSET
+    hours: WeekBody | UnsetType = UNSET
+    policy: PolicyBody | UnsetType = UNSET
+    zone_rules: Annotated[list[ZoneRulesBody], Meta(max_length=MAX_ZONES)] | UnsetType = UNSET
+    group_policies: Annotated[list[GroupPolicyBody], Meta(max_length=MAX_GROUPS)] | UnsetType = UNSET
+    day_parts: Annotated[list[DayPartBody], Meta(max_length=MAX_DAY_PARTS)] | UnsetType = UNSET
+    seat_fields: Annotated[list[SeatFieldBody], Meta(max_length=MAX_SEAT_FIELDS)] | UnsetType = UNSET
+    anonymous: Annotated[bool, Meta(description="Nobody but staff is shown who sits here.")] | UnsetType = (
+        UNSET
+    )
+    keep_history_months: (
+        Annotated[
+            int,
+            Meta(
+                ge=0,
+                le=MAX_HISTORY_MONTHS,
+                description="Months after which it is forgotten whose a booking was; 0: never.",
+            ),
+        ]
+        | UnsetType
+    ) = UNSET
+    retired: bool | UnsetType = UNSET
+
+
+class DaysBody(ConsentBody, frozen=True, omit_defaults=True, kw_only=True):
+    """Some local dates: closed, or with other hours, or again as usual. What was set for these dates before is gone."""
+
+    first: Date
+    last: Annotated[Date | None, Meta(description="The same as `first` when left out.")] = None
+    opens: Clock | None = None
+    closes: Clock | None = None
+    usual: Annotated[bool, Meta(description="The hours of the week again.")] = False
+
+
+class OutageBody(Body, frozen=True, omit_defaults=True):
+    """A seat cannot be used for a time; it is widened to whole five minutes."""
+
+    starts_at: Instant
+    ends_at: Instant
+    reason: Reason = ""
+
+
+class SeatChangeBody(ConsentBody, frozen=True, omit_defaults=True):
+    """Changes to a seat. `outages` is replaced as a whole; omitted `fields` are unchanged."""
+
+    label: Title | UnsetType = UNSET
+    zone: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] | UnsetType = UNSET
+    attributes: Attributes | UnsetType = UNSET
+    x: Coordinate | UnsetType | None = UNSET
+    y: Coordinate | UnsetType | None = UNSET
+    retired: bool | UnsetType = UNSET
+    outages: Annotated[list[OutageBody], Meta(max_length=MAX_OUTAGES)] | UnsetType = UNSET
+    fields: FieldValues | UnsetType = UNSET
+    floor: Floor | UnsetType = UNSET
+    turn: Turn | UnsetType = UNSET
