@@ -34,6 +34,7 @@ from deskraft.api.auth.failures import FailureRecorder
 from deskraft.api.auth.feed_secrets import FeedSecrets
 from deskraft.api.auth.login_throttle import DeviceTokens, LoginThrottle
 from deskraft.api.auth.password_hashing import Cost, PasswordHasher
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
 from deskraft.api.auth.signing_keys import SigningRing
 from deskraft.api.auth.tokens import AccessTokens, BrowserCookies, MemberTokens, RefreshTokens
@@ -73,6 +74,7 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.metrics import RequestMetrics
 from deskraft.api.core.openapi import document
 from deskraft.api.core.serializers import BookingTexts
+from deskraft.api.core.services import FeatureServices
 from deskraft.api.delivery import address_consent
 from deskraft.api.delivery.calendars import deprecated
 from deskraft.api.delivery.calendars import routes as calendar_feed
@@ -207,7 +209,6 @@ def build_app(
         throttle=LoginThrottle(replica, secret),
         failures=FailureRecorder(replica),
         device_tokens=DeviceTokens(secret),
-        day_pages=DayPages(),
         kept_answers=KeptAnswers(),
         booking_texts=BookingTexts(),
         metrics=RequestMetrics(),
@@ -223,11 +224,14 @@ def build_app(
         token_secrets=DerivedSecrets(secret, TOKEN),
         reset_secrets=DerivedSecrets(secret, RESET),
         token_uses=TokenUses(replica),
-        sso=RelyingParty(replica.now_ms),
-        streams=EventHub(replica, config.cluster),
         address_codes=AddressCodes(secret),
         refusal_links=RefusalLinks(secret),
-        webhooks=WebhookTools(secret, config.outbox.webhook_allow),
+        features=FeatureServices(
+            DayPages(),
+            RelyingParty(replica.now_ms),
+            EventHub(replica, config.cluster),
+            WebhookTools(secret, config.outbox.webhook_allow),
+        ),
         budget_seconds=budget_seconds,
         deadlines=Deadlines(request_seconds),
     )
@@ -237,9 +241,9 @@ def build_app(
     if config.web.metrics is not None:
         calls = tuple(call for call in calls if call.path != METRICS_PATH)
     for path, here in _by_path(calls).items():
-        dispatcher = Dispatcher(services, path, here, in_clear=path in PROBES)
+        dispatcher = dispatcher_of(services, path, here, in_clear=path in PROBES)
         app.router.add_route("*", path, dispatcher.handle, expect_handler=dispatcher.meet_expectation)
-    nowhere = Dispatcher(services, "other", ())
+    nowhere = dispatcher_of(services, "other", ())
     app.router.add_route("*", "/{tail:.*}", nowhere.handle, expect_handler=nowhere.meet_expectation)
     app.cleanup_ctx.append(_close_services)
     app.on_shutdown.append(_end_streams)
@@ -250,20 +254,27 @@ def metrics_app(services: Services) -> web.Application:
     """The application served at `metrics` of cluster.yml: metrics, liveness and readiness."""
     app = web.Application()
     for path, here in _by_path(call for call in API_CALLS if call.path in (METRICS_PATH, *PROBES)).items():
-        app.router.add_route("*", path, Dispatcher(services, path, here, in_clear=True).handle)
+        app.router.add_route("*", path, dispatcher_of(services, path, here, in_clear=True).handle)
     return app
 
 
+def dispatcher_of(
+    services: Services, route: str, calls: Iterable[Endpoint], *, in_clear: bool = False
+) -> Dispatcher:
+    """The dispatcher of one path, with authentication."""
+    return Dispatcher(services, functools.partial(RequestContext, services), route, calls, in_clear=in_clear)
+
+
 async def _end_streams(app: web.Application) -> None:
-    app[SERVICES].streams.close()  # they would not end by themselves
+    app[SERVICES].features[EventHub].close()  # they would not end by themselves
 
 
 async def _close_services(app: web.Application) -> AsyncIterator[None]:
     app[SERVICES].loop_lag.start()
     yield
     app[SERVICES].loop_lag.stop()
-    await app[SERVICES].webhooks.poster.close()
-    await app[SERVICES].sso.close()
+    await app[SERVICES].features[WebhookTools].poster.close()
+    await app[SERVICES].features[RelyingParty].close()
     app[SERVICES].passwords.close()
     app[SERVICES].token_uses.close()
     app[SERVICES].access_log.close()

@@ -1,1 +1,1 @@
-"""Log-in: passwords, tokens, browser sessions and the throttle."""
+"""Who is calling and with which rights: credentials, the request context, and commands on the caller's behalf."""

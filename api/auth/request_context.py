@@ -9,14 +9,10 @@ effect everywhere at once; a write's session is validated inside `apply`.
 
 from __future__ import annotations
 
-import asyncio
 import math
-import re
-from functools import lru_cache, partial
-from typing import Any
+from functools import partial
 
 from aiohttp import web
-from yarl import URL
 
 from deskraft.api.auth.access_tokens import PREFIX, hash_of_token
 from deskraft.api.auth.booking_lookup import completed
@@ -24,14 +20,14 @@ from deskraft.api.auth.failures import origin_of
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.scopes import NEVER, covers, scope_of
 from deskraft.api.auth.services import Services
+from deskraft.api.auth.space_bounds import refuse_other_spaces
 from deskraft.api.auth.tokens import Identity, UnknownHere
 from deskraft.api.core import fingerprints
 from deskraft.api.core.access_log import PERSON
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.client_address import Client, client_of
 from deskraft.api.core.endpoint import Endpoint
-from deskraft.api.core.json_body import decode_body
-from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.http_context import HttpContext
+from deskraft.api.core.problems import Refusal
 from deskraft.node.archive.turns import CALLER
 from deskraft.statemachine.accounts.factor_checks import must_enrol, must_step_up
 from deskraft.statemachine.accounts.factors import is_sensitive
@@ -43,80 +39,29 @@ from deskraft.statemachine.records.security_log import Failure, Origin
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 
-MAX_KEY_CHARACTERS = 255  # beyond it: 422
-MAX_INDEX_DIGITS = 18
-MAX_AUTHORIZATION_CHARACTERS = 4096
-MAX_CACHED_QUERIES = 1_024  # beyond it: the least recently used one is evicted
-MAX_CACHED_QUERY_CHARACTERS = 200
-IF_MATCH_PATTERN = r'(?:\*|"[0-9a-f.-]{1,64}")'
 
-_ETAG = re.compile(r'"([0-9a-f.]{1,40})(?:-[0-9a-f]{1,23})?"')
+class RequestContext(HttpContext):
+    """A request with its caller, and the way to execute commands for that caller."""
 
+    __slots__ = ("_identity",)
 
-def _parse_query(call: Endpoint, raw_query: str) -> dict[str, Any]:
-    query: dict[str, Any] = {}
-    for name, text in URL.build(query_string=raw_query, encoded=True).query.items():
-        if name not in call.parameters:
-            if call.external:
-                continue
-            raise parameter_refusal(name[:50], "is not a parameter of this call")
-        if name in query:
-            raise parameter_refusal(name, "stands there more than once")
-        query[name] = call.parameters[name].parse(text)
-    for parameter in call.query:
-        if parameter.required and parameter.name not in query:
-            raise parameter_refusal(parameter.name, "is missing")
-    return query
-
-
-_cached_query = lru_cache(MAX_CACHED_QUERIES)(_parse_query)
-
-
-class RequestContext:
-    """A request, its deadline and the services of the node."""
-
-    __slots__ = (
-        "_client",
-        "_deadline",
-        "_identity",
-        "_loop",
-        "call",
-        "index",
-        "query",
-        "request",
-        "services",
-        "side_write",
-        "stage",
-        "token_spaces",
-    )
+    services: Services
 
     def __init__(self, services: Services, request: web.Request, call: Endpoint, deadline: float) -> None:
-        self.services = services
-        self.request = request
-        self.call = call
-        self.query: dict[str, Any] = {}
-        self.index = 0  # the log index that the answer reflects; 0 stands for the one applied at its end
-        self.stage = "waiting"  # or "receiving", "writing", "written": what a failure now would mean
-        self.token_spaces: tuple[str, ...] = ()  # to which the caller's token is limited; set by `identity`
-        self.side_write: asyncio.Future[None] | None = None  # a failure or a token's use being recorded
-        self._loop = services.deadlines.loop
-        self._deadline = deadline
+        super().__init__(services, request, call, deadline)
         self._identity: Identity | None = None
-        self._client: Client | None = None
 
-    def remaining_seconds(self) -> float:
-        """The time until the deadline; never negative."""
-        seconds = self._deadline - self._loop.time()
-        return seconds if seconds > 0.0 else 0.0
+    async def authenticate(self) -> None:
+        """Identify the caller. Raises `Refusal`."""
+        try:
+            self.identity()
+        except UnknownHere:  # the token or its key may have been made a moment ago on another node
+            await self.services.replica.read_index(self.remaining_seconds())
+            self.identity()
 
-    # Reading the request.
-
-    @property
-    def client(self) -> Client:
-        """The client, resolved through trusted proxies."""
-        if self._client is None:
-            self._client = client_of(self.request, self.services.config.web)
-        return self._client
+    async def check_token_spaces(self, body: Body | None) -> None:
+        """Raises `Refusal` unless the request stays within `token_spaces`."""
+        await refuse_other_spaces(self, body)
 
     def _origin(self) -> Origin | None:
         """None while the cluster's version has no security log."""
@@ -129,76 +74,6 @@ class RequestContext:
         if (origin := self._origin()) is not None:
             self.services.failures.note(Failure(what, user_id, code, provider, 1, origin))
             self.side_write = self.services.failures.next_write
-
-    def read_query(self) -> None:
-        """Parse the query as the call declares it. Raises `Refusal` for anything else."""
-        call, text = self.call, self.request.rel_url.raw_query_string
-        if call.external or len(text) > MAX_CACHED_QUERY_CHARACTERS:  # external ones hold one-time codes
-            self.query = _parse_query(call, text)
-        else:
-            self.query = _cached_query(call, text).copy()
-
-    async def read_body(self, kind: type[Body]) -> Body:
-        """The decoded body. Raises `Refusal` (400, 408, 413, 415, 422)."""
-        data = await self.read_bytes()
-        if not data and self.call.body_optional:
-            return kind()
-        if self.request.headers.get("Content-Type") != "application/json":
-            self._refuse_media_type()
-        return decode_body(data, kind)
-
-    async def read_bytes(self) -> bytes:
-        """The body as it was sent; it can be read once. Raises `Refusal` (413)."""
-        if (length := self.request.content_length) is not None:
-            self._refuse_length(length)
-        if (content := self.request.content).is_eof():  # it came with the headers
-            data = content.read_nowait()
-        else:
-            self.stage = "receiving"
-            data = await self.request.read()
-            self.stage = "waiting"
-        self._refuse_length(len(data))
-        return data
-
-    def _refuse_length(self, length: int) -> None:
-        limit = self.call.max_body_bytes
-        if length > limit:
-            raise Refusal("body-too-large", f"The limit is {limit} bytes.", headers={"Connection": "close"})
-
-    def _refuse_media_type(self) -> None:
-        if (
-            self.request.content_type != "application/json"
-            or (self.request.charset or "utf-8").lower() != "utf-8"
-        ):
-            raise Refusal("unsupported-media-type", headers={"Accept-Post": "application/json"})
-
-    def idempotency_key(self) -> str | None:
-        """The client's key, or None. Raises `Refusal`."""
-        keys = self.request.headers.getall("Idempotency-Key", ())
-        if not keys:
-            return None
-        key = keys[0]
-        if (
-            len(keys) > 1
-            or not 1 <= len(key) <= MAX_KEY_CHARACTERS
-            or not (key.isascii() and key.isprintable())
-        ):
-            detail = f"must be 1 to {MAX_KEY_CHARACTERS} printable ASCII characters, given once"
-            raise parameter_refusal("Idempotency-Key", detail)
-        return key
-
-    def if_match(self) -> str | None:
-        """The revision that `If-Match` names; None without one, or for any. Raises `Refusal`.
-
-        The part of an ETag after the revision identifies a view (`api.core.serializers.etag`), and a change is not made to a view.
-        """
-        text = ",".join(self.request.headers.getall("If-Match", ("*",))).strip()
-        if text == "*":
-            return None
-        found = _ETAG.fullmatch(text)
-        if found is None:
-            raise parameter_refusal("If-Match", 'must be one ETag such as "12.0", or *')
-        return found[1]
 
     def identity(self) -> Identity:
         """The identity in the access token. Does not check that the session is still valid."""
@@ -242,42 +117,9 @@ class RequestContext:
         self.side_write = self.services.token_uses.note(token)
         self.token_spaces = token.space_ids
 
-    async def catch_up_with_token(self) -> None:
-        """Identify the caller after `UnknownHere`: a token or its key may have been made a moment ago on another node. Raises `Refusal`."""
-        await self.services.replica.read_index(self.remaining_seconds())
-        self.identity()
-
-    def bearer_token(self) -> str:
-        """The unverified token in `Authorization`. Raises `Refusal` without one."""
-        values = self.request.headers.getall("Authorization", ())
-        if len(values) != 1 or len(values[0]) > MAX_AUTHORIZATION_CHARACTERS:
-            raise Refusal("unauthenticated")
-        scheme, _, token = values[0].partition(" ")
-        if scheme.lower() != "bearer":
-            raise Refusal("unauthenticated")
-        return token.strip()
-
     def identity_if_given(self) -> Identity | None:
         """Like `identity`, or None without an `Authorization` header. A bad token is refused even so."""
         return self._identity or (self.identity() if "Authorization" in self.request.headers else None)
-
-    # Asking the cluster.
-
-    async def wait_for_min_index(self, text: str) -> None:
-        """Honour `Deskraft-Min-Index`. Raises `Refusal` or UnavailableError."""
-        if not (text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS):
-            raise parameter_refusal("Deskraft-Min-Index", "must be a log index")
-        index = int(text)
-        if index > self.services.replica.applied_index:
-            await self.services.replica.wait_until_applied(index, self.remaining_seconds())
-
-    async def read_state(self) -> State:
-        """The state to answer a read from: linearizable, or the local one when the client asked for that."""
-        replica = self.services.replica
-        if self.query.get("consistency") != "stale":
-            await replica.read_index(self.remaining_seconds())
-        self.index = replica.applied_index
-        return replica.state
 
     def user_of(self, state: State, identity: Identity) -> User:
         """Return the user, after checking that the session is active and may make this call. Raises `Refusal`."""

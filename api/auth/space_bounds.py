@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from deskraft.api.auth.booking_lookup import find_bookings, find_series
-from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
+from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.problems import Refusal
 from deskraft.node.replica import Replica
 
@@ -28,7 +28,7 @@ _FILTERED_BY_QUERY = frozenset(
 )
 
 
-async def refuse_other_spaces(context: RequestContext, body: Body | None) -> None:
+async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
     """Raises `Refusal` unless the request stays within `context.token_spaces`. What does not exist is refused like what is elsewhere."""
     if context.call.method == "GET" and context.call.path in _ABOUT_NO_SPACE:
         return
@@ -41,7 +41,7 @@ async def refuse_other_spaces(context: RequestContext, body: Body | None) -> Non
         raise Refusal("not-in-scope", detail, members={"space_ids": list(context.token_spaces)})
 
 
-async def _spaces_of(context: RequestContext, body: Body | None) -> Sequence[str | None]:
+async def _spaces_of(context: HttpContext, body: Body | None) -> Sequence[str | None]:
     replica, ids = context.services.replica, context.request.match_info
     if "space_id" in ids:
         return [ids["space_id"]]

@@ -1,1 +1,1 @@
-"""Endpoints of spaces, bookings, series and waitlists."""
+"""Endpoints of bookings, series, waitlists and their reports."""

@@ -18,6 +18,7 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import content_answer, json_answer
 from deskraft.api.core.routes import Routes
+from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
 from deskraft.statemachine.records.cluster_flags import BACKUPS_CHOSEN
 from deskraft.wire.cluster import (
@@ -176,7 +177,7 @@ async def prometheus(context: RequestContext, _: None) -> web.Response:
     text = metrics.render(
         services.metrics,
         services.passwords,
-        services.streams,
+        services.features[EventHub],
         services.replica,
         services.collector,
         services.loop_lag,

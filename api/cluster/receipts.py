@@ -11,8 +11,9 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from deskraft.api.auth.request_context import MAX_INDEX_DIGITS, RequestContext
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import DATE, Parameter
+from deskraft.api.core.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.local_time import first_instant, instant_of_cell, zone_of
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer

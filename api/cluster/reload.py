@@ -89,8 +89,8 @@ async def take_up(services: Services) -> ReloadView:
             services.outbox.replace(transports)  # also when nothing differs: the files that they name may
         log.info("event=reloaded changed=%s restart=%s", _listed(changed), _listed(read.restart))
         if "outbox.webhook_allow" in changed:
-            former = services.webhooks
-            services.webhooks = WebhookTools(services.secret, read.config.outbox.webhook_allow)
+            former = services.features[WebhookTools]
+            services.features[WebhookTools] = WebhookTools(services.secret, read.config.outbox.webhook_allow)
             await former.poster.close()
         await reseal(services)  # now: the next step of a rotation may follow at once
         await maintain_keys(services)

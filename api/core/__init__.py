@@ -1,1 +1,1 @@
-"""Shared by all endpoints: dispatch, the request context, bodies, responses, problems, OpenAPI."""
+"""HTTP, problems, OpenAPI, local time and views of records. Imports no other part of `api`."""

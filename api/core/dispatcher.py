@@ -12,22 +12,19 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from time import perf_counter
 
 from aiohttp import web
 from aiohttp.http_exceptions import BadHttpMessage
 
-from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.auth.services import Services
-from deskraft.api.auth.space_bounds import refuse_other_spaces
-from deskraft.api.auth.tokens import UnknownHere
 from deskraft.api.core.access_log import REQUEST_INFO, RequestInfo, id_of
 from deskraft.api.core.compression import is_shortened, shorten
 from deskraft.api.core.content import LONG_BYTES
 from deskraft.api.core.deadlines import Deadline
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
+from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.local_time import UnknownZoneError
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import (
@@ -38,6 +35,7 @@ from deskraft.api.core.responses import (
     empty_answer,
     problem_answer,
 )
+from deskraft.api.core.services import CoreServices
 from deskraft.node.errors import ArchiveUnavailableError
 from deskraft.node.replica import (
     NoRoomError,
@@ -59,6 +57,9 @@ ALLOWED_HEADERS = (
 )
 _PREFLIGHT_SECONDS = "600"
 
+ContextFactory = Callable[[web.Request, Endpoint, float], HttpContext]
+"""Makes the context of a request from its endpoint and its deadline. The context brings authentication."""
+
 log = logging.getLogger("deskraft.api")
 
 
@@ -66,9 +67,16 @@ class Dispatcher:
     """All calls on one path. `in_clear`: also where `tls` of cluster.yml requires HTTPS."""
 
     def __init__(
-        self, services: Services, route: str, calls: Iterable[Endpoint], *, in_clear: bool = False
+        self,
+        services: CoreServices,
+        new_context: ContextFactory,
+        route: str,
+        calls: Iterable[Endpoint],
+        *,
+        in_clear: bool = False,
     ) -> None:
         self._services = services
+        self._new_context = new_context
         self._route = route
         self._in_clear = in_clear
         self._calls: dict[str, Endpoint] = {call.method: call for call in calls}
@@ -125,7 +133,7 @@ class Dispatcher:
             return self._without_call(request)
         if self._has_to_be_https(request):
             return _sent_to_https(request, services.replica.applied_index)
-        context = RequestContext(services, request, call, began + services.budget_seconds)
+        context = self._new_context(request, call, began + services.budget_seconds)
         try:
             with Deadline(services.deadlines, began):
                 if services.origins.know_names:
@@ -138,15 +146,12 @@ class Dispatcher:
                 if call.access == "user" or (
                     call.access == "optional" and "Authorization" in request.headers
                 ):
-                    try:
-                        context.identity()  # before the body, so unauthenticated requests are cheap
-                    except UnknownHere:
-                        await context.catch_up_with_token()
+                    await context.authenticate()  # before the body, so unauthenticated requests are cheap
                 body = None if call.body is None else await context.read_body(call.body)
                 if (min_index := request.headers.get("Deskraft-Min-Index")) is not None:
                     await context.wait_for_min_index(min_index)
                 if context.token_spaces:
-                    await refuse_other_spaces(context, body)
+                    await context.check_token_spaces(body)
                 answer = await call.handler(context, body)
                 shortened = call.compressed and answer.status == 200 and is_shortened(request, answer)
                 if type(answer) is ContentResponse and len(answer.content.body) > LONG_BYTES:
@@ -177,7 +182,7 @@ class Dispatcher:
         certificate = self._services.certificates.api
         return certificate is not None and certificate.required and not (request.secure or self._in_clear)
 
-    def _refusal(self, error: Exception, context: RequestContext) -> Refusal:
+    def _refusal(self, error: Exception, context: HttpContext) -> Refusal:
         match error:
             case Refusal():
                 return error
@@ -211,7 +216,7 @@ class Dispatcher:
             case _:
                 return self._internal(error, context)
 
-    def _internal(self, error: Exception, context: RequestContext) -> Refusal:
+    def _internal(self, error: Exception, context: HttpContext) -> Refusal:
         incident = id_of(context.request)
         log.error("event=internal-error incident=%s route=%s", incident, self._route, exc_info=error)
         if context.stage in ("writing", "written"):

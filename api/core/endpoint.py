@@ -23,7 +23,7 @@ PAGE_HEADER = "Deskraft-Page"
 MAX_BODY_BYTES = 64 * 1024  # the default for an endpoint
 
 Handler = Callable[..., Awaitable[web.Response]]
-"""Takes the `RequestContext` and the decoded body (None for an endpoint without one)."""
+"""Takes the request's context and the decoded body (None for an endpoint without one)."""
 
 Method = Literal["GET", "POST", "PUT", "PATCH", "DELETE"]
 

@@ -12,10 +12,10 @@ from typing import Any
 
 import msgspec
 
-from deskraft.api.auth.request_context import IF_MATCH_PATTERN, MAX_INDEX_DIGITS, MAX_KEY_CHARACTERS
 from deskraft.api.core import openapi_examples, problems
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import PAGE_HEADER, Endpoint, Parameter
+from deskraft.api.core.http_context import IF_MATCH_PATTERN, MAX_INDEX_DIGITS, MAX_KEY_CHARACTERS
 from deskraft.wire.fields import OPEN_ENUM
 from deskraft.wire.problems import ProblemView
 

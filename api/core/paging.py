@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from urllib.parse import urlencode
 
-from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import Parameter
+from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.problems import parameter_refusal
 
 # Users or records for one page; a filter that finds little gives a short page and a cursor.
@@ -37,7 +37,7 @@ def cursor_position(cursor: str | None) -> int:
     return int(cursor)
 
 
-def next_link(context: RequestContext, cursor: str) -> str:
+def next_link(context: HttpContext, cursor: str) -> str:
     """The header of a page that says where the next one is."""
     request = context.request
     query = [(name, value) for name, value in request.query.items() if name != "cursor"]

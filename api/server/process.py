@@ -31,7 +31,7 @@ from deskraft.api.cluster.reload import reload_on_signal
 from deskraft.api.core.access_log import AccessLogger
 from deskraft.api.core.aiohttp_server import MAX_BEGINNING, MAX_CONNECTIONS, ApiRunner, TlsSite
 from deskraft.api.core.client_address import may_hold_any_connections
-from deskraft.api.delivery.events.hub import MAX_STREAMS
+from deskraft.api.delivery.events.hub import MAX_STREAMS, EventHub
 from deskraft.api.server.bootstrap import give_birth, password_mistake
 from deskraft.api.server.join import Join, JoinError, config_of
 from deskraft.api.server.loading_responses import answering
@@ -261,8 +261,8 @@ async def _serve_member(
     if certificates.api is not None:
         connections -= min(MAX_BEGINNING, connections // 4)
     # A sixth of the connections is kept for requests.
-    services.streams.limit = min(limits.streams or MAX_STREAMS, connections * 5 // 6)
-    services.streams.limit_per_user = limits.streams_per_user
+    services.features[EventHub].limit = min(limits.streams or MAX_STREAMS, connections * 5 // 6)
+    services.features[EventHub].limit_per_user = limits.streams_per_user
     runner = ApiRunner(
         app,
         member,
@@ -297,7 +297,9 @@ async def _serve_member(
             # Removal from the cluster is a requested stop, not a failure.
             return _refuse(EXIT_STOPPED if member.removed else EXIT_FAILED, failure)
         log.info("event=stopping node=%s", node_id)
-        services.streams.close()  # first: their readers reconnect elsewhere while this node finishes
+        services.features[
+            EventHub
+        ].close()  # first: their readers reconnect elsewhere while this node finishes
         await member.hand_over()
         await asyncio.sleep(STEP_ASIDE_SECONDS)
     except OSError as error:

@@ -9,6 +9,7 @@ from typing import Any
 import aiohttp
 from yarl import URL
 
+from deskraft.api.accounts.sso.relying_party import RelyingParty
 from deskraft.api.app import SERVICES
 from scripts.tools.servers.identity_provider import CLIENT_SECRET, ScriptedProvider
 from tests.api.conftest import PASSWORD, Node
@@ -35,7 +36,7 @@ class Idp(ScriptedProvider):
 async def identity_provider(node: Node, provider: str = "corp") -> AsyncIterator[Idp]:
     """One that the node knows under this id. To a browser it is another site."""
     idp = Idp(node)
-    node.client.app[SERVICES].sso.seconds = 30.0  # for a busy machine
+    node.client.app[SERVICES].features[RelyingParty].seconds = 30.0  # for a busy machine
     async with idp.serving():
         if provider:
             await idp.configure(provider)

@@ -10,9 +10,8 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
-from deskraft.api.app import API_CALLS, SERVICES
+from deskraft.api.app import API_CALLS, SERVICES, dispatcher_of
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.dispatcher import Dispatcher
 from deskraft.api.core.endpoint import Deprecation, Endpoint
 from deskraft.api.core.openapi import document, operation_id
 from deskraft.api.core.responses import json_answer
@@ -237,7 +236,7 @@ async def test_a_call_that_will_go_says_so(node: Node) -> None:
         "GET", "/old", "An old call", {200: LiveView}, access="node", deprecated=going, handler=live
     )
     old = web.Application()
-    old.router.add_route("*", "/old", Dispatcher(app[SERVICES], "/old", (call,)).handle)
+    old.router.add_route("*", "/old", dispatcher_of(app[SERVICES], "/old", (call,)).handle)
     async with TestClient(TestServer(old)) as client:
         for path in ("/old", "/old?what"):  # a refusal says it, too
             answer = await client.get(path)

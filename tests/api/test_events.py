@@ -16,6 +16,7 @@ from deskraft.api.app import SERVICES
 from deskraft.api.delivery.events import encoder
 from deskraft.api.delivery.events import hub as streams_module
 from deskraft.api.delivery.events import routes as events_module
+from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.cloudevents import cloud_event
 from deskraft.statemachine import event_log as feed_module
 from tests.api.conftest import PASSWORD, Node, expect_problem
@@ -113,7 +114,7 @@ async def pages(node: Node, token: str | None = None, query: str = "after=0") ->
 
 def streams_of(node: Node) -> streams_module.EventHub:
     app = node.client.server.app  # type: ignore[attr-defined]  # the base class of test servers has none
-    streams: streams_module.EventHub = app[SERVICES].streams
+    streams: streams_module.EventHub = app[SERVICES].features[EventHub]
     return streams
 
 

@@ -136,7 +136,7 @@ async def test_what_is_kept_is_what_would_be_made(node: Node, names_kept: int) -
     admin = await node.admin()
     assert (await node.post(GROUPS, FOUNDERS, admin)).status == 201
     walk = Walk(node, chance)
-    kept = services.kept_answers, services.day_pages, services.booking_texts
+    kept = services.kept_answers, services.features[DayPages], services.booking_texts
     for step in range(150):
         await walk.step()
         for path in chance.sample(READS, 4):
@@ -146,7 +146,7 @@ async def test_what_is_kept_is_what_would_be_made(node: Node, names_kept: int) -
                 continue
             seen = []
             for caches in kept, (KeptAnswers(), DayPages(), BookingTexts()):
-                services.kept_answers, services.day_pages, services.booking_texts = caches
+                services.kept_answers, services.features[DayPages], services.booking_texts = caches
                 answer = await node.get(path, token)
                 seen.append(
                     (

@@ -18,6 +18,7 @@ from deskraft.api.auth.key_upkeep import encrypted, maintain_keys
 from deskraft.api.auth.tokens import AccessTokens
 from deskraft.api.cluster.reload import take_up
 from deskraft.api.core.problems import Refusal
+from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.node.config.data_keys import decrypt
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.transports.push_encryption import PushKeys, to_text
@@ -209,7 +210,10 @@ async def test_secrets_outlive_the_line_that_they_were_made_under(
     assert push.authorization(kid, device["endpoint"], "me", 0, state).endswith(vapid)
     webhook = state.outbox.sinks[hook["id"]].webhook
     assert webhook is not None
-    assert services.webhooks.keys.shown(hook["id"], webhook.keys_at(state.now_ms)[0], state) == hook["secret"]
+    assert (
+        services.features[WebhookTools].keys.shown(hook["id"], webhook.keys_at(state.now_ms)[0], state)
+        == hook["secret"]
+    )
     assert verified(await node.user(), await key_set(node))
     assert (await key_set(node) == keys) == (how == "rotation")
     index = node.replica.applied_index

@@ -13,6 +13,7 @@ from deskraft.api.app import SERVICES, build_app
 from deskraft.api.core import rate_limit
 from deskraft.api.core.aiohttp_server import ApiRunner
 from deskraft.api.core.problems import Refusal
+from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.config.web import RateLimit, WebConfig
 from tests.api.conftest import CONFIG, SECRET, Node, expect_problem
 from tests.api.fake_replica import FakeReplica
@@ -60,7 +61,7 @@ async def test_connections_of_one_address(replica: FakeReplica) -> None:
 
 
 async def test_streams_of_one_user(node: Node) -> None:
-    node.client.app[SERVICES].streams.limit_per_user = 1
+    node.client.app[SERVICES].features[EventHub].limit_per_user = 1
     user = await node.user()
     async with await node.get("/api/v1/events", user, Accept="text/event-stream") as first:
         await first.content.readany()

@@ -17,6 +17,7 @@ from jwt.utils import base64url_encode
 from yarl import URL
 
 from deskraft.api.accounts.sso.logout import LOGOUT_EVENT
+from deskraft.api.accounts.sso.relying_party import RelyingParty
 from deskraft.api.app import SERVICES
 from deskraft.api.auth.tickets import s256
 from scripts.tools.model.derived import differences
@@ -178,7 +179,7 @@ async def test_a_provider_in_trouble_locks_nobody_out(node: Node, idp: Idp, trou
     back = await visitor.begin()
     idp.trouble = trouble
     if trouble == "slow":
-        node.client.app[SERVICES].sso.seconds = 0.05
+        node.client.app[SERVICES].features[RelyingParty].seconds = 0.05
     await assert_fails(node, visitor, back, "sso-failed" if trouble == "<html>" else "provider-unavailable")
     await node.user()
 

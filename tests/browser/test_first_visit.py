@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from playwright.async_api import Browser, Page, Route, expect
 
 from deskraft.api.app import SERVICES
+from deskraft.api.delivery.events.hub import EventHub
 from scripts.tools.cluster.cluster import ProcessCluster
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
@@ -190,7 +191,7 @@ async def streams_cut(node: Node) -> AsyncIterator[None]:
     async def cut() -> None:
         assert node.client.app is not None
         while True:
-            for stream in list(node.client.app[SERVICES].streams._open):
+            for stream in list(node.client.app[SERVICES].features[EventHub]._open):
                 stream.end()
             await asyncio.sleep(1)
 

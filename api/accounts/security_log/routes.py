@@ -8,9 +8,10 @@ from aiohttp import web
 
 from deskraft.api.accounts.security_log.views import security_view
 from deskraft.api.auth.handlers import administrated
-from deskraft.api.auth.request_context import MAX_INDEX_DIGITS, RequestContext
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, text_parameter
+from deskraft.api.core.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, next_link

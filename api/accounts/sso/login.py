@@ -23,7 +23,13 @@ from msgspec import Meta
 from deskraft.api.accounts.sessions.browser import cookie_name, set_cookie
 from deskraft.api.accounts.sessions.routes import tokens_answer
 from deskraft.api.accounts.sso.claims import claims_of, identifier, needs_userinfo
-from deskraft.api.accounts.sso.relying_party import LEEWAY_SECONDS, Json, ProviderDownError, SsoError
+from deskraft.api.accounts.sso.relying_party import (
+    LEEWAY_SECONDS,
+    Json,
+    ProviderDownError,
+    RelyingParty,
+    SsoError,
+)
 from deskraft.api.accounts.sso.upkeep import seeded_state
 from deskraft.api.auth import tickets
 from deskraft.api.auth.pending_login import factor_needed
@@ -121,8 +127,8 @@ async def start(context: RequestContext, _: None) -> web.Response:
             moved = urlencode(query | {"moved": "1"})
             return _redirect(context, f"{origin}{PATH}/{provider.id}/start?{moved}", referrer="origin")
         session_id = _linking_session(context, provider) if "link" in query else ""
-        async with asyncio.timeout(min(services.sso.seconds, context.remaining_seconds())):
-            endpoint = (await services.sso.metadata(provider)).authorization_endpoint
+        async with asyncio.timeout(min(services.features[RelyingParty].seconds, context.remaining_seconds())):
+            endpoint = (await services.features[RelyingParty].metadata(provider)).authorization_endpoint
     except _FAILURES as error:
         retry = [_allow_retry(context)] if for_page else []  # any site can make the other starts fail
         return _redirect(context, _failure(context, error, port, challenge, linking="link" in query), *retry)
@@ -186,7 +192,7 @@ async def callback(context: RequestContext, _: None) -> web.Response:
     cookies = [set_cookie(_flow_cookie(context), "", 0, secure, "Lax")]
     try:
         provider = await provider_in_path(context)
-        async with asyncio.timeout(min(services.sso.seconds, context.remaining_seconds())):
+        async with asyncio.timeout(min(services.features[RelyingParty].seconds, context.remaining_seconds())):
             claims = await _verified(context, provider, flow)
         if flow.port:
             ticket = ProgramTicket(services.replica.now_ms() + TICKET_MS, flow.state, flow.challenge, claims)
@@ -280,17 +286,19 @@ async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> 
         raise SsoError("the flow was used before")
     if "error" in query or "code" not in query:
         raise SsoError(f"the provider has refused: {query.get('error')}")
-    promised = (await services.sso.metadata(provider)).authorization_response_iss_parameter_supported
+    promised = (
+        await services.features[RelyingParty].metadata(provider)
+    ).authorization_response_iss_parameter_supported
     if query.get("iss", None if promised else provider.issuer) != provider.issuer:
         raise SsoError("the answer is not from that issuer")  # RFC 9207
     secret = b"" if provider.secret is None else unseal(services.secret, provider.secret, provider.issuer)
     if secret is None:
         raise SsoError("the secret file does not open the client secret: enter it again")
-    grant = await services.sso.exchange(
+    grant = await services.features[RelyingParty].exchange(
         provider, secret.decode(errors="replace"), query["code"], flow.verifier, flow.redirect_uri
     )
     try:
-        said = await services.sso.verify(provider, grant.id_token, is_id_token=True)
+        said = await services.features[RelyingParty].verify(provider, grant.id_token, is_id_token=True)
         subject = _subject(said, flow)
         _check_age(said, flow, strict=services.config.web.authentication.strict_sso)
     except SsoError:  # only from here on: anybody can cause the earlier errors without the provider
@@ -299,7 +307,11 @@ async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> 
     lacks = needs_userinfo(
         provider, said, is_known=(provider.id, subject) in services.replica.state.sso.identities
     )
-    return claims_of(provider, said, await services.sso.userinfo(provider, grant, subject) if lacks else {})
+    return claims_of(
+        provider,
+        said,
+        await services.features[RelyingParty].userinfo(provider, grant, subject) if lacks else {},
+    )
 
 
 def _check_age(said: Json, flow: Flow, *, strict: bool) -> None:

@@ -14,7 +14,7 @@ from aiohttp import web
 
 from deskraft.api.accounts.sso.claims import identifier
 from deskraft.api.accounts.sso.login import ISS, log_failure, provider_in_path
-from deskraft.api.accounts.sso.relying_party import Json, ProviderDownError, SsoError
+from deskraft.api.accounts.sso.relying_party import Json, ProviderDownError, RelyingParty, SsoError
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tickets import s256
 from deskraft.api.core.bodies import EmptyBody
@@ -50,8 +50,8 @@ async def back_channel(context: RequestContext, _: None) -> web.Response:
     provider, services = await provider_in_path(context), context.services
     token = form.get("logout_token", [""])[0]
     try:
-        async with asyncio.timeout(services.sso.seconds):
-            said = await services.sso.verify(provider, token, is_id_token=False)
+        async with asyncio.timeout(services.features[RelyingParty].seconds):
+            said = await services.features[RelyingParty].verify(provider, token, is_id_token=False)
         _check_type(token, strict=services.config.web.authentication.strict_sso)
         command = _command(provider.id, said)
     except (ProviderDownError, TimeoutError) as error:

@@ -21,7 +21,7 @@ from deskraft.api.core.responses import INDEX_HEADER, content_answer, raw_json_a
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import staff_of
 from deskraft.api.delivery.events.encoder import EventFilter
-from deskraft.api.delivery.events.hub import Stream, first_message
+from deskraft.api.delivery.events.hub import EventHub, Stream, first_message
 from deskraft.node.delivery.cloudevents import place_from, place_text
 from deskraft.node.replica import Replica
 from deskraft.statemachine.accounts.factor_checks import must_enrol
@@ -170,7 +170,7 @@ def _stream(
     place: EventPosition | None,
 ) -> web.Response:
     services, request = context.services, context.request
-    services.streams.admit(view.user_id)
+    services.features[EventHub].admit(view.user_id)
     answer = web.Response(body=b"", headers=_HEADERS.copy())
     answer.headers[INDEX_HEADER] = str(context.index)
     if request.method == "HEAD":
@@ -182,7 +182,7 @@ def _stream(
     alive = _Permission(services.replica, identity, view)
     chunked = request.version >= HttpVersion11
     stream = Stream(transport, view, begins, alive, chunked=chunked)
-    answer.body = services.streams.body(stream, first)
+    answer.body = services.features[EventHub].body(stream, first)
     return answer
 
 
@@ -195,7 +195,9 @@ def _page(context: RequestContext, state: State, view: EventFilter) -> web.Respo
     elif place < feed.lost_through or not feed.has(place):
         place, reset = feed.lost_through, True
     limit = query.get("limit", DEFAULT_PAGE_EVENTS)
-    texts, position = context.services.streams.encoder.page(feed, place, view, limit, MAX_EXAMINED_EVENTS)
+    texts, position = context.services.features[EventHub].encoder.page(
+        feed, place, view, limit, MAX_EXAMINED_EVENTS
+    )
     more = feed.last is not None and position < feed.last
     text = place_text(position)
     following = f'"{text}"' if more else "null"

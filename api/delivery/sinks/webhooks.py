@@ -24,6 +24,7 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.sinks.schemas import NewWebhookBody, RotateBody, WebhookChangeBody
+from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.node.delivery.chat_messages import test_line
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.delivery.security_stream import SECURITY_TYPE
@@ -95,7 +96,7 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     state, _user = await administrated(context)  # authorise before any DNS lookup
     _check_spaces(state, body.space_ids)
     _check_security(body.types, is_narrowed=bool(body.space_ids or body.chat))
-    tools = context.services.webhooks
+    tools = context.services.features[WebhookTools]
     await tools.check(body.url)
     sink_id = uuid7(context.services.replica.now_ms())
     command = CreateWebhook(
@@ -140,7 +141,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
         _check_spaces(state, space_ids)
         _check_security(types, is_narrowed=bool(space_ids or webhook.chat))
         if url != webhook.url:
-            await context.services.webhooks.check(url)
+            await context.services.features[WebhookTools].check(url)
         command = ReviseWebhook(sink.id, url, description, types, space_ids)
     outcome = await _carry_out(context, body, command)
     return _answer(context, outcome)
@@ -196,7 +197,11 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     services = context.services
     now_ms = services.replica.now_ms()
     names = webhook.keys_at(now_ms)
-    keys = [key for name in names if (key := services.webhooks.keys.raw(sink.id, name, state)) is not None]
+    keys = [
+        key
+        for name in names
+        if (key := services.features[WebhookTools].keys.raw(sink.id, name, state)) is not None
+    ]
     if not keys:
         raise Refusal("signing-key-lost")
     event_id = f"test-{uuid7(now_ms)}"
@@ -208,7 +213,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     status, why = None, None
     try:
         async with asyncio.timeout(max(context.remaining_seconds() - ANSWER_SECONDS, 0)):
-            answer = await services.webhooks.poster.post(webhook.url, message, keys)
+            answer = await services.features[WebhookTools].poster.post(webhook.url, message, keys)
         status, result = answer.status, result_of(answer)
         why = None if isinstance(result, Delivered) else result.why
     except PostFailedError as error:
@@ -220,7 +225,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
 
 
 async def _new_key_name(context: RequestContext) -> str:
-    name = context.services.webhooks.keys.new_name()
+    name = context.services.features[WebhookTools].keys.new_name()
     await store_webhook_key(context.services, name, context.remaining_seconds())
     return name
 
@@ -296,7 +301,7 @@ def _answer(context: RequestContext, outcome: Outcome) -> web.Response:
 
 def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
     assert sink.webhook is not None
-    secret = context.services.webhooks.keys.shown(
+    secret = context.services.features[WebhookTools].keys.shown(
         sink.id, sink.webhook.keys[0].name, context.services.replica.state
     )
     if secret is None:  # a retry after the secret file's line was removed

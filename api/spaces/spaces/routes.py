@@ -18,7 +18,7 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer, raw_json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired, space_etag, space_view
-from deskraft.api.spaces.spaces.availability import ALL_SEATS, Wanted
+from deskraft.api.spaces.spaces.availability import ALL_SEATS, DayPages, Wanted
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.statemachine.booking.policies import closed_zones
@@ -171,7 +171,7 @@ async def availability(context: RequestContext, _: None) -> web.Response:
     space = _space_in_path(context, state)
     services = context.services
     wanted = wanted_in(context.query, state, space)
-    page = services.day_pages.page(state, space, context.query["date"], wanted)
+    page = services.features[DayPages].page(state, space, context.query["date"], wanted)
     now_ms = services.replica.now_ms()
     return raw_json_answer(
         page.content(services.kept_answers, state, space, reader_id, now_ms), context.index
