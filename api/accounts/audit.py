@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.json_encoding import encode_lines
@@ -30,7 +30,7 @@ CALLS = Routes()
 )
 async def audit(context: RequestContext, _: None) -> web.Response:
     """A page of the audit, newest first."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     query = context.query
     limit, subject = query.get("limit", DEFAULT_LIMIT), query.get("subject")
     before = cursor_position(query["cursor"]) if "cursor" in query else state.audit.count + 1
@@ -59,7 +59,7 @@ async def audit(context: RequestContext, _: None) -> web.Response:
 )
 async def export_audit(context: RequestContext, _: None) -> web.Response:
     """The next EXPORTED_RECORDS of the audit, oldest first, one a line."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     found = state.audit.after(context.query.get("after", 0), EXPORTED_RECORDS)
     text = encode_lines([_record_view(record, state) for record in found])
     answer = content_answer(text, NDJSON, context.index)

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, refusal_of, submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, Name
@@ -94,7 +94,8 @@ async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.R
     seats = tuple((each.space_id, each.seat_id) for each in body.seats)
     if len(set(seats)) < len(seats):
         raise Refusal("invalid-body", errors=[("/seats", "a seat is named more than once")])
-    return empty_answer((await context.carry_out(SetFavourites(seats), body)).index)
+    outcome = await submit(context, SetFavourites(seats), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.get("/api/v1/me/deputies", "Who may book for me, and for whom I may", {200: DeputiesView})
@@ -191,7 +192,7 @@ async def _name_people(
             ids.append(user.id)
         return command(tuple(ids))
 
-    outcome = await carried_out(context, body, make, "user-not-found")
+    outcome = await execute_resolved(context, body, make, "user-not-found")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return empty_answer(outcome.index)
@@ -221,4 +222,5 @@ def shown_to(state: State, user_id: str) -> str:
 )
 async def set_visibility(context: RequestContext, body: VisibilityBody) -> web.Response:
     command = ShowTo("" if body.shown_to == "nobody" else body.shown_to)
-    return empty_answer((await context.carry_out(command, body)).index)
+    outcome = await submit(context, command, body)
+    return empty_answer(outcome.index)

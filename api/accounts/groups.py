@@ -7,7 +7,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import administrated, carried_out, refusal_of
+from deskraft.api.auth.handlers import path_id, refusal_of, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
@@ -15,9 +15,9 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
-from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.accounts import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.limits import MAX_GROUP_CHANGES
+from deskraft.statemachine.outcomes import Outcome
 from deskraft.wire.bookings import PersonView
 from deskraft.wire.groups import GroupsView, GroupView, MembersView
 
@@ -44,12 +44,14 @@ class MembersBody(Body, frozen=True, omit_defaults=True):
     remove: Users = ()
 
 
+_NO_GROUP = "There is no such group."
+
 CALLS = Routes()
 
 
 @CALLS.get("/api/v1/admin/groups", "All groups", {200: GroupsView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     members = state.accounts.members
     views = [
         GroupView(each.id, each.name, len(members.get(each.id, ())))
@@ -65,7 +67,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     problems=("forbidden", "not-found"),
 )
 async def get(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     group = state.accounts.groups.get(_group_id(context))
     if group is None:
         raise _not_there()
@@ -83,7 +85,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     example={"id": "founders", "name": "Founders"},
 )
 async def create(context: RequestContext, body: GroupBody) -> web.Response:
-    index = await _decided(context, body, PutGroup(body.id, body.name, new=True))
+    index = (await submit(context, PutGroup(body.id, body.name, new=True), body, translate=_refusal)).index
     location = ("Location", f"/api/v1/admin/groups/{body.id}")
     return json_answer(GroupView(body.id, body.name, 0), index, status=201, extra=(location,))
 
@@ -97,7 +99,9 @@ async def create(context: RequestContext, body: GroupBody) -> web.Response:
     example={"name": "Founders of 2019"},
 )
 async def rename(context: RequestContext, body: GroupNameBody) -> web.Response:
-    return empty_answer(await _decided(context, body, PutGroup(_group_id(context), body.name, new=False)))
+    command = PutGroup(_group_id(context), body.name, new=False)
+    outcome = await submit(context, command, body, translate=_refusal)
+    return empty_answer(outcome.index)
 
 
 @CALLS.delete(
@@ -107,7 +111,8 @@ async def rename(context: RequestContext, body: GroupNameBody) -> web.Response:
     problems=("not-found", "group-in-use", "forbidden"),
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
-    return empty_answer(await _decided(context, EmptyBody(), RemoveGroup(_group_id(context))))
+    outcome = await submit(context, RemoveGroup(_group_id(context)), EmptyBody(), translate=_refusal)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -125,25 +130,18 @@ async def change_members(context: RequestContext, body: MembersBody) -> web.Resp
         raise Refusal("invalid-body", errors=[("/add", "somebody is named more than once")])
     if len(named) > MAX_GROUP_CHANGES:
         raise Refusal("invalid-body", errors=[("/add", f"more than {MAX_GROUP_CHANGES} people are named")])
-    return empty_answer(await _decided(context, body, ChangeGroup(_group_id(context), body.add, body.remove)))
+    command = ChangeGroup(_group_id(context), body.add, body.remove)
+    outcome = await submit(context, command, body, translate=_refusal)
+    return empty_answer(outcome.index)
 
 
-async def _decided(context: RequestContext, body: Body, command: Command) -> int:
-    """The index at which it was done. Raises `Refusal`."""
-    outcome = await carried_out(context, body, lambda _: command, "not-found")
-    if outcome.code == "unknown-group":
-        raise _not_there()
-    if not outcome.ok:
-        raise refusal_of(context, outcome)
-    return outcome.index
+def _refusal(context: RequestContext, outcome: Outcome) -> Refusal:
+    return _not_there() if outcome.code == "unknown-group" else refusal_of(context, outcome)
 
 
 def _group_id(context: RequestContext) -> str:
-    group_id = context.request.match_info["group_id"]
-    if not 0 < len(group_id) <= 64:
-        raise _not_there()  # no id of ours; the log need not see it
-    return group_id
+    return path_id(context, "group_id", "not-found", _NO_GROUP, ascii_only=False)
 
 
 def _not_there() -> Refusal:
-    return Refusal("not-found", "There is no such group.")
+    return Refusal("not-found", _NO_GROUP)

@@ -13,7 +13,7 @@ from msgspec import Meta
 
 from deskraft.api.accounts.factors.passkeys import host_of
 from deskraft.api.accounts.sso.upkeep import seeded_state
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.proof_of_work import ProvenBody, require_proof
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
@@ -162,7 +162,7 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
     example={"expires_in_days": 7, "groups": ["founders"], "address": "ada@example.com"},
 )
 async def invite(context: RequestContext, body: InviteBody) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     if body.uses > 1 and (body.role == "admin" or body.address is not None):
         raise Refusal("invalid-body", errors=[("/uses", "must be 1 for an administrator, and for a mail")])
     if body.address is not None:
@@ -181,7 +181,7 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
         body.address or "",
         body.language,
     )
-    outcome = await context.carry_out(command, body)
+    outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Invitation)
     view = _view(context, services.replica.state, outcome.result)
     return json_answer(view, outcome.index, status=201)
@@ -195,7 +195,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
     `code` and `url` are null for a mailed invitation.
     """
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     views = [
         pre_encoded(_view(context, state, each))
         async for each in paced(list(state.registration.invitations.values()))
@@ -212,7 +212,8 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 )
 async def withdraw(context: RequestContext, _: None) -> web.Response:
     invitation_id = context.request.match_info["invitation_id"][: MAX_ID_CHARS + 1]
-    return empty_answer((await context.carry_out(WithdrawInvitation(invitation_id), EmptyBody())).index)
+    outcome = await submit(context, WithdrawInvitation(invitation_id), EmptyBody())
+    return empty_answer(outcome.index)
 
 
 def _refuse_odd(address: str) -> None:

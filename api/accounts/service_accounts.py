@@ -8,7 +8,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.accounts import tokens
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
@@ -37,7 +37,7 @@ CALLS = Routes()
     "/api/v1/admin/service-accounts", "Service accounts", {200: ServiceAccountsView}, problems=("forbidden",)
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     items = []
     for each in state.accounts.services.values():
         user = state.accounts.users[each.user_id]
@@ -58,7 +58,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response:
     user_id = uuid7(context.services.replica.now_ms())
     command = AddServiceAccount(user_id, *canonical_login(body.login), body.role, body.description)
-    outcome = await context.carry_out(command, body)
+    outcome = await submit(context, command, body)
     assert isinstance(outcome.result, User)
     return json_answer(user_view(outcome.result), outcome.index, status=201)
 
@@ -73,7 +73,8 @@ async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Its tokens end and its own bookings are cancelled. Bookings that it made for others stay."""
     command = RemoveServiceAccount(tokens.service_in_path(context))
-    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+    outcome = await submit(context, command, EmptyBody())
+    return empty_answer(outcome.index)
 
 
 CALLS.post(

@@ -8,7 +8,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.accounts.sso.login import PATH, public_origin
-from deskraft.api.auth.handlers import administrated, in_path
+from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
@@ -18,7 +18,6 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.node.config import oidc
 from deskraft.node.config.sealing import seal, unseal
-from deskraft.statemachine.commands import Command
 from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS
 from deskraft.statemachine.records.sso import (
     AnswerApplicant,
@@ -82,7 +81,7 @@ CALLS = Routes()
 
 @CALLS.get("/api/v1/admin/sso", "The settings of single sign-on", {200: SsoView}, problems=("forbidden",))
 async def show(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     applicants = [
         ApplicantView(
             each.id,
@@ -116,8 +115,8 @@ async def show(context: RequestContext, _: None) -> web.Response:
 )
 async def put(context: RequestContext, body: ProviderBody) -> web.Response:
     """Omitted settings get their defaults, but an omitted secret is kept."""
-    state, _user = await administrated(context)
-    provider_id = in_path(context, "provider")
+    state, _user = await require_admin(context)
+    provider_id = path_id_or_empty(context, "provider")
     if not oidc.PROVIDER_ID.fullmatch(provider_id):
         raise parameter_refusal("provider", f"must be {oidc.PROVIDER_ID_RULE}")
     if not oidc.ISSUER.fullmatch(body.issuer):
@@ -137,7 +136,7 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
         provider_id, body.name, body.issuer, body.client_id, secret, body.scopes, body.login_claim, body.mail_claim, body.groups_claim,
         body.admin_group, body.required_group, tuple(sorted(body.groups.items())), body.first_login, body.session_hours,
     )  # fmt: skip
-    outcome = await context.carry_out(PutProvider(provider), body)
+    outcome = await submit(context, PutProvider(provider), body)
     return json_answer(_view(context, provider), outcome.index)
 
 
@@ -150,7 +149,8 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Its links and sessions end; accounts stay."""
-    return await _done(context, RemoveProvider(in_path(context, "provider")), EmptyBody())
+    outcome = await submit(context, RemoveProvider(path_id_or_empty(context, "provider")), EmptyBody())
+    return empty_answer(outcome.index)
 
 
 @CALLS.delete(
@@ -161,10 +161,10 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     step_up="log",
 )
 async def unlink(context: RequestContext, _: None) -> web.Response:
-    await administrated(context)
-    return await _done(
-        context, UnlinkIdentity(in_path(context, "user_id"), in_path(context, "provider")), EmptyBody()
-    )
+    await require_admin(context)
+    command = UnlinkIdentity(path_id_or_empty(context, "user_id"), path_id_or_empty(context, "provider"))
+    outcome = await submit(context, command, EmptyBody())
+    return empty_answer(outcome.index)
 
 
 @CALLS.put(
@@ -178,11 +178,12 @@ async def unlink(context: RequestContext, _: None) -> web.Response:
 )
 async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.Response:
     """Only the listed administrators can log in by password. An empty list allows everybody."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     ids = tuple(state.accounts.users_by_login.get(canonical_login(each)[1], "") for each in body.logins)
     if not all(ids):
         raise Refusal("user-not-found")
-    return await _done(context, SetBreakGlass(ids), body)
+    outcome = await submit(context, SetBreakGlass(ids), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -203,9 +204,10 @@ async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.
 )
 async def approve(context: RequestContext, body: AdmitBody) -> web.Response:
     command = AnswerApplicant(
-        in_path(context, "applicant_id"), True, *canonical_login(body.login), body.existing
+        path_id_or_empty(context, "applicant_id"), True, *canonical_login(body.login), body.existing
     )
-    return await _done(context, command, body)
+    outcome = await submit(context, command, body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.delete(
@@ -216,13 +218,9 @@ async def approve(context: RequestContext, body: AdmitBody) -> web.Response:
     step_up="log",
 )
 async def decline(context: RequestContext, _: None) -> web.Response:
-    return await _done(
-        context, AnswerApplicant(in_path(context, "applicant_id"), False, "", "", False), EmptyBody()
-    )
-
-
-async def _done(context: RequestContext, command: Command, body: Body) -> web.Response:
-    return empty_answer((await context.carry_out(command, body)).index)
+    command = AnswerApplicant(path_id_or_empty(context, "applicant_id"), False, "", "", False)
+    outcome = await submit(context, command, EmptyBody())
+    return empty_answer(outcome.index)
 
 
 def _view(context: RequestContext, it: Provider) -> ProviderView:

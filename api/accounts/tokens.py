@@ -9,6 +9,7 @@ from msgspec import Meta
 from msgspec.structs import asdict
 
 from deskraft.api.auth.access_tokens import text_of
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.scopes import BY_SPACE, Scope
 from deskraft.api.core.bodies import Body, EmptyBody
@@ -67,7 +68,7 @@ async def make(context: RequestContext, body: TokenBody) -> web.Response:
     command = MakeToken(
         token_id, body.name, secret_hash, scopes, lifetime_ms, space_ids, service_in_path(context)
     )
-    outcome = await context.carry_out(command, body)
+    outcome = await submit(context, command, body)
     made = outcome.result
     assert isinstance(made, AccessToken)
     secret = secrets.of(made)
@@ -93,7 +94,8 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 async def revoke(context: RequestContext, _: None) -> web.Response:
     token_id = context.request.match_info["token_id"][: MAX_ID_CHARS + 1]
     command = RevokeToken(token_id, service_in_path(context))
-    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+    outcome = await submit(context, command, EmptyBody())
+    return empty_answer(outcome.index)
 
 
 def service_in_path(context: RequestContext) -> str:

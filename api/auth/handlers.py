@@ -18,30 +18,65 @@ from deskraft.statemachine.state import State
 from deskraft.wire.fields import Instant
 from deskraft.wire.problems import PlacedView
 
+MAX_RESOLUTIONS = 3  # attempts to resolve a request while its rules or booking change
+RESOLVED_AGAIN: tuple[Code, ...] = ("rules-changed", "booking-changed")
 
-async def administrated(context: RequestContext) -> tuple[State, User]:
+
+# Always rejected (empty waiter id) and never cached. Sent only so that the idempotency lookup, which comes first, runs.
+_IMPOSSIBLE = JoinWaitlist("", BookSeat("", "", "", 0, 0, DayGrid("", 1, ())))
+
+
+async def require_admin(context: RequestContext) -> tuple[State, User]:
     """The state to read and the calling administrator. Raises `Refusal`."""
     identity = context.identity()
     state = await context.read_state()
-    asking = context.user_of(state, identity)
-    if asking.role != "admin":
-        raise Refusal("forbidden", "Only administrators may do this.")
-    return state, asking
-
-
-async def administrator(context: RequestContext) -> User:
-    """The user, when it is an administrator. Raises `Refusal`."""
-    identity = context.identity()
-    user = context.user_of(await context.read_state(), identity)
+    user = context.user_of(state, identity)
     if user.role != "admin":
         raise Refusal("forbidden", "Only administrators may do this.")
-    return user
+    return state, user
 
 
-MAX_RESOLUTIONS = 3  # attempts to resolve a request while its rules or booking change
-RESOLVED_AGAIN: tuple[Code, ...] = ("rules-changed", "booking-changed")
-# Always rejected (empty waiter id) and never cached. Sent only so that the idempotency lookup, which comes first, runs.
-_IMPOSSIBLE = JoinWaitlist("", BookSeat("", "", "", 0, 0, DayGrid("", 1, ())))
+def path_id(
+    context: RequestContext, name: str, missing: str, detail: str = "", *, ascii_only: bool = True
+) -> str:
+    """An id from the path, fit for a command. Text that cannot be an id is refused with the code `missing`, before the log.
+
+    Ids that nodes generate are ASCII; pass `ascii_only=False` for those that people choose.
+    """
+    text = context.request.match_info[name]
+    if len(text) > MAX_ID_CHARS or (ascii_only and not text.isascii()):
+        raise Refusal(missing, detail)
+    return text
+
+
+def path_id_or_empty(context: RequestContext, name: str) -> str:
+    """Like `path_id`, where the rule must check the caller's rights first: text that cannot be an id becomes the empty id."""
+    text = context.request.match_info[name]
+    return text if text.isascii() and len(text) <= MAX_ID_CHARS else ""
+
+
+async def submit(
+    context: RequestContext,
+    command: Command,
+    body: Body,
+    *,
+    translate: Callable[[RequestContext, Outcome], Refusal] | None = None,
+) -> Outcome:
+    """Execute a command as the authenticated user, once per idempotency key, and return its successful outcome.
+
+    A refused command raises the `Refusal` that `translate` makes of the outcome; the default is `refusal_of`.
+    """
+    identity = context.identity()
+    outcome = await context.execute(
+        command,
+        scope=identity.user_id,
+        key=context.idempotency_key(),
+        body=body,
+        session_id=identity.session_id,
+    )
+    if not outcome.ok:
+        raise (translate or refusal_of)(context, outcome)
+    return outcome
 
 
 async def _made(context: RequestContext, make: Callable[[State], Command | None], nothing: str) -> Command:
@@ -58,10 +93,10 @@ async def _made(context: RequestContext, make: Callable[[State], Command | None]
     return command
 
 
-async def carried_out(
+async def execute_resolved(
     context: RequestContext, body: Body, make: Callable[[State], Command | None], nothing: str
 ) -> Outcome:
-    """Carry out the command that `make` finds in the state, and find it again when what it rests on has changed.
+    """Execute the command that `make` builds from the state, and build it again if that state changes. Returns a refused outcome, too.
 
     `make` answers None when something that the request names is not there; `nothing` is the refusal then. When `make` refuses, as for a
     local time that the clocks of the space do not show, a request with a key is put to the log all the same, as a command that cannot
@@ -144,9 +179,3 @@ def _limited(code: Code, limit: Limit, state: State) -> tuple[str, dict[str, obj
         members["next_start"] = start.isoformat()
         detail += f" It is allowed for starts from {start:%Y-%m-%d %H:%M} UTC on."
     return detail, members
-
-
-def in_path(context: RequestContext, name: str) -> str:
-    """An id from the path, fit for a command."""
-    text = context.request.match_info[name]
-    return text if text.isascii() and len(text) <= MAX_ID_CHARS else ""

@@ -167,20 +167,6 @@ class RequestContext(HttpContext):
             return await completed(replica, session_id, command, outcome)
         return outcome
 
-    async def carry_out(self, command: Command, body: Body) -> Outcome:
-        """Execute a command as the authenticated user, once per idempotency key. Raises `Refusal` when it is refused."""
-        identity = self.identity()
-        outcome = await self.execute(
-            command,
-            scope=identity.user_id,
-            key=self.idempotency_key(),
-            body=body,
-            session_id=identity.session_id,
-        )
-        if not outcome.ok:
-            raise Refusal(outcome.code)
-        return outcome
-
     async def _refuse_stale_repetition(self, identity: Identity, key: str) -> None:
         """The log repeats an answer without looking at the session, and that of a sensitive command may show a secret. Raises `Refusal`."""
         state = await self.read_state()

@@ -6,7 +6,7 @@ import heapq
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.routes import booking_answer
 from deskraft.api.booking.bookings.schemas import ReasonBody
@@ -14,7 +14,6 @@ from deskraft.api.booking.front_desk import staffed_space
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.commands import AnswerRequest
@@ -95,11 +94,7 @@ async def decline(context: RequestContext, body: ReasonBody) -> web.Response:
 
 
 async def _answer(context: RequestContext, body: Body, *, approved: bool, reason: str = "") -> web.Response:
-    booking_id = context.request.match_info["booking_id"]
-    if not booking_id.isascii() or len(booking_id) > 64:
-        raise Refusal("booking-not-found")  # no id of ours; the log need not see it
+    booking_id = path_id(context, "booking_id", "booking-not-found")
     command = AnswerRequest(booking_id, approved, reason)
-    outcome = await carried_out(context, body, lambda _: command, "booking-not-found")
-    if not outcome.ok:
-        raise refusal_of(context, outcome)
+    outcome = await submit(context, command, body)
     return booking_answer(context, outcome)

@@ -8,7 +8,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, refusal_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import WishBody, booking_command, starter
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
@@ -50,7 +50,7 @@ async def create(context: RequestContext, body: BasketBody) -> web.Response:
         starter(item.starts_at, item.date, item.time, f"/items/{number}")
         for number, item in enumerate(body.items)
     ]
-    outcome = await carried_out(
+    outcome = await execute_resolved(
         context, body, lambda state: _together(context, state, body, starters), "unknown-space"
     )
     if not outcome.ok:

@@ -7,7 +7,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import Refusal
@@ -46,12 +46,8 @@ CALLS = Routes()
     ),
 )
 async def check_in(context: RequestContext, body: EmptyBody) -> web.Response:
-    booking_id = context.request.match_info["booking_id"]
-    if not booking_id.isascii() or len(booking_id) > 64:
-        raise Refusal("booking-not-found")  # no id of ours; the log need not see it
-    outcome = await carried_out(context, body, lambda _: CheckIn(booking_id), "booking-not-found")
-    if not outcome.ok:
-        raise refusal_of(context, outcome)
+    booking_id = path_id(context, "booking_id", "booking-not-found")
+    outcome = await submit(context, CheckIn(booking_id), body)
     booking = outcome.result
     assert isinstance(booking, Booking)
     services = context.services
@@ -70,7 +66,7 @@ async def check_in(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def set_rule(context: RequestContext, body: GraceBody) -> web.Response:
     space_id = context.request.match_info["space_id"]
-    outcome = await carried_out(
+    outcome = await execute_resolved(
         context,
         body,
         lambda state: SetCheckIn(space_id, body.grace_minutes) if space_id in state.spaces.by_id else None,

@@ -9,7 +9,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.booking_lookup import visible_booking
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, refusal_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, starter
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
@@ -87,7 +87,7 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
         return MoveBooking(expected or booking.revision, want)
 
     try:
-        outcome = await carried_out(context, body, make, "booking-not-found")
+        outcome = await execute_resolved(context, body, make, "booking-not-found")
     except Refusal as refusal:
         replica = context.services.replica
         if refusal.code != "booking-not-found" or not replica.state.archive.mark.rows:

@@ -8,7 +8,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, booking_command, starter
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
@@ -75,7 +75,7 @@ async def join(context: RequestContext, body: JoinBody) -> web.Response:
         pointer = "/attributes" if body.attributes else "/fields"
         raise Refusal("invalid-body", errors=[(pointer, "stands beside seat_id")])
     start_of = starter(body.starts_at, body.date, body.time)
-    outcome = await carried_out(
+    outcome = await execute_resolved(
         context, body, lambda state: _joining(context, state, body, start_of), "unknown-space"
     )
     if not outcome.ok:
@@ -167,10 +167,6 @@ async def get(context: RequestContext, _: None) -> web.Response:
     problems=("waiting-not-found",),
 )
 async def leave(context: RequestContext, body: EmptyBody) -> web.Response:
-    waiting_id = context.request.match_info["waiting_id"]
-    if not waiting_id.isascii() or len(waiting_id) > 64:
-        raise Refusal("waiting-not-found")  # no id of ours; the log need not see it
-    outcome = await carried_out(context, body, lambda _: LeaveWaitlist(waiting_id), "waiting-not-found")
-    if not outcome.ok:
-        raise refusal_of(context, outcome)
+    waiting_id = path_id(context, "waiting_id", "waiting-not-found")
+    outcome = await submit(context, LeaveWaitlist(waiting_id), body)
     return empty_answer(outcome.index)

@@ -18,7 +18,7 @@ from collections.abc import AsyncIterator
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.recorded_actions import noted
 from deskraft.api.core.concurrency_limits import ConcurrencyLimits
@@ -54,7 +54,7 @@ async def backup(context: RequestContext, _: None) -> web.Response:
 
     A node that fails midway closes the connection, and the file then lacks its final checksum.
     """
-    user = await administrator(context)
+    _state, user = await require_admin(context)
     services = context.services
     if services.concurrency.backup:
         raise Refusal(

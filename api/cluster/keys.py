@@ -8,7 +8,7 @@ from aiohttp import web
 from jwt.utils import base64url_encode
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.key_upkeep import new_signing_key
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
@@ -60,7 +60,7 @@ async def jwks(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get("/api/v1/admin/keys", "Signing keys and data keys", {200: KeysView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     services, now_ms = context.services, context.services.replica.now_ms()
     view = KeysView(
         [_signing_view(services, key, now_ms) for key in verifying_at(state.signing_keys, now_ms)],
@@ -80,7 +80,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     example={"algorithm": "EdDSA", "max_age_days": 90},
 )
 async def rotate(context: RequestContext, body: RotateKeyBody) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     before = (
         state.signing_keys[-1]
         if state.signing_keys
@@ -89,7 +89,8 @@ async def rotate(context: RequestContext, body: RotateKeyBody) -> web.Response:
     max_age_ms = before.max_age_ms if body.max_age_days is None else body.max_age_days * DAY_MS
     algorithm = body.algorithm or before.algorithm
     key = await new_signing_key(context.services, algorithm, max_age_ms, context.remaining_seconds())
-    return empty_answer((await context.carry_out(RotateSigningKey(key, body.revoke), body)).index)
+    outcome = await submit(context, RotateSigningKey(key, body.revoke), body)
+    return empty_answer(outcome.index)
 
 
 def _signing_view(services: Services, key: SigningKey, now_ms: int) -> SigningKeyView:

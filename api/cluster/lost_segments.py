@@ -8,7 +8,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import Refusal
@@ -50,14 +50,14 @@ async def give_up(context: RequestContext, body: GiveUpSegmentBody) -> web.Respo
 
     Refused while this node or a reachable member has a sound copy.
     """
-    await administrator(context)
+    await require_admin(context)
     replica, segment = context.services.replica, body.segment
     if segment not in (known := replica.state.archive.view().segments):
         raise Refusal(
             "invalid-body", errors=[("/segment", f"the archive has {len(known)} segments, numbered from 0")]
         )
     if await _has_no_sound_copy(context, body):
-        await context.carry_out(GiveUpSegment(segment), body)
+        await submit(context, GiveUpSegment(segment), body)
     elif segment not in replica.state.archive.lost:
         raise Refusal(
             "segment-not-lost",

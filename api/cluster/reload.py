@@ -15,7 +15,7 @@ from contextlib import suppress
 from aiohttp import web
 
 from deskraft.api.accounts.sso.upkeep import reseal
-from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.key_upkeep import maintain_keys
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
@@ -150,7 +150,7 @@ def reload_on_signal(services: Services) -> None:
 )
 async def reload(context: RequestContext, body: EmptyBody) -> web.Response:
     """Read this node's files again."""
-    await administrator(context)
+    await require_admin(context)
 
     async def carry_out(_: RecordedTarget) -> ReloadView:
         return await take_up(context.services)

@@ -7,7 +7,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import Refusal
@@ -87,7 +87,7 @@ CALLS = Routes()
     "/api/v1/admin/settings", "Settings of the whole cluster", {200: SettingsView}, problems=("forbidden",)
 )
 async def get(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     return json_answer(_view(state), context.index)
 
 
@@ -102,7 +102,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
 )
 async def change(context: RequestContext, body: SettingsBody) -> web.Response:
     """Omitted fields stay. `backups` cannot be changed together with other fields."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     rule = _rule(state, body)
     wanted = body.backups
     if wanted is not UNSET:
@@ -112,9 +112,9 @@ async def change(context: RequestContext, body: SettingsBody) -> web.Response:
         schedule = (
             OFF if wanted is None else ScheduleBackups(wanted.every_minutes, wanted.keep, wanted.folder)
         )
-        await context.carry_out(schedule, body)
+        await submit(context, schedule, body)
     elif rule is not None:
-        await context.carry_out(SetRegistration(rule), body)
+        await submit(context, SetRegistration(rule), body)
     return json_answer(_view(context.services.replica.state), context.index)
 
 

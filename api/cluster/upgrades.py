@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import UpgradeBody
 from deskraft.api.core.responses import json_answer
@@ -24,5 +25,5 @@ CALLS = Routes()
 )
 async def hold(context: RequestContext, body: UpgradeBody) -> web.Response:
     """Keep the cluster's version, or let it rise."""
-    await context.carry_out(HoldUpgrades(body.held), body)
+    await submit(context, HoldUpgrades(body.held), body)
     return json_answer(UpgradeView(context.services.replica.state.version, body.held), context.index)

@@ -48,12 +48,14 @@ class RequestMetrics:
 
 
 def header_lines(name: str, kind: str, text: str) -> list[str]:
+    """The HELP and TYPE lines of a metric."""
     return [f"# HELP {name} {text}", f"# TYPE {name} {kind}"]
 
 
 def histogram_lines(
     name: str, label: str, bounds: Sequence[float], counts: Sequence[int], sum_seconds: float
 ) -> list[str]:
+    """The cumulative buckets, the sum and the count of one histogram."""
     """One series; `counts` has one more than `bounds`, for what is above them all."""
     lines, total = [], 0
     for bound, count in zip((*bounds, "+Inf"), counts, strict=True):
@@ -64,4 +66,5 @@ def histogram_lines(
 
 
 def value_lines(name: str, kind: str, text: str, value: float) -> list[str]:
+    """A metric with one value and no labels."""
     return [*header_lines(name, kind, text), f"{name} {value}"]

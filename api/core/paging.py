@@ -30,6 +30,7 @@ AFTER = Parameter(
 
 
 def cursor_position(cursor: str | None) -> int:
+    """The position that a numeric cursor names; 0 without one. Raises `Refusal`."""
     if cursor is None:
         return 0
     if not (cursor.isascii() and cursor.isdigit() and len(cursor) <= _MAX_CURSOR_DIGITS):

@@ -13,6 +13,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.feed_secrets import hash_of
+from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.core.bodies import Body, EmptyBody, Name
@@ -84,7 +85,7 @@ async def add(context: RequestContext, body: KioskBody) -> web.Response:
     secret_hash = hash_of(services.feed_secrets.new(kiosk_id))
     space_id = _space_in_path(context)
     command = AddKiosk(kiosk_id, space_id, body.seat_id or "", body.name, body.initials, secret_hash)
-    outcome = await context.carry_out(command, body)
+    outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Kiosk)
     view = _view(context, outcome.result)
     location = (("Location", f"/api/v1/kiosks/{view.key}"),) if view.key else ()
@@ -99,7 +100,7 @@ async def add(context: RequestContext, body: KioskBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     kiosk_id = context.request.match_info["kiosk_id"][: MAX_ID_CHARS + 1]
-    outcome = await context.carry_out(RemoveKiosk(_space_in_path(context), kiosk_id), EmptyBody())
+    outcome = await submit(context, RemoveKiosk(_space_in_path(context), kiosk_id), EmptyBody())
     return empty_answer(outcome.index)
 
 
@@ -122,10 +123,7 @@ async def show(context: RequestContext, _: None) -> web.Response:
 
 
 def _space_in_path(context: RequestContext) -> str:
-    space_id = context.request.match_info["space_id"]
-    if len(space_id) > MAX_ID_CHARS:
-        raise Refusal("unknown-space")  # no id of ours; the log need not see it
-    return space_id
+    return path_id(context, "space_id", "unknown-space", ascii_only=False)
 
 
 def _view(context: RequestContext, kiosk: Kiosk) -> KioskView:

@@ -14,6 +14,7 @@ from deskraft.api.accounts.factors import codes, passkeys
 from deskraft.api.accounts.sessions.browser import session_cookie, signed_in
 from deskraft.api.accounts.sessions.routes import tokens_answer
 from deskraft.api.auth import tickets
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.pending_login import PENDING_MS, PendingLogIn
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import idle_ms
@@ -155,7 +156,8 @@ async def step_up(context: RequestContext, body: ProofBody) -> web.Response:
         if is_repeated(context, own.user_id)
         else await _proof(context, own, body, context.identity().session_id)
     )
-    return empty_answer((await context.carry_out(StepUp(proof), body)).index)
+    outcome = await submit(context, StepUp(proof), body)
+    return empty_answer(outcome.index)
 
 
 def is_repeated(context: RequestContext, scope: str) -> bool:

@@ -14,7 +14,7 @@ from deskraft.api.accounts.factors.login import ProofBody, is_repeated
 from deskraft.api.accounts.users.me import confirm_identity, factors_of
 from deskraft.api.accounts.users.schemas import GivenPassword
 from deskraft.api.auth import tickets
-from deskraft.api.auth.handlers import administrated, in_path
+from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import Refusal
@@ -186,8 +186,8 @@ async def _with_recovery_codes(
     if before and not made.keys().isdisjoint(before.recovery_hashes) and not is_repeated(context, user_id):
         raise Refusal("key-reused")  # the log has forgotten the key, and the new codes would be the old ones
     hashes = tuple(made)[:RECOVERY_CODES]
-    outcome = await context.carry_out(
-        RenewRecoveryCodes(hashes) if factor is None else AddFactor(factor, hashes), body
+    outcome = await submit(
+        context, RenewRecoveryCodes(hashes) if factor is None else AddFactor(factor, hashes), body
     )
     own = context.services.replica.state.accounts.factors.get(user_id)
     taken = [made[each] for each in own.recovery_hashes if each in made] if own else []
@@ -203,9 +203,8 @@ async def _with_recovery_codes(
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     """The recovery codes are deleted with the last factor."""
-    return empty_answer(
-        (await context.carry_out(RemoveFactor(in_path(context, "factor_id")), EmptyBody())).index
-    )
+    outcome = await submit(context, RemoveFactor(path_id_or_empty(context, "factor_id")), EmptyBody())
+    return empty_answer(outcome.index)
 
 
 @CALLS.get(
@@ -215,7 +214,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     problems=("forbidden",),
 )
 async def policy(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     return json_answer(FactorPolicyView(next(iter(state.accounts.factor_policy), "nobody")), context.index)
 
 
@@ -229,7 +228,8 @@ async def policy(context: RequestContext, _: None) -> web.Response:
     example={"required_of": "admins"},
 )
 async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Response:
-    return empty_answer((await context.carry_out(RequireFactors(body.required_of), body)).index)
+    outcome = await submit(context, RequireFactors(body.required_of), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -243,4 +243,5 @@ async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Res
 )
 async def reset(context: RequestContext, body: EmptyBody) -> web.Response:
     """Also ends the user's sessions and access tokens. Not for the caller's own account."""
-    return empty_answer((await context.carry_out(ResetFactors(in_path(context, "user_id")), body)).index)
+    outcome = await submit(context, ResetFactors(path_id_or_empty(context, "user_id")), body)
+    return empty_answer(outcome.index)

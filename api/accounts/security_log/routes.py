@@ -7,7 +7,7 @@ from bisect import bisect_left, bisect_right
 from aiohttp import web
 
 from deskraft.api.accounts.security_log.views import security_view
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, text_parameter
@@ -54,7 +54,8 @@ async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
     number = _number(context.request.match_info["number"])
     if number not in state.security.by_party.get(user.id, ()):
         raise Refusal("not-found", "Your security log has no such record.")
-    return empty_answer((await context.carry_out(DisownRecord(number), body)).index)
+    outcome = await submit(context, DisownRecord(number), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.get(
@@ -65,7 +66,7 @@ async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
     problems=("forbidden",),
 )
 async def whole(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     return _page(context, state, context.query.get("user_id", ""), "")
 
 
@@ -79,7 +80,7 @@ async def whole(context: RequestContext, _: None) -> web.Response:
     step_up="node",
 )
 async def export(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     records = state.security.records
     numbers = list(records)
     begin = bisect_right(numbers, context.query.get("after", 0))
@@ -96,7 +97,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     problems=("forbidden",),
 )
 async def receipt(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     heads = [
         ChainHeadView(each.chain, each.number, instant_of_ms(each.at_ms), each.hash.hex())
         for each in state.security.heads.values()

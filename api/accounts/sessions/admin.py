@@ -7,6 +7,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.responses import empty_answer
@@ -38,4 +39,5 @@ async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Resp
     """Ends every session but the caller's. `tokens` also ends all access tokens and reset links. Open event streams end within about
     15 seconds.
     """
-    return empty_answer((await context.carry_out(EndAllSessions(body.tokens), body)).index)
+    outcome = await submit(context, EndAllSessions(body.tokens), body)
+    return empty_answer(outcome.index)

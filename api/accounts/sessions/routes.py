@@ -12,6 +12,7 @@ import logging
 from aiohttp import web
 
 from deskraft.api.accounts.sessions.schemas import LoginBody, RefreshBody, RegisterBody, SignInBody
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.login_throttle import Attempt
 from deskraft.api.auth.password_hashing import source_of
@@ -235,7 +236,7 @@ async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
 )
 async def log_out(context: RequestContext, body: EmptyBody) -> web.Response:
     """End the session, on every node at once."""
-    outcome = await context.carry_out(CloseSession(), body)
+    outcome = await submit(context, CloseSession(), body)
     return empty_answer(outcome.index)
 
 

@@ -8,7 +8,7 @@ from deskraft.api.accounts.sso.login import PATH, provider_in_path
 from deskraft.api.accounts.users.me import confirm_identity, identities_of
 from deskraft.api.accounts.users.schemas import GivenPassword
 from deskraft.api.auth import tickets
-from deskraft.api.auth.handlers import in_path
+from deskraft.api.auth.handlers import path_id_or_empty, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.responses import empty_answer, json_answer
@@ -68,5 +68,6 @@ async def link(context: RequestContext, body: LinkBody) -> web.Response:
 )
 async def unlink(context: RequestContext, _: None) -> web.Response:
     """Ends the sessions opened through it. Only links that the user created can be removed."""
-    command = UnlinkIdentity(context.identity().user_id, in_path(context, "provider"))
-    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+    command = UnlinkIdentity(context.identity().user_id, path_id_or_empty(context, "provider"))
+    outcome = await submit(context, command, EmptyBody())
+    return empty_answer(outcome.index)

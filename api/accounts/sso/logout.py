@@ -60,7 +60,7 @@ async def back_channel(context: RequestContext, _: None) -> web.Response:
     except SsoError as error:
         log_failure(context, error)
         raise Refusal("bad-request", "`logout_token` is missing or not valid.") from error
-    return await _done(context, None if command.token_id in services.replica.state.sso.used else command)
+    return await _log_out(context, None if command.token_id in services.replica.state.sso.used else command)
 
 
 @CALLS.get(
@@ -78,7 +78,7 @@ async def front_channel(context: RequestContext, _: None) -> web.Response:
         context.query.get("iss", provider.issuer) == provider.issuer
         and (provider.id, sid) in context.services.replica.state.sso.by_sid
     )
-    return await _done(context, ProviderLogOut(provider.id, "", sid, "") if known else None)
+    return await _log_out(context, ProviderLogOut(provider.id, "", sid, "") if known else None)
 
 
 def _check_type(token: str, *, strict: bool) -> None:
@@ -102,7 +102,7 @@ def _command(provider_id: str, said: Json) -> ProviderLogOut:
     return ProviderLogOut(provider_id, subject, sid, s256(f"{provider_id} {token_id}"))
 
 
-async def _done(context: RequestContext, command: ProviderLogOut | None) -> web.Response:
+async def _log_out(context: RequestContext, command: ProviderLogOut | None) -> web.Response:
     if command is not None:
         await context.execute(command, scope="sso", key=None, body=EmptyBody(), session_id="")
     return empty_answer(context.index, status=200)

@@ -14,11 +14,11 @@ from aiohttp import web
 
 from deskraft.api.accounts.users.me import profile_view
 from deskraft.api.accounts.users.schemas import BarredBody, LimitsBody, StaffBody
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.routes import PAGE_PARAMETERS, page_of
-from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.local_time import LAST_YEAR
 from deskraft.api.core.paging import MAX_SCANNED, cursor_position, next_link
@@ -29,7 +29,6 @@ from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.spaces.patch import narrow_policy
 from deskraft.statemachine.accounts.administration import is_erased
-from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.accounts import (
     EndSessionsOf,
     ResetPassword,
@@ -60,7 +59,7 @@ CALLS = Routes()
 )
 async def users(context: RequestContext, _: None) -> web.Response:
     """A page of users."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     query = context.query
     position = cursor_position(query.get("cursor"))
     limit = query.get("limit", DEFAULT_LIMIT)
@@ -104,7 +103,7 @@ async def bookings(context: RequestContext, _: None) -> web.Response:
 
 async def _named(context: RequestContext) -> tuple[State, User]:
     """The state to answer an administrator from, and the user of the path."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     found = state.accounts.users.get(context.request.match_info["user_id"])
     if found is None or is_erased(found):
         raise Refusal("user-not-found")
@@ -121,7 +120,8 @@ async def _named(context: RequestContext) -> tuple[State, User]:
 )
 async def block(context: RequestContext, body: EmptyBody) -> web.Response:
     """Keep a user out, from now on and everywhere."""
-    return await _decided(context, body, SetBlocked(_subject(context), blocked=True))
+    outcome = await submit(context, SetBlocked(_subject(context), blocked=True), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -134,7 +134,8 @@ async def block(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
     """Let a user in again."""
-    return await _decided(context, body, SetBlocked(_subject(context), blocked=False))
+    outcome = await submit(context, SetBlocked(_subject(context), blocked=False), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -147,7 +148,8 @@ async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response:
     """Log a user out everywhere."""
-    return await _decided(context, body, EndSessionsOf(_subject(context)))
+    outcome = await submit(context, EndSessionsOf(_subject(context)), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.delete(
@@ -161,7 +163,8 @@ async def delete(context: RequestContext, _: None) -> web.Response:
     """Erase another user's account."""
     if _subject(context) == context.identity().user_id:
         raise Refusal("forbidden", "To delete your own account, use DELETE /api/v1/me or deskraft erase.")
-    return await _decided(context, EmptyBody(), DeleteAccount(_subject(context)))
+    outcome = await submit(context, DeleteAccount(_subject(context)), EmptyBody())
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -193,7 +196,8 @@ async def demote(context: RequestContext, body: EmptyBody) -> web.Response:
 
 
 async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> web.Response:
-    return await _decided(context, body, SetRole(_subject(context), role))
+    outcome = await submit(context, SetRole(_subject(context), role), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -210,7 +214,8 @@ async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
 
     The assignment ends when the space is retired.
     """
-    return await _decided(context, body, SetStaff(_subject(context), body.staff_of))
+    outcome = await submit(context, SetStaff(_subject(context), body.staff_of), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -234,7 +239,8 @@ async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
         for number, each in enumerate(body.policies)
     )
     barred = (0, 0) if body.barred is None else _cells(body.barred)
-    return await _decided(context, body, SetLimits(_subject(context), policies, barred))
+    outcome = await submit(context, SetLimits(_subject(context), policies, barred), body)
+    return empty_answer(outcome.index)
 
 
 def _cells(barred: BarredBody) -> tuple[int, int]:
@@ -259,7 +265,7 @@ async def reset_password(context: RequestContext, body: EmptyBody) -> web.Respon
 
     Ends the user's sessions. The password is valid for a day, and must be changed before anything else.
     """
-    await administrated(context)  # before the time of a hash is spent
+    await require_admin(context)  # before the time of a hash is spent
     services, subject = context.services, _subject(context)
     seed = context.idempotency_key() or uuid7(services.replica.now_ms())
     candidates = [
@@ -267,7 +273,7 @@ async def reset_password(context: RequestContext, body: EmptyBody) -> web.Respon
     ]
     source = Source(known=True, client=context.identity().user_id)
     new_hash = await services.passwords.hash(candidates[0], context.remaining_seconds(), source)
-    outcome = await context.carry_out(ResetPassword(subject, new_hash), body)
+    outcome = await submit(context, ResetPassword(subject, new_hash), body)
     found = services.replica.state.accounts.users.get(subject)
     stored = found.password_hash if found is not None and not is_erased(found) else None
     for password in candidates:  # more than one only while the secret is being rotated
@@ -284,12 +290,4 @@ def _one_time_password(key: bytes, context: RequestContext, subject: str, seed: 
 
 
 def _subject(context: RequestContext) -> str:
-    user_id = context.request.match_info["user_id"]
-    if not user_id.isascii() or len(user_id) > 64:
-        raise Refusal("user-not-found")  # no id of ours; the log need not see it
-    return user_id
-
-
-async def _decided(context: RequestContext, body: Body, command: Command) -> web.Response:
-    outcome = await context.carry_out(command, body)
-    return empty_answer(outcome.index)
+    return path_id(context, "user_id", "user-not-found")

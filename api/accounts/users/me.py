@@ -17,13 +17,14 @@ from deskraft.api.accounts.security_log.views import security_view
 from deskraft.api.accounts.sessions.routes import names_here
 from deskraft.api.accounts.tokens import tokens_of
 from deskraft.api.accounts.users.schemas import ChangePasswordBody, EraseBody
+from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.booking.moves import step_view
 from deskraft.api.booking.series.routes import record_view
 from deskraft.api.booking.waitlist import waiting_view
-from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import CURSOR
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
@@ -36,7 +37,6 @@ from deskraft.api.delivery.calendars.routes import feeds_of
 from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view
 from deskraft.node.replica import Replica
-from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.accounts import ChangePassword, EndSessions, EraseAccount
 from deskraft.statemachine.records import Booking, Session, User
 from deskraft.statemachine.records.security_log import SecurityRecord
@@ -89,7 +89,8 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
         )
         new_hash = await passwords.hash(body.new_password, context.remaining_seconds(), source)
     verified_hash = user.password_hash if user is not None else ""
-    return await _done(context, ChangePassword(verified_hash, new_hash), body)
+    outcome = await submit(context, ChangePassword(verified_hash, new_hash), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.delete(
@@ -104,7 +105,8 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
 async def erase(context: RequestContext, body: EraseBody) -> web.Response:
     """The end of the account."""
     user = await _verified(context, body.password, or_fresh=True)
-    return await _done(context, EraseAccount(user.password_hash if user is not None else ""), body)
+    outcome = await submit(context, EraseAccount(user.password_hash if user is not None else ""), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.post(
@@ -118,7 +120,8 @@ async def erase(context: RequestContext, body: EraseBody) -> web.Response:
 )
 async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Response:
     """End all sessions, this one too."""
-    return await _done(context, EndSessions(""), body)
+    outcome = await submit(context, EndSessions(""), body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.delete(
@@ -130,10 +133,9 @@ async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Re
 )
 async def end_session(context: RequestContext, _: None) -> web.Response:
     """End one session."""
-    session_id = context.request.match_info["session_id"]
-    if not session_id.isascii() or len(session_id) > 64:
-        raise Refusal("session-not-found")  # no id of ours; the log need not see it
-    return await _done(context, EndSessions(session_id), EmptyBody())
+    session_id = path_id(context, "session_id", "session-not-found")
+    outcome = await submit(context, EndSessions(session_id), EmptyBody())
+    return empty_answer(outcome.index)
 
 
 @CALLS.get("/api/v1/me/sessions", "Where I am logged in", {200: SessionsView}, with_one_time_password=True)
@@ -329,8 +331,3 @@ async def confirm_identity(context: RequestContext, password: str, *, or_fresh: 
             raise Refusal("wrong-password")
         attempt.succeeded()
     return user
-
-
-async def _done(context: RequestContext, command: Command, body: Body) -> web.Response:
-    outcome = await context.carry_out(command, body)
-    return empty_answer(outcome.index)

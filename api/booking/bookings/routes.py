@@ -15,7 +15,7 @@ from typing import Any
 from aiohttp import web
 
 from deskraft.api.auth.booking_lookup import visible_booking
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.history import bookings_of_user
 from deskraft.api.booking.bookings.resolve import booking_command
@@ -113,7 +113,7 @@ async def reserve(
             return want
         return BookFor(body.user_id or "", guest, body.note, want, body.here, body.subject)
 
-    outcome = await carried_out(context, body, make, nowhere)
+    outcome = await execute_resolved(context, body, make, nowhere)
     if outcome.ok:
         assert isinstance(outcome.result, Booking)
         location = ("Location", BOOKING_PATH + outcome.result.id)
@@ -201,14 +201,8 @@ async def cancel(context: RequestContext, body: ReasonBody) -> web.Response:
     example={"note": "comes at noon", "subject": "Interview"},
 )
 async def write_note(context: RequestContext, body: NoteBody) -> web.Response:
-    booking_id = context.request.match_info["booking_id"]
-    if not booking_id.isascii() or len(booking_id) > 64:
-        raise Refusal("booking-not-found")  # no id of ours; the log need not see it
-    outcome = await carried_out(
-        context, body, lambda _: WriteNote(booking_id, body.note, body.subject), "booking-not-found"
-    )
-    if not outcome.ok:
-        raise refusal_of(context, outcome)
+    booking_id = path_id(context, "booking_id", "booking-not-found")
+    outcome = await submit(context, WriteNote(booking_id, body.note, body.subject), body)
     return booking_answer(context, outcome)
 
 

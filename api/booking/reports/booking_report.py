@@ -6,7 +6,7 @@ from datetime import date, timedelta
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.utilisation import MAX_REPORT_DAYS, span_of
 from deskraft.api.core.endpoint import SPACE, choice, day_parameter
@@ -43,7 +43,7 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
     """`cancelled` and `no_shows` are not part of `bookings`. `people` counts each user once and a guest per booking. `lead_hours` is
     the median. Zones and groups are today's.
     """
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     query = context.query
     first, last, by = query["from"], query["to"], query.get("by", "day")
     if not 0 <= (last - first).days < MAX_REPORT_DAYS:

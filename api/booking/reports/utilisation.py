@@ -10,7 +10,7 @@ from datetime import date, timedelta
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.utilisation_tally import HOURS, Count, Tally, tally_of
 from deskraft.api.core.endpoint import Parameter, choice, day_parameter
@@ -74,7 +74,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
         raise parameter_refusal("to", "must not be before `from`")
     if days > MAX_REPORT_DAYS:
         raise parameter_refusal("to", f"may be {MAX_REPORT_DAYS} days from `from` at most")
-    await administrator(context)
+    await require_admin(context)
     state, archive = context.services.replica.state, context.services.replica.archive
     context.index = context.services.replica.applied_index
     spaces = _chosen(state, query.get("space_id"), by)

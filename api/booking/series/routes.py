@@ -9,7 +9,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.booking_lookup import find_bookings, visible_series
-from deskraft.api.auth.handlers import carried_out, limit_fields, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, limit_fields, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.history import ALL_SERIES, series_of_user
 from deskraft.api.booking.bookings.resolve import (
@@ -180,7 +180,7 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
         series_id = uuid7(context.services.replica.now_ms())
         return BookSeries(series_id, body.rrule, body.mode == "all", tuple(commands))
 
-    outcome = await carried_out(context, body, make, "unknown-space")
+    outcome = await execute_resolved(context, body, make, "unknown-space")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     planned = outcome.result
@@ -275,13 +275,9 @@ def _is_past(state: State, series: Series, now_ms: int) -> bool:
     example={"from_booking_id": EXAMPLE_ID, "reason": "The project is over"},
 )
 async def cancel(context: RequestContext, body: RestBody) -> web.Response:
-    series_id = context.request.match_info["series_id"]
-    if not series_id.isascii() or len(series_id) > 64:
-        raise Refusal("series-not-found")  # no id of ours; the log need not see it
+    series_id = path_id(context, "series_id", "series-not-found")
     command = CancelSeries(series_id, body.from_booking_id or "", body.reason)
-    outcome = await carried_out(context, body, lambda _: command, "series-not-found")
-    if not outcome.ok:
-        raise refusal_of(context, outcome)
+    outcome = await submit(context, command, body)
     return _given_up(context, outcome)
 
 
@@ -333,7 +329,7 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
         return MoveSeries(series_id, tuple(_move_of(state, each, body, at) for each in left))
 
     try:
-        outcome = await carried_out(context, body, make, "series-not-found")
+        outcome = await execute_resolved(context, body, make, "series-not-found")
     except Refusal as refusal:
         replica = context.services.replica
         if refusal.code != "series-not-found" or not replica.state.archive.mark.rows:
@@ -398,7 +394,7 @@ async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Respon
         )
         return GiveUpDays(ranges, body.reason)
 
-    outcome = await carried_out(context, body, make, "unknown-space")
+    outcome = await execute_resolved(context, body, make, "unknown-space")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return _given_up(context, outcome)

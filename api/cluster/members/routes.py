@@ -17,7 +17,7 @@ from contextlib import contextmanager
 import msgspec
 from aiohttp import web
 
-from deskraft.api.auth.handlers import administrator
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import AddMemberBody, ReplaceBody, TransferBody
 from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
@@ -82,7 +82,7 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     Like all membership changes, it is idempotent: `changed` is false if nothing had to be done, and true once the change is
     committed. The audit log records the request and, separately, its completion.
     """
-    user = await administrator(context)
+    _state, user = await require_admin(context)
     try:
         address = member_address(body.id, body.raft, body.api)
     except Mistake as mistake:
@@ -108,7 +108,7 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
 )
 async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     """Let a learner vote."""
-    user = await administrator(context)
+    _state, user = await require_admin(context)
     return await _change(context, user, body, Change("promote", context.request.match_info["id"]))
 
 
@@ -121,7 +121,7 @@ async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     """End a membership."""
-    user = await administrator(context)
+    _state, user = await require_admin(context)
     return await _change(context, user, EmptyBody(), Change("remove", context.request.match_info["id"]))
 
 
@@ -147,7 +147,7 @@ async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
 
     With `incarnation`, nothing is done if the member has another disk by now.
     """
-    user = await administrator(context)
+    _state, user = await require_admin(context)
     change = Change("replace", context.request.match_info["id"], disk=body.incarnation or "")
     return await _change(context, user, body, change)
 
@@ -171,7 +171,7 @@ async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
 )
 async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     """Have another member lead."""
-    user = await administrator(context)
+    _state, user = await require_admin(context)
     replica = context.services.replica
 
     async def carry_out(target: RecordedTarget) -> LeaderView:
@@ -202,7 +202,7 @@ async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:
 
     After a 503 the writing continues; ask again.
     """
-    user = await administrator(context)
+    _state, user = await require_admin(context)
     replica, node_id = context.services.replica, context.services.node_id
 
     async def carry_out(_: RecordedTarget) -> SnapshotView:

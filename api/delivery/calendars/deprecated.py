@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 
 from aiohttp import web
 
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import Deprecation
@@ -64,7 +65,7 @@ async def close_own_feed(context: RequestContext, _: None) -> web.Response:
     """Use `DELETE /api/v1/me/calendars/{calendar_id}`."""
     feed = await _own_feed(context)
     # Also without a feed, so that a repetition under the same key leaves a later feed alone.
-    await context.carry_out(CloseCalendar("" if feed is None else feed.id), EmptyBody())
+    await submit(context, CloseCalendar("" if feed is None else feed.id), EmptyBody())
     return empty_answer(context.index)
 
 

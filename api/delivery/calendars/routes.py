@@ -21,6 +21,7 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.booking_lookup import visible_booking
 from deskraft.api.auth.feed_secrets import hash_of
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.local_time import instant_of_ms
@@ -72,7 +73,7 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
     feed_id = uuid7(services.replica.now_ms())
     secret_hash = hash_of(services.feed_secrets.new(feed_id))
     command = OpenCalendar(feed_id, secret_hash, body.space_id or "", body.seat_id or "", body.names)
-    outcome = await context.carry_out(command, body)
+    outcome = await submit(context, command, body)
     assert isinstance(outcome.result, CalendarFeed)
     return json_answer(view_of(context, outcome.result), context.index, status=201)
 
@@ -93,7 +94,7 @@ async def list_feeds(context: RequestContext, _: None) -> web.Response:
 async def close_feed(context: RequestContext, _: None) -> web.Response:
     """One address less."""
     feed_id = context.request.match_info["calendar_id"][: MAX_ID_CHARS + 1]
-    await context.carry_out(CloseCalendar(feed_id), EmptyBody())
+    await submit(context, CloseCalendar(feed_id), EmptyBody())
     return empty_answer(context.index)
 
 

@@ -6,7 +6,7 @@ from typing import get_args
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import SPACE
 from deskraft.api.core.problems import Refusal
@@ -31,7 +31,7 @@ CALLS = Routes()
     problems=("forbidden", "unknown-space"),
 )
 async def mail_texts(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     space_id = context.query.get("space_id", "")
     if space_id and space_id not in state.spaces.by_id:
         raise Refusal("unknown-space")
@@ -62,7 +62,7 @@ async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Resp
     """`{seat}`, `{space}`, `{when}` and `{reason}` are filled in, and `{usual}` is the default text. Other braces are refused. An
     empty field restores the default. A space's text overrides the general one.
     """
-    outcome = await context.carry_out(PutMailText(_checked(body)), body)
+    outcome = await submit(context, PutMailText(_checked(body)), body)
     return empty_answer(outcome.index)
 
 
@@ -76,7 +76,7 @@ async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Resp
     example={"language": "en", "kind": "confirmed", "opening": "{usual} The door code is 4711."},
 )
 async def preview(context: RequestContext, body: MailTextBody) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     text = _checked(body)
     space = (
         state.spaces.by_id.get(text.space_id)

@@ -12,6 +12,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.key_upkeep import store_key
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
@@ -102,14 +103,15 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
     name = blake2b(body.endpoint.encode(), digest_size=ID_BYTES).hexdigest()
     device = Device(name, body.endpoint, body.p256dh, body.auth, body.language, services.secret.active_kid)
     await store_key(services, "push", device.kid, context.remaining_seconds())
-    outcome = await context.carry_out(AddDevice(device), body)
+    outcome = await submit(context, AddDevice(device), body)
     return json_answer(DeviceView(name, body.endpoint, body.language), outcome.index, status=201)
 
 
 @CALLS.delete("/api/v1/me/devices/{device_id}", "Let a browser notify me no more", {204: None})
 async def remove_device(context: RequestContext, _: None) -> web.Response:
     command = RemoveDevice(context.request.match_info["device_id"][: MAX_ID_CHARS + 1])
-    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+    outcome = await submit(context, command, EmptyBody())
+    return empty_answer(outcome.index)
 
 
 def _is(text: str, judge: Callable[[bytes], bool]) -> bool:

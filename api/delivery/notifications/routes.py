@@ -11,8 +11,8 @@ import math
 
 from aiohttp import web
 
+from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
@@ -21,8 +21,8 @@ from deskraft.api.delivery.notifications.schemas import ALL_KINDS, MORE_KINDS, C
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.node.delivery.monthly_report import month_at
 from deskraft.statemachine.accounts.address_consent import obstacle
-from deskraft.statemachine.commands import Command
 from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
+from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.records.notifications import Notifications
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import NotificationsView
@@ -77,7 +77,7 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
     more = tuple(each for each in MORE_KINDS if each in wanted)
     command = SetNotifications(address, body.language, kinds, body.remind_minutes, network, month, more)
     try:
-        return await _done(context, command, body)
+        return _answer(context, await submit(context, command, body))
     except Refusal as refusal:
         raise _with_end(context, refusal, command) from None
 
@@ -100,11 +100,10 @@ async def confirm_address(context: RequestContext, body: CodeBody) -> web.Respon
         raise Refusal("not-found", "You have given no address.")
     if not context.services.address_codes.confirms(body.code, user.id, settings.address):
         raise Refusal("wrong-code")
-    return await _done(context, ConfirmAddress(settings.address), body)
+    return _answer(context, await submit(context, ConfirmAddress(settings.address), body))
 
 
-async def _done(context: RequestContext, command: Command, body: Body) -> web.Response:
-    outcome = await context.carry_out(command, body)
+def _answer(context: RequestContext, outcome: Outcome) -> web.Response:
     assert isinstance(outcome.result, Notifications)
     return json_answer(_view(outcome.result, context.services.replica.state), context.index)
 

@@ -11,7 +11,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import UNSET, Meta, UnsetType
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
@@ -49,7 +49,7 @@ CALLS = Routes()
 @CALLS.get("/api/v1/admin/sinks", "Where events are delivered to", {200: SinksView}, problems=("forbidden",))
 async def sinks(context: RequestContext, _: None) -> web.Response:
     """All sinks."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     return json_answer(
         SinksView([sink_view(state, each) for each in state.outbox.sinks.values()]), context.index
     )
@@ -60,7 +60,7 @@ async def sinks(context: RequestContext, _: None) -> web.Response:
 )
 async def sink(context: RequestContext, _: None) -> web.Response:
     """One sink."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     return json_answer(sink_view(state, _found(context, state)), context.index)
 
 
@@ -74,7 +74,7 @@ async def sink(context: RequestContext, _: None) -> web.Response:
 )
 async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
     """Deliver nothing until it is resumed."""
-    return _shown(context, await context.carry_out(SetSink(_sink_id(context), "paused"), body))
+    return _shown(context, await submit(context, SetSink(_sink_id(context), "paused"), body))
 
 
 @CALLS.post(
@@ -87,7 +87,7 @@ async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
     """Resume from the sink's cursor, after a pause or a 410 response."""
-    return _shown(context, await context.carry_out(SetSink(_sink_id(context), "active"), body))
+    return _shown(context, await submit(context, SetSink(_sink_id(context), "active"), body))
 
 
 @CALLS.delete(
@@ -98,7 +98,7 @@ async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Forget a sink with all that waits for it."""
-    await context.carry_out(RemoveSink(_sink_id(context)), EmptyBody())
+    await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
     return empty_answer(context.index)
 
 
@@ -111,7 +111,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 )
 async def letters(context: RequestContext, _: None) -> web.Response:
     """A page of dead letters."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     found = _found(context, state)
     after: EventPosition = (-1, 0)
     if "cursor" in context.query:
@@ -169,7 +169,7 @@ async def _to_letters(
     context: RequestContext, body: LettersBody, made: Callable[[tuple[EventPosition, ...]], Command]
 ) -> web.Response:
     places = () if body.ids is UNSET else tuple(_place(each, at) for at, each in enumerate(body.ids))
-    outcome = await context.carry_out(made(places), body)
+    outcome = await submit(context, made(places), body)
     assert isinstance(outcome.result, Letters)
     return json_answer(CountView(outcome.result.count), context.index)
 
@@ -222,7 +222,4 @@ def _found(context: RequestContext, state: State) -> Sink:
 
 
 def _sink_id(context: RequestContext) -> str:
-    sink_id = context.request.match_info["sink_id"]
-    if not sink_id.isascii() or len(sink_id) > 64:
-        raise Refusal("sink-not-found")  # no id of ours; the log need not see it
-    return sink_id
+    return path_id(context, "sink_id", "sink-not-found")

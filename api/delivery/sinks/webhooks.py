@@ -14,10 +14,10 @@ import msgspec
 from aiohttp import web
 from msgspec import UNSET
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.key_upkeep import store_webhook_key
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
@@ -55,7 +55,7 @@ CALLS = Routes()
 @CALLS.get("/api/v1/admin/webhooks", "Webhooks", {200: WebhooksView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
     """All webhooks, the oldest first."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     views = [
         _view(state, sink, sink.webhook) for sink in state.outbox.sinks.values() if sink.webhook is not None
     ]
@@ -70,7 +70,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 )
 async def get(context: RequestContext, _: None) -> web.Response:
     """One webhook."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     sink, webhook = _found(state, context)
     return json_answer(_view(state, sink, webhook), context.index)
 
@@ -93,7 +93,7 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
 
     `types` match whole or up to a dot; `space_ids` excludes events of other spaces or of none. The secret is shown once.
     """
-    state, _user = await administrated(context)  # authorise before any DNS lookup
+    state, _user = await require_admin(context)  # authorise before any DNS lookup
     _check_spaces(state, body.space_ids)
     _check_security(body.types, is_narrowed=bool(body.space_ids or body.chat))
     tools = context.services.features[WebhookTools]
@@ -109,7 +109,7 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
         body.chat or "",
         body.language if body.chat else "",
     )
-    outcome = await _carry_out(context, body, command)
+    outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Sink)
     location = (("Location", f"{_PATH}/{outcome.result.id}"),)
     return json_answer(_with_secret(context, outcome.result), context.index, status=201, extra=location)
@@ -126,7 +126,7 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
 )
 async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Response:
     """Change, pause or resume a webhook."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     sink, webhook = _found(state, context)
     command: Command
     if body.state is not UNSET:
@@ -143,7 +143,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
         if url != webhook.url:
             await context.services.features[WebhookTools].check(url)
         command = ReviseWebhook(sink.id, url, description, types, space_ids)
-    outcome = await _carry_out(context, body, command)
+    outcome = await submit(context, command, body)
     return _answer(context, outcome)
 
 
@@ -161,7 +161,7 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
     """Another secret; the one so far signs, too, for some hours."""
     name = await _new_key_name(context)
     command = RotateWebhook(_sink_id(context), name, body.overlap_hours * HOUR_MS)
-    outcome = await _carry_out(context, body, command)
+    outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Sink)
     return json_answer(_with_secret(context, outcome.result), context.index)
 
@@ -177,7 +177,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
     Its pending events and dead letters are discarded.
     """
-    await _carry_out(context, EmptyBody(), RemoveSink(_sink_id(context)))
+    await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
     return empty_answer(context.index)
 
 
@@ -192,7 +192,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 )
 async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     """Send a test event, whatever the state of the webhook, and return the result."""
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     sink, webhook = _found(state, context)
     services = context.services
     now_ms = services.replica.now_ms()
@@ -247,9 +247,9 @@ def _test_event(context: RequestContext, sink_id: str, event_id: str, now_ms: in
 
 def _sink_id(context: RequestContext) -> str:
     """The id in the path, of a webhook: other sinks are tended elsewhere. This node may not know it yet."""
-    sink_id = context.request.match_info["webhook_id"]
+    sink_id = path_id(context, "webhook_id", "sink-not-found")
     sink = context.services.replica.state.outbox.sinks.get(sink_id)
-    if not sink_id.isascii() or len(sink_id) > 64 or (sink is not None and sink.webhook is None):
+    if sink is not None and sink.webhook is None:
         raise Refusal("sink-not-found")
     return sink_id
 
@@ -276,20 +276,6 @@ def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:
     ]
     if errors:
         raise Refusal("invalid-body", errors=errors)
-
-
-async def _carry_out(context: RequestContext, body: Body, command: Command) -> Outcome:
-    identity = context.identity()
-    outcome = await context.execute(
-        command,
-        scope=identity.user_id,
-        key=context.idempotency_key() if context.call.takes_key else None,
-        body=body,
-        session_id=identity.session_id,
-    )
-    if not outcome.ok:
-        raise Refusal(outcome.code)
-    return outcome
 
 
 def _answer(context: RequestContext, outcome: Outcome) -> web.Response:

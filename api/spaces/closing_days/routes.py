@@ -11,7 +11,7 @@ from typing import Any
 from aiohttp import web
 from msgspec.structs import replace
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import Parameter, choice
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date
@@ -80,7 +80,7 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     """Takes CSV with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
     remaining public holidays. Holidays do not replace special hours.
     """
-    await administrated(context)
+    await require_admin(context)
     if (body.csv is None) == (body.country is None):
         raise Refusal("invalid-body", errors=[("/csv", "or a country is needed, and not both")])
     if body.csv is not None:
@@ -169,7 +169,7 @@ async def holidays(context: RequestContext, _: None) -> web.Response:
     """Lists days for a country and year, regions for a country, or else all countries. Governments may move holidays at short
     notice.
     """
-    await administrated(context)
+    await require_admin(context)
     query = context.query
     country, year = query.get("country"), query.get("year")
     if year is None:

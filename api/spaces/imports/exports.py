@@ -11,7 +11,7 @@ from typing import Any
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, choice
 from deskraft.api.core.local_time import first_instant, instant_of_cell, instant_of_ms, zone_of
@@ -62,7 +62,7 @@ CALLS = Routes()
     step_up="node",
 )
 async def export(context: RequestContext, _: None) -> web.Response:
-    state, _user = await administrated(context)
+    state, _user = await require_admin(context)
     what, space_id = context.query["what"], context.query.get("space_id")
     if space_id is not None and space_id not in state.spaces.by_id:
         raise Refusal("unknown-space")

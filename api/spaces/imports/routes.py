@@ -16,7 +16,7 @@ import msgspec
 from aiohttp import web
 from msgspec.structs import replace
 
-from deskraft.api.auth.handlers import administrated, carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, refusal_of, require_admin
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, cell_of_instant, cell_of_local, grid_for
@@ -90,7 +90,7 @@ CALLS = Routes()
     example={"what": "people", "csv": "login,groups\nada,founders\n"},
 )
 async def import_table(context: RequestContext, body: ImportBody) -> web.Response:
-    await administrated(context)
+    await require_admin(context)
     dry_run = context.query.get("dry_run") == "true"
     try:
         find, rows = await asyncio.to_thread(_maker, body, context.services.replica.now_ms())
@@ -111,7 +111,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
 
     if dry_run:
         return json_answer(_judged(context, prepared[0], rows), context.index)
-    outcome = await carried_out(context, body, work, "not-found")
+    outcome = await execute_resolved(context, body, work, "not-found")
     found = outcome.result
     if outcome.code == "import-refused" and isinstance(found, Imported):
         raise _refused(_lines_of(found, last[0].lines))

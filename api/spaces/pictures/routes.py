@@ -7,7 +7,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import administrated
+from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.endpoint import Parameter
@@ -17,7 +17,7 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.pictures.files import NotAPictureError, cleaned
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
-from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_PICTURE_BYTES, MAX_PLACE
+from deskraft.statemachine.limits import MAX_PICTURE_BYTES, MAX_PLACE
 from deskraft.statemachine.records.pictures import PutPicture, RemovePicture
 
 MAX_PICTURE_BODY_BYTES = MAX_PICTURE_BYTES * 4 // 3 + 1024  # base64, and the rest of the JSON
@@ -78,7 +78,7 @@ REVISION = Parameter(
 )
 async def put(context: RequestContext, body: PictureBody) -> web.Response:
     """A PNG, JPEG or WebP in base64, `units` of the plan wide, with its upper left corner at 0, 0. Metadata is removed."""
-    await administrated(context)  # the log would refuse others too, and keep their pictures
+    await require_admin(context)  # the log would refuse others too, and keep their pictures
     try:
         picture = cleaned(body.content)
     except NotAPictureError as error:
@@ -89,7 +89,8 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
     media_type, width, height, content = picture
     floor = context.query.get("floor", "")
     command = PutPicture(_space_in_path(context), floor, media_type, width, height, body.units, content)
-    return empty_answer((await context.carry_out(command, body)).index)
+    outcome = await submit(context, command, body)
+    return empty_answer(outcome.index)
 
 
 @CALLS.delete(
@@ -101,7 +102,8 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     command = RemovePicture(_space_in_path(context), context.query.get("floor", ""))
-    return empty_answer((await context.carry_out(command, EmptyBody())).index)
+    outcome = await submit(context, command, EmptyBody())
+    return empty_answer(outcome.index)
 
 
 @CALLS.get(
@@ -129,7 +131,4 @@ async def show(context: RequestContext, _: None) -> web.Response:
 
 
 def _space_in_path(context: RequestContext) -> str:
-    space_id = context.request.match_info["space_id"]
-    if len(space_id) > MAX_ID_CHARS:
-        raise Refusal("unknown-space")  # no id of ours; the log need not see it
-    return space_id
+    return path_id(context, "space_id", "unknown-space", ascii_only=False)

@@ -16,7 +16,7 @@ from typing import Any
 from aiohttp import web
 from msgspec import structs
 
-from deskraft.api.auth.handlers import carried_out, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, refusal_of, require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.endpoint import choice
@@ -79,7 +79,7 @@ CALLS = Routes()
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
     """All spaces with what is retired."""
-    state = await _managed_state(context)
+    state, _user = await require_admin(context)
     reader_id = context.identity().user_id
     views = [pre_encoded(_managed_view(space, state, reader_id)) async for space in paced_spaces(state)]
     return json_answer(ManagedSpacesView(views, None), context.index)
@@ -93,7 +93,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 )
 async def get(context: RequestContext, _: None) -> web.Response:
     """One space with what is retired."""
-    state = await _managed_state(context)
+    state, _user = await require_admin(context)
     space = state.spaces.by_id.get(_space_id(context))
     if space is None:
         raise Refusal("not-found", "There is no such space.")
@@ -120,7 +120,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
 async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
     """Make a space."""
     command = CreateSpace(new_space(body, _sound_zone(body.timezone, "/timezone")))
-    outcome = await carried_out(context, body, lambda _: command, "not-found")
+    outcome = await execute_resolved(context, body, lambda _: command, "not-found")
     return _answer(context, outcome, status=201)
 
 
@@ -183,7 +183,7 @@ async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
         details = new_details(body, rules_of(state, space_id))
         return PutSeat(base_of(space), True, details, ChangeConsent("", "keep", ""))
 
-    return await _carry_out(context, body, make, status=201)
+    return await _change_or_preview(context, body, make, status=201)
 
 
 @CALLS.patch(
@@ -211,7 +211,7 @@ async def revise_seat(context: RequestContext, body: SeatChangeBody) -> web.Resp
         details = details_after(body, state, space, seat_id)
         return PutSeat(base_of(space), False, details, _consent(body))
 
-    return await _carry_out(context, body, make)
+    return await _change_or_preview(context, body, make)
 
 
 # --- carrying out -------------------------------------------------------------------------------------------
@@ -242,20 +242,22 @@ async def shape(
             space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, _consent(body), windows
         )  # fmt: skip
 
-    return await _carry_out(context, body, make)
+    return await _change_or_preview(context, body, make)
 
 
-async def _carry_out(context: RequestContext, body: Body, make: Make, status: int = 200) -> web.Response:
+async def _change_or_preview(
+    context: RequestContext, body: Body, make: Make, status: int = 200
+) -> web.Response:
     if context.query.get("dry_run") == "true":
         return await _dry_run(context, make)
-    outcome = await carried_out(context, body, make, "not-found")
+    outcome = await execute_resolved(context, body, make, "not-found")
     if outcome.code == "affected-changed":
         raise _affected(context, make)
     return _answer(context, outcome, status=status)
 
 
 async def _dry_run(context: RequestContext, make: Make) -> web.Response:
-    state = await _managed_state(context)
+    state, _user = await require_admin(context)
     command = make(state)
     if not isinstance(command, ReviseSpace | PutSeat):
         raise Refusal("not-found", "There is no such space or seat.")
@@ -343,15 +345,6 @@ def _sound_zone(name: str, pointer: str) -> str:
             "invalid-body", errors=[(pointer, "is no IANA time zone such as Europe/Moscow")]
         ) from None
     return name
-
-
-async def _managed_state(context: RequestContext) -> State:
-    """The state to read from, for an administrator. Raises `Refusal`."""
-    identity = context.identity()
-    state = await context.read_state()
-    if context.user_of(state, identity).role != "admin":
-        raise Refusal("forbidden", "Only administrators may do this.")
-    return state
 
 
 def _managed_view(space: Space, state: State, reader_id: str) -> ManagedSpaceView:
