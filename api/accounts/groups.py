@@ -1,4 +1,4 @@
-"""Administration of groups and their members. Zone access belongs to the space: `admin/spaces.py`."""
+"""Administration of groups and their members. Zone access belongs to the space: `api/spaces/spaces/admin.py`."""
 
 from __future__ import annotations
 

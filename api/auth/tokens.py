@@ -10,7 +10,7 @@ signature is checked once; after that only whether its key is still valid.
 A **refresh token** is `session.generation.mac`. Nothing secret is stored: the mac is keyed with the cluster's secret, so a lost
 response can be reproduced exactly. A token of an older generation is a reuse, on which the state machine ends the session.
 
-A **browser's cookie** is `session.mac`, valid for the session's lifetime (`browser_session.py`).
+A **browser's cookie** is `session.mac`, valid for the session's lifetime (`api/accounts/sessions/browser.py`).
 
 A **member's token** shows that its bearer has the secret file. A node that joins has no session; it fetches the membership with this token.
 
@@ -253,7 +253,7 @@ class RefreshTokens:
 
 
 class BrowserCookies:
-    """Writes and reads the cookies of pages (`browser_session.py`); their names are the cluster's, for a host may have nodes of several."""
+    """Writes and reads the cookies of pages (`sessions/browser.py`); their names are the cluster's, for a host may have nodes of several."""
 
     def __init__(self, secret: Keyring, cluster: str) -> None:
         self._keys = secret.keys(_COOKIE_PURPOSE)
@@ -273,7 +273,7 @@ class BrowserCookies:
         return session_id if known else None
 
     def seal(self, kind: str, text: str) -> str:
-        """An ASCII text with a mac (`hand_over.py`). What is signed has a dot, so it is never a cookie."""
+        """An ASCII text with a mac (`api/accounts/sessions/hand_over.py`). What is signed has a dot, so it is never a cookie."""
         return f"{text}.{_mac(self._keys.active, f'{kind}.{text}')}"
 
     def unseal(self, kind: str, sealed: str) -> str | None:

@@ -1,6 +1,6 @@
 """The front desk: a day's seating for the staff of a space, and user lookup by login for booking on someone's behalf.
 
-Staff acts for others through the ordinary endpoints: `bookings.py`, `moves.py`, `checkin.py`. There the staff role is checked on apply;
+Staff acts for others through the ordinary endpoints: `bookings/routes.py`, `moves.py`, `checkin.py`. There the staff role is checked on apply;
 here, against the state that is read.
 """
 

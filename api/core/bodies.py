@@ -1,4 +1,4 @@
-"""Request body types, used for decoding and for the OpenAPI document. Unknown fields are rejected."""
+"""The base of request bodies, and field types that features share. Unknown fields are rejected."""
 
 from __future__ import annotations
 

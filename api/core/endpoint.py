@@ -36,7 +36,7 @@ log: the rule of the command, so the route only documents it. Access tokens do n
 
 Access = Literal["public", "optional", "user", "node", "page"]
 """public: no log-in. optional: a token adds to the answer. user: needs one. node: no log-in, never waits for others. page: for
-pages of the cluster, who are known by a cookie (`browser_session.py`)."""
+pages of the cluster, who are known by a cookie (`api/accounts/sessions/browser.py`)."""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""The bookable slots of a local day, as instants. `availability.py` determines which are free.
+"""Local time: the bookable slots of a local day, and conversions between cells, dates and instants.
 
 The state machine knows no time zones (members may carry different versions of the database and would diverge). So the zone is resolved
 here, and the result travels in the command as a `DayGrid` of UTC cells with the revision of the rules it was made from.

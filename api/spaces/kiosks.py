@@ -1,6 +1,6 @@
 """Kiosks: screens at the door that show which seats are free now. Staff sets them up; a screen needs its key and no log-in.
 
-The key is a capability in an address, as that of a calendar feed (`account/calendar_feed.py`), and is made and kept alike. On the page it
+The key is a capability in an address, as that of a calendar feed (`api/delivery/calendars/routes.py`), and is made and kept alike. On the page it
 stands behind the `#`, so browsers send it to members alone, and no log of a proxy has it with the page's address.
 """
 

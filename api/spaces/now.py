@@ -1,6 +1,6 @@
 """Current availability of a space, for use at the door: which seats are free, until when, and what comes next.
 
-The day view (`availability.py`) cannot show this: there a slot that has begun is `past`, taken or not.
+The day view (`spaces/availability.py`) cannot show this: there a slot that has begun is `past`, taken or not.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""User administration: search, block, reset, promote, and read the audit log.
+"""User administration: search, block, reset, promote and set limits.
 
 Every action is one command, authorised on apply. Its response has no body, so a retry gets the same one without storing anything. The
 one-time password of a reset is not stored either: it is derived from the cluster's secret and the request, so a retry with the same

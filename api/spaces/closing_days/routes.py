@@ -1,5 +1,5 @@
 """Bulk exceptions to a space's hours, from a table or a country's public holidays. They are validated and applied as one space change, with
-the same list of affected bookings (`spaces.py`).
+the same list of affected bookings (`api/spaces/spaces/admin.py`).
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Parses imported CSV into rows with canonical column names. Pure; errors carry their line number.
 
-Besides Deskraft's own tables (`table_exports.py`), those are understood that two other systems export in English. Their columns are, in the
+Besides Deskraft's own tables (`exports.py`), those are understood that two other systems export in English. Their columns are, in the
 versions that were read:
 
 - LibreBooking: `tpl/Admin/Users/users_csv.tpl`, `Resources/resources_csv.tpl`, `Reservations/reservations_csv.tpl`, with the headings and
