@@ -44,7 +44,7 @@ from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.writer_thread import JournalWriter
 from deskraft.node.transport.certificates import Certificate
 from deskraft.node.transport.mesh import Mesh, parse_address
-from deskraft.statemachine.records.cluster_flags import PEER_TLS
+from deskraft.statemachine.cluster.flags import PEER_TLS
 from deskraft.statemachine.rules_fingerprint import fingerprints
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import MIN_VERSION, VERSIONS

@@ -21,8 +21,10 @@ from zoneinfo import ZoneInfo
 
 from deskraft.node.archive.columns import BATCH_ROWS, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
+from deskraft.statemachine.accounts.users.model import GUEST
 from deskraft.statemachine.archive.rows import segment_of
-from deskraft.statemachine.records import CELL_MINUTES, CELL_SECONDS, GUEST, Space
+from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
 By = Literal["day", "seat", "zone", "group", "space", "lead"]

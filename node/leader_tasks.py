@@ -12,10 +12,11 @@ from deskraft.node.config.cluster_file import Bootstrap
 from deskraft.node.delivery.runner import OutboxHost
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.records.backups import SeedBackups
-from deskraft.statemachine.records.cluster_flags import BACKUPS_CHOSEN, PEER_TLS, RequirePeerTls
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.cluster.backups.model import SeedBackups
+from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN, PEER_TLS
+from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import Command
 
 log = logging.getLogger("deskraft.member")
 

@@ -37,7 +37,9 @@ from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.erasure import FORGOTTEN_WITHIN_MS
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificate
-from deskraft.statemachine.commands import (
+from deskraft.statemachine.accounts.security_log.model import Origin
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import (
     KEEP_CLIENT_KEY_MS,
     KEEP_NODE_KEY_MS,
     Command,
@@ -45,8 +47,6 @@ from deskraft.statemachine.commands import (
     attributed,
     encode_envelope,
 )
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.statemachine.versions import needed
 from deskraft.wire.cluster import ClusterStatus, MemberStatus

@@ -16,9 +16,9 @@ from deskraft.node.observed_events import ObservedEvent
 from deskraft.node.raft.membership import Change
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.transport.certificates import Certificate
-from deskraft.statemachine.commands import Command
+from deskraft.statemachine.accounts.security_log.model import Origin
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.security_log import Origin
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.wire.cluster import ClusterStatus
 

@@ -20,7 +20,8 @@ from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Unavaila
 from deskraft.node.storage.backup import restore_cluster
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.verify import Examined, examine_backup
-from deskraft.statemachine.versions import MIN_VERSION, RaiseVersion
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.versions import MIN_VERSION
 
 READY_SECONDS = 60.0
 WRITE_SECONDS = 9.0

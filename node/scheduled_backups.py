@@ -30,7 +30,7 @@ from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.backup_secret import backup_keys_of
 from deskraft.node.storage.loading import on_daemon_thread
 from deskraft.statemachine.archive.rows import ArchiveView
-from deskraft.statemachine.records.backups import BackupSchedule
+from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.state import FrozenState, State
 
 POLL_SECONDS = 5.0

@@ -8,7 +8,7 @@ that none of the three kinds of work can crowd out another:
 - **Other commands** are started until twice that is spent. The first COMMAND_WORK of each is free, which covers an ordinary one.
 
 A command that has started is carried out whole. Only what follows from it, serving and refitting the waitlist, stops at ENTRY_WORK and
-goes on in later entries (`booking/rechecks.py`). A command that is not started gets `busy`, which is not remembered: the node that took
+goes on in later entries (`booking/waitlist/rechecks.py`). A command that is not started gets `busy`, which is not remembered: the node that took
 the request sends it again. The first command of each kind in an entry always starts, as do those without a session.
 
 The one exception: while more sessions and tokens have expired than one entry deletes, every command gets `busy`, so no rule sees one.
@@ -16,30 +16,17 @@ The one exception: while more sessions and tokens have expired than one entry de
 
 from __future__ import annotations
 
-from deskraft.statemachine.commands import (
-    BookSeries,
-    CancelSeries,
-    Command,
-    CreateSpace,
-    GiveUpDays,
-    ImportBookings,
-    ImportSeats,
-    MoveSeries,
-    PutSeat,
-    ReviseSpace,
-)
-from deskraft.statemachine.commands.accounts import (
-    ChangeGroup,
-    EndAllSessions,
-    EraseAccount,
-    ImportPeople,
-    RemoveGroup,
-)
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, RemoveGroup
+from deskraft.statemachine.accounts.sso_settings.model import RemoveProvider
+from deskraft.statemachine.accounts.users.model import EndAllSessions, EraseAccount
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import COMMAND_WORK, ENTRY_WORK
-from deskraft.statemachine.records.pictures import PutPicture
-from deskraft.statemachine.records.registration import DeleteAccount
-from deskraft.statemachine.records.sso import RemoveProvider
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportPeople, ImportSeats
+from deskraft.statemachine.spaces.pictures.model import PutPicture
+from deskraft.statemachine.spaces.spaces.model import CreateSpace, PutSeat, ReviseSpace
 
 BOUNDED_VERSION = 3  # the version since when an entry has a budget
 BYTES_PER_WORK = 8  # of an envelope: decoding and validating it

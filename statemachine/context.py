@@ -12,10 +12,11 @@ from __future__ import annotations
 from sys import maxsize
 from typing import NamedTuple
 
-from deskraft.statemachine.events import Event
+from deskraft.statemachine.booking.bookings.model import Alternative
 from deskraft.statemachine.outcomes import Code, Outcome
-from deskraft.statemachine.records import Alternative, Imported
-from deskraft.statemachine.records.spaces import Affected, Limit, ZoneRules
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.spaces.imports.model import Imported
+from deskraft.statemachine.spaces.spaces.model import Affected, Limit, ZoneRules
 
 EVENT_WORK = 25  # a change of the tables with its event
 

@@ -24,18 +24,13 @@ from typing import get_args
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.events import (
-    BookingCancelled,
-    BookingDeclined,
-    Event,
-    SessionEnded,
-    SessionOpened,
-    SessionRotated,
-    UserRegistered,
-)
-from deskraft.statemachine.events.accounts import AccountErased
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.sessions.model import SessionEnded, SessionOpened, SessionRotated
+from deskraft.statemachine.accounts.users.model import ERASED, AccountErased
+from deskraft.statemachine.booking.approval.model import BookingDeclined
+from deskraft.statemachine.booking.bookings.model import BookingCancelled
 from deskraft.statemachine.limits import FEED_EVENTS_KEPT
-from deskraft.statemachine.records import ERASED
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.store.paged_list import Pages, View
 
 EventPosition = tuple[int, int]  # index, position

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS, KEEP_NODE_KEY_MS
-from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, KEEP_NODE_KEY_MS
+from deskraft.statemachine.record import CELLS_PER_DAY
 
 
 def key_name(scope: str, key: str) -> str:

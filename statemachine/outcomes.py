@@ -7,26 +7,22 @@ from __future__ import annotations
 
 from typing import Literal
 
-from deskraft.statemachine.records import (
-    Alternative,
-    BasketResult,
-    Booking,
-    CheckInRule,
-    Imported,
-    Record,
-    SeriesResult,
-    Session,
-    Space,
-    User,
-)
-from deskraft.statemachine.records.access_tokens import AccessToken
-from deskraft.statemachine.records.calendar_feed import CalendarFeed
-from deskraft.statemachine.records.delivery import Letters, Sink
-from deskraft.statemachine.records.kiosks import Kiosk
-from deskraft.statemachine.records.notifications import Notifications
-from deskraft.statemachine.records.registration import Invitation
-from deskraft.statemachine.records.spaces import Affected, Limit, SpaceChange
-from deskraft.statemachine.records.waitlist import WaitlistEntry
+from deskraft.statemachine.accounts.registration.model import Invitation
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.tokens.model import AccessToken
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.baskets.model import BasketResult
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking
+from deskraft.statemachine.booking.checkin.model import CheckInRule
+from deskraft.statemachine.booking.series.model import SeriesResult
+from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
+from deskraft.statemachine.delivery.calendars.model import CalendarFeed
+from deskraft.statemachine.delivery.notifications.model import Notifications
+from deskraft.statemachine.delivery.sinks.model import Letters, Sink
+from deskraft.statemachine.record import Record
+from deskraft.statemachine.spaces.imports.model import Imported
+from deskraft.statemachine.spaces.kiosks.model import Kiosk
+from deskraft.statemachine.spaces.spaces.model import Affected, Limit, Space, SpaceChange
 
 Code = Literal[
     "ok",

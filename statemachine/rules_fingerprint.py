@@ -19,8 +19,7 @@ from typing import Any, get_args
 import msgspec.inspect
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.commands import Batch, Command, Envelope
-from deskraft.statemachine.events import Event
+from deskraft.statemachine.protocol import Batch, Command, Envelope, Event
 from deskraft.statemachine.released import RELEASED
 from deskraft.statemachine.snapshot.codec import Header, Rows, Trailer
 from deskraft.statemachine.snapshot.tables import TABLES

@@ -24,137 +24,22 @@ from typing import Any
 
 from msgspec import Struct
 
-from deskraft.statemachine import backups, imports, key_ring, kiosks, peer_tls, pictures, spaces, upgrades
-from deskraft.statemachine.accounts import (
-    access_tokens,
-    address_consent,
-    administration,
-    calendar_feed,
-    deletion,
-    factors,
-    groups,
-    login_throttle,
-    own_choices,
-    own_limits,
-    password_recovery,
-    registration,
-    security_log,
-    service_accounts,
-    sso,
-    sso_settings,
-    users,
-)
-from deskraft.statemachine.archive import giving_up, settling
-from deskraft.statemachine.booking import (
-    approval,
-    baskets,
-    cancellation,
-    checkin,
-    front_desk,
-    history,
-    moves,
-    placement,
-    rechecks,
-    series,
-    timers,
-    waitlist,
-)
-from deskraft.statemachine.budget import BOUNDED_VERSION, CommandBudget, allow_upkeep
-from deskraft.statemachine.commands import (
-    KEEP_NODE_KEY_MS,
-    AnswerRequest,
-    AttributedEnvelope,
-    BirthCluster,
-    BookFor,
-    BookSeat,
-    BookSeries,
-    BookTogether,
-    CancelBooking,
-    CancelSeries,
-    CheckIn,
-    CloseSession,
-    Command,
-    CreateSpace,
-    Envelope,
-    GiveUpDays,
-    ImportBookings,
-    ImportSeats,
-    JoinWaitlist,
-    LeaveWaitlist,
-    MoveBooking,
-    MoveSeries,
-    OpenSession,
-    PutSeat,
-    RegisterUser,
-    ReviseSpace,
-    RotateSession,
-    SetCheckIn,
-    WriteNote,
-    decode_batch,
-    decode_envelope,
-)
-from deskraft.statemachine.commands.accounts import (
+from deskraft.statemachine import upkeep as timers
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.audit.model import NoteAct
+from deskraft.statemachine.accounts.choices import rules as own_choices
+from deskraft.statemachine.accounts.choices.model import (
     AddDevice,
-    ChangeGroup,
-    ChangePassword,
-    CountLogIns,
-    EndAllSessions,
-    EndSessions,
-    EndSessionsOf,
-    EraseAccount,
     Follow,
-    ImportPeople,
-    NoteAct,
-    PutGroup,
     RemoveDevice,
-    RemoveGroup,
-    ResetPassword,
-    SetBlocked,
     SetDeputies,
     SetFavourites,
-    SetLimits,
-    SetRole,
-    SetStaff,
     ShowTo,
 )
-from deskraft.statemachine.commands.delivery import (
-    AnnounceReports,
-    ConfirmAddress,
-    CreateWebhook,
-    DeclineAddress,
-    DropLetters,
-    OpenSink,
-    RemoveSink,
-    ReplayLetters,
-    ReviseWebhook,
-    RotateWebhook,
-    SetNotifications,
-    SetSink,
-    Settle,
-)
-from deskraft.statemachine.delivery import mail_texts, notifications, sinks
-from deskraft.statemachine.disk_pressure import grows
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.limits import (
-    MAX_FINGERPRINT_BYTES,
-    MAX_KEY_CHARS,
-    MAX_SCOPE_CHARS,
-    REFUSALS_KEPT_PER_SCOPE,
-)
-from deskraft.statemachine.outcomes import Code, Outcome, Remembered
-from deskraft.statemachine.records import Booking, BookingChange, Session, User
-from deskraft.statemachine.records.access_tokens import (
-    AddServiceAccount,
-    MakeToken,
-    NoteTokenUse,
-    RemoveServiceAccount,
-    RevokeToken,
-)
-from deskraft.statemachine.records.archive import GiveUpSegment
-from deskraft.statemachine.records.backups import ScheduleBackups, SeedBackups
-from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
-from deskraft.statemachine.records.cluster_flags import RequirePeerTls
-from deskraft.statemachine.records.factors import (
+from deskraft.statemachine.accounts.deletion import rules as deletion
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.factors import rules as factors
+from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     PasskeyLogIn,
     RemoveFactor,
@@ -163,38 +48,147 @@ from deskraft.statemachine.records.factors import (
     ResetFactors,
     StepUp,
 )
-from deskraft.statemachine.records.key_ring import (
-    AddDataKey,
-    RenewSigningKey,
-    RewrapDataKey,
-    RotateSigningKey,
-)
-from deskraft.statemachine.records.kiosks import AddKiosk, RemoveKiosk
-from deskraft.statemachine.records.mail_texts import PutMailText
-from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
-from deskraft.statemachine.records.pictures import PutPicture, RemovePicture
-from deskraft.statemachine.records.registration import (
+from deskraft.statemachine.accounts.groups import rules as groups
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
+from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
+from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
+from deskraft.statemachine.accounts.password_recovery import rules as password_recovery
+from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
+from deskraft.statemachine.accounts.registration import rules as registration
+from deskraft.statemachine.accounts.registration.model import (
     AskToRegister,
-    DeleteAccount,
     Invite,
+    RegisterUser,
     SetRegistration,
     WithdrawInvitation,
 )
-from deskraft.statemachine.records.security_log import DisownRecord, NoteFailures
-from deskraft.statemachine.records.sso import (
+from deskraft.statemachine.accounts.security_log import rules as security_log
+from deskraft.statemachine.accounts.security_log.model import DisownRecord, NoteFailures
+from deskraft.statemachine.accounts.service_accounts import rules as service_accounts
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
+from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession, Session
+from deskraft.statemachine.accounts.sso import rules as sso
+from deskraft.statemachine.accounts.sso.model import (
     AnswerApplicant,
     LinkIdentity,
     ProviderLogIn,
     ProviderLogOut,
+    UnlinkIdentity,
+)
+from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
+from deskraft.statemachine.accounts.sso_settings.model import (
     PutProvider,
     RemoveProvider,
     ResealSecret,
     SeedProviders,
     SetBreakGlass,
-    UnlinkIdentity,
+)
+from deskraft.statemachine.accounts.tokens import rules as access_tokens
+from deskraft.statemachine.accounts.tokens.model import MakeToken, NoteTokenUse, RevokeToken
+from deskraft.statemachine.accounts.user_limits import rules as own_limits
+from deskraft.statemachine.accounts.user_limits.model import SetLimits
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import (
+    ChangePassword,
+    EndAllSessions,
+    EndSessions,
+    EndSessionsOf,
+    EraseAccount,
+    ResetPassword,
+    SetBlocked,
+    SetRole,
+    SetStaff,
+    User,
+)
+from deskraft.statemachine.archive import settling
+from deskraft.statemachine.booking.approval import rules as approval
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.baskets import rules as baskets
+from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings import history
+from deskraft.statemachine.booking.bookings import rules as bookings
+from deskraft.statemachine.booking.bookings.model import Booking, BookingChange, BookSeat, CancelBooking
+from deskraft.statemachine.booking.checkin import rules as checkin
+from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
+from deskraft.statemachine.booking.front_desk import rules as front_desk
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.moves import rules as moves
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series import rules as series
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
+from deskraft.statemachine.booking.waitlist import rechecks
+from deskraft.statemachine.booking.waitlist import rules as waitlist
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
+from deskraft.statemachine.budget import BOUNDED_VERSION, CommandBudget, allow_upkeep
+from deskraft.statemachine.cluster.backups import rules as backups
+from deskraft.statemachine.cluster.backups.model import ScheduleBackups, SeedBackups
+from deskraft.statemachine.cluster.bootstrap import rules as bootstrap
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
+from deskraft.statemachine.cluster.keys import rules as key_ring
+from deskraft.statemachine.cluster.keys.model import (
+    AddDataKey,
+    RenewSigningKey,
+    RewrapDataKey,
+    RotateSigningKey,
+)
+from deskraft.statemachine.cluster.lost_segments import rules as giving_up
+from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
+from deskraft.statemachine.cluster.peer_tls import rules as peer_tls
+from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
+from deskraft.statemachine.cluster.upgrades import rules as upgrades
+from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades, RaiseVersion
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
+from deskraft.statemachine.delivery.calendars import rules as calendar_feed
+from deskraft.statemachine.delivery.calendars.model import CloseCalendar, OpenCalendar
+from deskraft.statemachine.delivery.mail_texts import rules as mail_texts
+from deskraft.statemachine.delivery.mail_texts.model import PutMailText
+from deskraft.statemachine.delivery.notifications import rules as notifications
+from deskraft.statemachine.delivery.notifications.model import (
+    AnnounceReports,
+    ConfirmAddress,
+    SetNotifications,
+)
+from deskraft.statemachine.delivery.sinks import rules as sinks
+from deskraft.statemachine.delivery.sinks.model import (
+    CreateWebhook,
+    DropLetters,
+    OpenSink,
+    RemoveSink,
+    ReplayLetters,
+    ReviseWebhook,
+    RotateWebhook,
+    SetSink,
+    Settle,
+)
+from deskraft.statemachine.disk_pressure import grows
+from deskraft.statemachine.limits import (
+    MAX_FINGERPRINT_BYTES,
+    MAX_KEY_CHARS,
+    MAX_SCOPE_CHARS,
+    REFUSALS_KEPT_PER_SCOPE,
+)
+from deskraft.statemachine.outcomes import Code, Outcome, Remembered
+from deskraft.statemachine.protocol import (
+    KEEP_NODE_KEY_MS,
+    AttributedEnvelope,
+    Command,
+    Envelope,
+    Event,
+    decode_batch,
+    decode_envelope,
 )
 from deskraft.statemachine.snapshot import codec
 from deskraft.statemachine.snapshot.codec import FrozenState, SnapshotError
+from deskraft.statemachine.spaces.imports import rules as imports
+from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportPeople, ImportSeats
+from deskraft.statemachine.spaces.kiosks import rules as kiosks
+from deskraft.statemachine.spaces.kiosks.model import AddKiosk, RemoveKiosk
+from deskraft.statemachine.spaces.pictures import rules as pictures
+from deskraft.statemachine.spaces.pictures.model import PutPicture, RemovePicture
+from deskraft.statemachine.spaces.spaces import rules as spaces
+from deskraft.statemachine.spaces.spaces.model import CreateSpace, PutSeat, ReviseSpace
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP, UNLINKING
 from deskraft.statemachine.store.occupancy import SeatDays
 from deskraft.statemachine.store.tables import (
@@ -204,7 +198,7 @@ from deskraft.statemachine.store.tables import (
     keep_class,
     key_name,
 )
-from deskraft.statemachine.versions import VERSIONS, HoldUpgrades, RaiseVersion, encode, needed
+from deskraft.statemachine.versions import VERSIONS, encode, needed
 
 __all__ = ["Applied", "FrozenState", "SnapshotError", "State", "restore"]
 
@@ -275,7 +269,7 @@ _NEVER_OTHERWISE: frozenset[Code] = frozenset(
 _Rule = Callable[[Tables, ApplyContext, Envelope, Any], Outcome]
 
 _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whether it needs an active session
-    BirthCluster: (users.birth_cluster, False),
+    BirthCluster: (bootstrap.birth_cluster, False),
     RegisterUser: (registration.register_user, False),
     AddFactor: (factors.add, True),
     RemoveFactor: (factors.remove, True),
@@ -312,9 +306,9 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     OpenSession: (users.open_session, False),
     RotateSession: (users.rotate_session, False),
     CloseSession: (users.close_session, True),
-    BookSeat: (placement.book_seat, True),
+    BookSeat: (bookings.book_seat, True),
     BookFor: (front_desk.book_for, True),
-    CancelBooking: (cancellation.cancel_booking, True),
+    CancelBooking: (bookings.cancel_booking, True),
     CreateSpace: (spaces.create_space, True),
     ReviseSpace: (spaces.revise_space, True),
     PutSeat: (spaces.put_seat, True),
@@ -344,7 +338,7 @@ _RULES: dict[type, tuple[_Rule, bool]] = {  # the rule of each command, and whet
     RemoveDevice: (own_choices.remove_device, True),
     EraseAccount: (administration.erase_account, True),
     CountLogIns: (login_throttle.count_log_ins, False),
-    NoteAct: (administration.note_act, True),
+    NoteAct: (audit.note_act, True),
     NoteFailures: (security_log.note_failures, False),
     DisownRecord: (security_log.disown_record, True),
     DeleteAccount: (deletion.delete_account, True),
@@ -503,7 +497,7 @@ class State(Tables):
         rule, needs_session = _RULES[type(command)]
         lasting, keep_ms = keep_class(envelope.keep_ms)
         token_id = ""
-        if not self.born and rule is not users.birth_cluster:
+        if not self.born and rule is not bootstrap.birth_cluster:
             return context.refuse("not-born")
         if needs_session:
             session = self.accounts.session(envelope.session_id)

@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from deskraft.statemachine.commands import Envelope
 from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.store.timers import Timers
 
 # The subjects of upkeep. Those of timers contain a colon.

@@ -1,6 +1,6 @@
 """The versions of the rules, and what each introduced.
 
-The cluster runs one version at a time, and the state holds it: 1 at bootstrap, raised by an entry of the log (`statemachine.upgrades`)
+The cluster runs one version at a time, and the state holds it: 1 at bootstrap, raised by an entry of the log (`statemachine.cluster.upgrades.rules`)
 when every member supports the next. So a committed entry always has the same effect, whichever program replays it: **a changed rule
 branches on `tables.version`**, and behaves as before while that is lower.
 
@@ -18,8 +18,6 @@ from functools import cache
 from typing import Any, get_args, get_type_hints
 
 from msgspec import Struct, msgpack
-
-from deskraft.statemachine.records import Record
 
 MIN_VERSION = 1
 VERSION = 3
@@ -224,18 +222,6 @@ SINCE: dict[str, int] = {
 }
 
 _encoder = msgpack.Encoder()
-
-
-class RaiseVersion(Record, frozen=True, tag=90):
-    """Work by that version from now on. Proposed by the leader alone. Every program has to read it, so its form never changes."""
-
-    version: int
-
-
-class HoldUpgrades(Record, frozen=True, tag=91):
-    """Keep the version as it is, or let it rise again."""
-
-    held: bool
 
 
 class UnknownVersionError(Exception):

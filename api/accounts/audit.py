@@ -13,7 +13,7 @@ from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSO
 from deskraft.api.core.responses import content_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.user_filters import SUBJECT
-from deskraft.statemachine.accounts.administration import is_erased
+from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.wire.accounts import AuditRecordView, AuditView

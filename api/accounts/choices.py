@@ -17,7 +17,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
-from deskraft.statemachine.commands.accounts import Follow, SetDeputies, SetFavourites, ShowTo
+from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, SetFavourites, ShowTo
 from deskraft.statemachine.limits import MAX_COLLEAGUES, MAX_DEPUTIES, MAX_FAVOURITES
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import (

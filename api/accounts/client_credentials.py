@@ -21,7 +21,7 @@ from deskraft.api.auth.tokens import ACCESS_SECONDS
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.accounts.factor_checks import must_enrol
+from deskraft.statemachine.accounts.factors.checks import must_enrol
 from deskraft.wire.accounts import ClientTokenView
 
 MAX_FORM_BYTES = 4096

@@ -15,7 +15,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
-from deskraft.statemachine.commands.accounts import ChangeGroup, PutGroup, RemoveGroup
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.limits import MAX_GROUP_CHANGES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.wire.bookings import PersonView

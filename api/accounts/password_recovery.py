@@ -20,9 +20,9 @@ from deskraft.api.core.responses import empty_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
-from deskraft.statemachine.accounts.address_consent import spent_until_ms
+from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
+from deskraft.statemachine.delivery.address_consent.rules import spent_until_ms
 from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK
-from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
 
 
 class AskResetBody(Body, frozen=True):

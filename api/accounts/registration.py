@@ -29,22 +29,22 @@ from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.api.spaces.spaces.schemas import GroupId
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
-from deskraft.statemachine.accounts.address_consent import spent_until_ms
-from deskraft.statemachine.accounts.registration import asks_for_address, is_good, is_welcome, why_not
+from deskraft.statemachine.accounts.registration.model import (
+    AskToRegister,
+    Invitation,
+    Invite,
+    WithdrawInvitation,
+)
+from deskraft.statemachine.accounts.registration.rules import asks_for_address, is_good, is_welcome, why_not
+from deskraft.statemachine.accounts.users.model import Role
+from deskraft.statemachine.delivery.address_consent.rules import spent_until_ms
+from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.statemachine.limits import (
     MAX_CODES_PER_NETWORK,
     MAX_GROUPS_PER_USER,
     MAX_ID_CHARS,
     MAX_INVITATION_MS,
     MAX_INVITATION_USES,
-)
-from deskraft.statemachine.records import Role
-from deskraft.statemachine.records.notifications import Language
-from deskraft.statemachine.records.registration import (
-    AskToRegister,
-    Invitation,
-    Invite,
-    WithdrawInvitation,
 )
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import AuthOptionsView, InvitationsView, InvitationView

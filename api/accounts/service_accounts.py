@@ -16,9 +16,9 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import user_view
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.statemachine.accounts.administration import is_blocked
-from deskraft.statemachine.records import Role, User
-from deskraft.statemachine.records.access_tokens import AddServiceAccount, RemoveServiceAccount
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
+from deskraft.statemachine.accounts.users.model import Role, User
+from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.wire.accounts import NewAccessTokenView, ServiceAccountsView, ServiceAccountView, UserView
 
 

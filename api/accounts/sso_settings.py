@@ -18,16 +18,15 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.node.config import oidc
 from deskraft.node.config.sealing import seal, unseal
-from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS
-from deskraft.statemachine.records.sso import (
-    AnswerApplicant,
+from deskraft.statemachine.accounts.sso.model import AnswerApplicant, UnlinkIdentity
+from deskraft.statemachine.accounts.sso_settings.model import (
     FirstLogIn,
     Provider,
     PutProvider,
     RemoveProvider,
     SetBreakGlass,
-    UnlinkIdentity,
 )
+from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS
 from deskraft.wire.sso import ApplicantView, ProviderView, SsoView
 
 Text = Annotated[str, Meta(min_length=1, max_length=200)]

@@ -19,8 +19,8 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
+from deskraft.statemachine.accounts.tokens.model import AccessToken, MakeToken, RevokeToken
 from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_TOKEN_MS, MAX_TOKEN_SCOPES, MAX_TOKEN_SPACES
-from deskraft.statemachine.records.access_tokens import AccessToken, MakeToken, RevokeToken
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import AccessTokensView, AccessTokenView, NewAccessTokenView
 

@@ -13,8 +13,8 @@ import zlib
 
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
+from deskraft.statemachine.accounts.tokens.model import AccessToken, NoteTokenUse
 from deskraft.statemachine.limits import TOKEN_USE_NOTED_MS
-from deskraft.statemachine.records.access_tokens import AccessToken, NoteTokenUse
 
 PREFIX = "dk_"
 _SECRET_CHARACTERS = 43  # 256 bits to the base of 62

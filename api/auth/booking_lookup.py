@@ -9,19 +9,18 @@ from msgspec.structs import replace
 from deskraft.api.auth.rights import acting_user, acts_as_staff, may_see
 from deskraft.api.core.problems import Refusal
 from deskraft.node.replica import Replica
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.archive.answers import answer_to
 from deskraft.statemachine.archive.rows import booking_of, series_of
-from deskraft.statemachine.commands import (
-    AnswerRequest,
-    CancelBooking,
-    CancelSeries,
-    CheckIn,
-    Command,
-    MoveBooking,
-    WriteNote,
-)
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.baskets.model import BasketResult
+from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
+from deskraft.statemachine.booking.checkin.model import CheckIn
+from deskraft.statemachine.booking.front_desk.model import WriteNote
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import CancelSeries, Series
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import BasketResult, Booking, Series, User
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.store.bookings import with_details
 
 

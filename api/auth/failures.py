@@ -14,9 +14,9 @@ import secrets
 from msgspec.structs import replace
 
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
-from deskraft.statemachine.accounts.administration import is_erased
+from deskraft.statemachine.accounts.security_log.model import Failure, NoteFailures, Origin
+from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.limits import MAX_FAILURES_NOTED, MAX_ID_CHARS
-from deskraft.statemachine.records.security_log import Failure, NoteFailures, Origin
 
 FLUSH_SECONDS = 1.0
 BURST_ENTRIES = 20

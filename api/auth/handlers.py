@@ -9,11 +9,15 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import KINDS, Refusal
 from deskraft.api.core.serializers import group_names, views_of
-from deskraft.statemachine.commands import BookSeat, Command, DayGrid, JoinWaitlist
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
+from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.limits import MAX_ID_CHARS
 from deskraft.statemachine.outcomes import Code, Outcome
-from deskraft.statemachine.records import CELL_SECONDS, BasketResult, ItemResult, User
-from deskraft.statemachine.records.spaces import Limit
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Limit
 from deskraft.statemachine.state import State
 from deskraft.wire.fields import Instant
 from deskraft.wire.problems import PlacedView

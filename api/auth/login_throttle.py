@@ -1,6 +1,6 @@
 """Log-in throttling: failed log-ins are counted before they happen.
 
-The counts and the delays are replicated (`statemachine/accounts/login_throttle.py`). An attempt is *admitted* before its password is
+The counts and the delays are replicated (`statemachine/accounts/login_throttle/rules.py`). An attempt is *admitted* before its password is
 checked, and counts from that moment as if it had failed; a successful log-in resets the counts. So attempts that arrive together, on
 one node or on all, are admitted no faster than one after the other. (A count that grows only when a check has ended admits every
 request of a burst.)
@@ -27,8 +27,8 @@ from deskraft.api.core.client_address import address_of, network_of
 from deskraft.api.core.problems import Refusal
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import OutcomeUnknownError, Replica, UnavailableError
-from deskraft.statemachine.accounts.login_throttle import FORGET_MS, MAX_COUNT, delay_ms, until_ms
-from deskraft.statemachine.commands.accounts import CountLogIns
+from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
+from deskraft.statemachine.accounts.login_throttle.rules import FORGET_MS, MAX_COUNT, delay_ms, until_ms
 
 UNCOUNTED = 2  # attempts under one key that a node admits without the log
 UNCOUNTED_OF_ADDRESS = 20  # the same for all logins of one address: an office may be behind it

@@ -26,7 +26,7 @@ import argon2
 from deskraft.api.auth.password_strength import refuse_weak
 from deskraft.api.core.client_address import address_of
 from deskraft.api.core.problems import Refusal
-from deskraft.statemachine.records import NO_PASSWORD
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 
 HASHING_THREADS = 1
 MAX_WAITING = 32  # about a second of hashing on a small core

@@ -5,9 +5,9 @@ from __future__ import annotations
 from deskraft.api.auth import tickets
 from deskraft.api.auth.services import Services
 from deskraft.api.core.problems import Refusal
-from deskraft.statemachine.accounts.users import is_deactivated
-from deskraft.statemachine.commands import OpenSession
-from deskraft.statemachine.records.sso import ProviderLogIn
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.sessions.rules import is_deactivated
+from deskraft.statemachine.accounts.sso.model import ProviderLogIn
 from deskraft.statemachine.state import State
 
 PENDING_MS = 5 * 60 * 1000

@@ -29,13 +29,14 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.problems import Refusal
 from deskraft.node.archive.turns import CALLER
-from deskraft.statemachine.accounts.factor_checks import must_enrol, must_step_up
-from deskraft.statemachine.accounts.factors import is_sensitive
-from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
-from deskraft.statemachine.commands import Command
+from deskraft.statemachine.accounts.factors.checks import must_enrol, must_step_up
+from deskraft.statemachine.accounts.factors.rules import is_sensitive
+from deskraft.statemachine.accounts.security_log.model import Failure, Origin
+from deskraft.statemachine.accounts.security_log.rules import UNATTRIBUTED
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Booking, User
-from deskraft.statemachine.records.security_log import Failure, Origin
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.api.core.serializers import staff_of
-from deskraft.statemachine.records import Booking, Session, User
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.state import State
 
 

@@ -14,7 +14,7 @@ from deskraft.api.auth.tokens import AccessTokens, BrowserCookies, MemberTokens,
 from deskraft.api.core.services import CoreServices
 from deskraft.node.config.derived_secrets import DerivedSecrets
 from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
-from deskraft.statemachine.records.sso import Provider
+from deskraft.statemachine.accounts.sso_settings.model import Provider
 
 
 @dataclass(slots=True, kw_only=True)

@@ -11,9 +11,9 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 from deskraft.node.config.data_keys import decrypt
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import Replica
-from deskraft.statemachine.key_ring import signing_at, verifying_at
+from deskraft.statemachine.cluster.keys.model import Algorithm, SigningKey
+from deskraft.statemachine.cluster.keys.rules import signing_at, verifying_at
 from deskraft.statemachine.limits import MAX_SIGNING_KEYS
-from deskraft.statemachine.records.key_ring import Algorithm, SigningKey
 
 ID_BYTES = 16
 SECRET_BYTES = 32

@@ -10,7 +10,7 @@ from msgspec import Struct, msgpack
 
 from deskraft.api.auth.services import Services
 from deskraft.node.config.sealing import decrypt, encrypt
-from deskraft.statemachine.records.sso import Claims
+from deskraft.statemachine.accounts.sso.model import Claims
 
 FLOW_MS = 10 * 60 * 1000  # at the provider; with TICKET_MS less than the state remembers a used flow
 TICKET_MS = 60 * 1000

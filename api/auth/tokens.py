@@ -33,8 +33,8 @@ import jwt
 from deskraft.api.auth.signing_keys import OpenKey, SigningRing
 from deskraft.api.core.problems import Refusal
 from deskraft.node.config.keyring import Keyring
+from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.limits import REFRESH_GRACE_MS
-from deskraft.statemachine.records import Session
 from deskraft.statemachine.state import State
 
 ACCESS_SECONDS = 15 * 60  # beyond it: 401

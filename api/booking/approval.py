@@ -16,8 +16,8 @@ from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.commands import AnswerRequest
-from deskraft.statemachine.records import OpenRequest, Space
+from deskraft.statemachine.booking.approval.model import AnswerRequest, OpenRequest
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingView, PersonView, RequestsView, RequestView
 

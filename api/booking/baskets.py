@@ -16,9 +16,10 @@ from deskraft.api.core.bodies import Body
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view
-from deskraft.statemachine.commands import BookSeat, BookTogether
+from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
+from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
-from deskraft.statemachine.records import BasketResult, Space
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BasketView
 

@@ -14,9 +14,9 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer, raw_json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import etag
-from deskraft.statemachine.commands import CheckIn, SetCheckIn
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.checkin.model import CheckIn, CheckInRule, SetCheckIn
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
-from deskraft.statemachine.records import Booking, CheckInRule
 from deskraft.wire.bookings import BookingView, CheckInView
 
 

@@ -24,11 +24,12 @@ from deskraft.api.core.serializers import is_seat_unavailable, staff_of, status_
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import was_used
-from deskraft.statemachine.booking.history import is_checked_in
+from deskraft.statemachine.booking.bookings.history import is_checked_in
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Space
-from deskraft.statemachine.records.spaces import Hours, seat_name
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Hours, Space, seat_name
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import DeskDayView, DeskItemView, GuestView, PersonView
 

@@ -20,9 +20,11 @@ from deskraft.api.core.responses import json_answer, raw_json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_etag, etag, status_at
 from deskraft.statemachine.archive.answers import too_late
-from deskraft.statemachine.booking.moves import at_its_time
-from deskraft.statemachine.commands import BookSeat, MoveBooking
-from deskraft.statemachine.records import CELL_MINUTES, Booking, BookingChange, Space
+from deskraft.statemachine.booking.bookings.model import Booking, BookingChange, BookSeat
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.record import CELL_MINUTES
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingView, StepsView, StepView
 from deskraft.wire.fields import Instant

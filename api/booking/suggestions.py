@@ -30,10 +30,12 @@ from deskraft.api.spaces.spaces.day_parts import slots_of_part
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.node.replica import Replica, UnavailableError
-from deskraft.statemachine.booking.placement import validate_slots
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.placement import validate_slots
 from deskraft.statemachine.booking.policies import closed_zones, release_ms
-from deskraft.statemachine.delivery.bursts import may_see_bookings
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, Seat, Space
+from deskraft.statemachine.delivery.notifications.bursts import may_see_bookings
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.wire.bookings import SuggestionsView, SuggestionView

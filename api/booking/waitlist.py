@@ -21,13 +21,12 @@ from deskraft.api.core.serializers import etag
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.spaces.schemas import Attributes
 from deskraft.api.spaces.spaces.seat_fields import Conditions, NoSuchConditionError, conditions_of, text_of
-from deskraft.statemachine.booking.fitting import fitted, is_fit
-from deskraft.statemachine.booking.waitlist import position_of
-from deskraft.statemachine.commands import JoinWaitlist, LeaveWaitlist
-from deskraft.statemachine.records import Space
-from deskraft.statemachine.records.seat_fields import are_conditions_sound
-from deskraft.statemachine.records.waitlist import WaitlistEntry
-from deskraft.statemachine.spaces import rules_of
+from deskraft.statemachine.booking.waitlist.fitting import fitted, is_fit
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist, WaitlistEntry
+from deskraft.statemachine.booking.waitlist.rules import position_of
+from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.statemachine.spaces.spaces.rules import rules_of
+from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import WaitingsView, WaitingView
 from deskraft.wire.fields import Instant

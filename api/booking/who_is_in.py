@@ -1,4 +1,4 @@
-"""Shows any logged-in user who is in a space on a day. Lists only users who opted in (`statemachine/accounts/own_choices.py`)."""
+"""Shows any logged-in user who is in a space on a day. Lists only users who opted in (`statemachine/accounts/choices/rules.py`)."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
-from deskraft.statemachine.accounts.own_choices import is_shown
-from deskraft.statemachine.spaces import rules_of
+from deskraft.statemachine.accounts.choices.rules import is_shown
+from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.wire.bookings import WhoIsInView, WhoView
 
 CALLS = Routes()

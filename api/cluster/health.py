@@ -20,7 +20,7 @@ from deskraft.api.core.responses import content_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
-from deskraft.statemachine.records.cluster_flags import BACKUPS_CHOSEN
+from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN
 from deskraft.wire.cluster import (
     ClusterStatus,
     LiveView,

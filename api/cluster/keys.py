@@ -18,9 +18,9 @@ from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.sealing import is_current, unseal
-from deskraft.statemachine.key_ring import signing_at, verifying_at
+from deskraft.statemachine.cluster.keys.model import Algorithm, DataKey, RotateSigningKey, SigningKey
+from deskraft.statemachine.cluster.keys.rules import signing_at, verifying_at
 from deskraft.statemachine.limits import MAX_SIGNING_AGE_MS
-from deskraft.statemachine.records.key_ring import Algorithm, DataKey, RotateSigningKey, SigningKey
 from deskraft.wire.keys import DataKeyView, JwksView, JwkView, KeysView, SigningKeyView
 
 DAY_MS = 24 * 3600 * 1000

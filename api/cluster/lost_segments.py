@@ -17,7 +17,7 @@ from deskraft.api.core.routes import Routes
 from deskraft.node.archive.segments import name_of
 from deskraft.node.errors import ArchiveUnavailableError
 from deskraft.node.replica import Replica
-from deskraft.statemachine.records.archive import GiveUpSegment
+from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
 from deskraft.wire.cluster import GivenUpSegmentView
 
 POLL_SECONDS = 0.2

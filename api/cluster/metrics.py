@@ -20,8 +20,8 @@ from deskraft.node.runtime.loop_lag import BUCKETS_SECONDS as LAG_BUCKETS_SECOND
 from deskraft.node.runtime.loop_lag import LoopLag
 from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.transport.certificates import Certificates
-from deskraft.statemachine.records.cluster_flags import PEER_TLS
-from deskraft.statemachine.records.delivery import Sink
+from deskraft.statemachine.cluster.flags import PEER_TLS
+from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.state import State
 from deskraft.wire.cluster import ClusterStatus
 

@@ -18,7 +18,7 @@ from deskraft.api.core.local_time import first_instant, instant_of_cell, zone_of
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.records import CELL_SECONDS
+from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.wire.cluster import ReceiptView
 from deskraft.wire.spaces import SeatHistoryView, SlotView
 

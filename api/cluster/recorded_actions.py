@@ -30,7 +30,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import Refusal
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
-from deskraft.statemachine.commands.accounts import NoteAct
+from deskraft.statemachine.accounts.audit.model import NoteAct
 from deskraft.statemachine.state import State
 
 audit = logging.getLogger("deskraft.audit")

@@ -15,8 +15,10 @@ from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.node.delivery.address_confirmation import is_address
-from deskraft.statemachine.accounts.registration import asks_for_address
-from deskraft.statemachine.backups import OFF
+from deskraft.statemachine.accounts.registration.model import Registration, RegistrationRule, SetRegistration
+from deskraft.statemachine.accounts.registration.rules import asks_for_address
+from deskraft.statemachine.cluster.backups.model import LOCATION_PATTERN, ScheduleBackups
+from deskraft.statemachine.cluster.backups.rules import OFF
 from deskraft.statemachine.limits import (
     MAX_BACKUP_FOLDER_CHARS,
     MAX_BACKUP_MINUTES,
@@ -28,8 +30,6 @@ from deskraft.statemachine.limits import (
     MIN_BACKUP_MINUTES,
     MIN_LAPSE_DAYS,
 )
-from deskraft.statemachine.records.backups import LOCATION_PATTERN, ScheduleBackups
-from deskraft.statemachine.records.registration import Registration, RegistrationRule, SetRegistration
 from deskraft.statemachine.state import State
 from deskraft.wire.cluster import BackupScheduleView, SettingsView
 

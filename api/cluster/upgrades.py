@@ -9,7 +9,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import UpgradeBody
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.versions import HoldUpgrades
+from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades
 from deskraft.wire.cluster import UpgradeView
 
 CALLS = Routes()

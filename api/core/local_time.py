@@ -23,9 +23,9 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from deskraft.api.core.json_encoding import WrittenInstant
 from deskraft.api.core.problems import Refusal
-from deskraft.statemachine.commands import DayGrid
-from deskraft.statemachine.records import CELL_SECONDS, Space
-from deskraft.statemachine.records.spaces import Hours, SpaceRules, hours_on
+from deskraft.statemachine.booking.bookings.model import DayGrid
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules, hours_on
 
 FIRST_YEAR = 2000
 LAST_YEAR = 2100

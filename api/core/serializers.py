@@ -9,11 +9,13 @@ from typing import Literal
 
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
-from deskraft.statemachine.booking.placement import is_retired as is_seat_retired
+from deskraft.statemachine.accounts.users.model import GUEST, User
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking
+from deskraft.statemachine.booking.bookings.placement import is_retired as is_seat_retired
 from deskraft.statemachine.booking.policies import closed_zones
-from deskraft.statemachine.records import CELL_MS, GUEST, Alternative, Booking, Seat, Space, User
-from deskraft.statemachine.records.spaces import DAYS_OF_WEEK, Hours, Policy, SpecialDays
-from deskraft.statemachine.spaces import rules_of
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Hours, Policy, Seat, Space, SpecialDays
+from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import MeView, UserView
 from deskraft.wire.bookings import AlternativeView, BookingView, GuestView

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from deskraft.api.core.endpoint import Parameter, choice
 from deskraft.api.core.problems import parameter_refusal
-from deskraft.statemachine.accounts.administration import is_erased
-from deskraft.statemachine.records import User
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.state import State
 
 MAX_SEARCH_CHARACTERS = 64

@@ -21,8 +21,8 @@ from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import content_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.accounts.address_consent import names_unconfirmed
-from deskraft.statemachine.commands.delivery import DeclineAddress
+from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
+from deskraft.statemachine.delivery.address_consent.rules import names_unconfirmed
 
 
 class _Words(NamedTuple):

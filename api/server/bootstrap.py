@@ -17,7 +17,8 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.cluster_file import Bootstrap
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
-from deskraft.statemachine.commands import BirthCluster, NewSpace
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
+from deskraft.statemachine.spaces.spaces.model import NewSpace
 
 ATTEMPT_SECONDS = 2.0
 PAUSE_SECONDS = 0.25

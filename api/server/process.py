@@ -56,7 +56,7 @@ from deskraft.node.runtime.uncaught_exceptions import fail_on_uncaught, raise_fr
 from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificates
-from deskraft.statemachine.records.delivery import SinkKind
+from deskraft.statemachine.delivery.sinks.model import SinkKind
 
 if TYPE_CHECKING:
     from deskraft.node.runtime.tracing import Tracing

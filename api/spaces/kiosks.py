@@ -27,7 +27,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.now import now_view
 from deskraft.api.spaces.qr_codes import page_address, qr_code
 from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_KIOSK_NAME_CHARS
-from deskraft.statemachine.records.kiosks import AddKiosk, Kiosk, RemoveKiosk
+from deskraft.statemachine.spaces.kiosks.model import AddKiosk, Kiosk, RemoveKiosk
 from deskraft.wire.door import KioskNowView, KiosksView, KioskView
 
 _KEY = re.compile(r"[A-Za-z0-9_-]{43}")

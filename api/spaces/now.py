@@ -18,10 +18,11 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired, seats_shown
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, Seat, Space
-from deskraft.statemachine.records.spaces import ZoneRules, seat_name
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Seat, Space, ZoneRules, seat_name
 from deskraft.statemachine.state import State
 from deskraft.wire.door import NextView, NowView, SeatNowView
 

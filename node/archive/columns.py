@@ -17,8 +17,10 @@ from typing import NamedTuple
 
 from msgspec import msgpack
 
+from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.rows import Facts
-from deskraft.statemachine.records import CELL_MS, ERASED, Booking
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import CELL_MS
 
 COUNTED = ("confirmed", "cancelled", "released")
 BATCH_ROWS = 4_096  # about a millisecond of counting

@@ -22,8 +22,9 @@ from msgspec import DecodeError, json, msgpack
 
 from deskraft.node.archive import columns, mirrored, segments
 from deskraft.node.archive.pacing import paced
+from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, decode_facts, decode_personal
-from deskraft.statemachine.records import CELLS_PER_DAY, ERASED
+from deskraft.statemachine.record import CELLS_PER_DAY
 
 if TYPE_CHECKING:
     from deskraft.node.archive.wanted import Wanted

@@ -26,7 +26,7 @@ from deskraft.node.errors import ArchiveUnavailableError, StorageError, Unavaila
 from deskraft.node.runtime.timers import until_next
 from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts, segment_of
-from deskraft.statemachine.records import Booking
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.state import State
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from deskraft.node.config.yaml_source import Mistake, Section, take_text, take_whole
+from deskraft.statemachine.cluster.backups.model import LOCATION_PATTERN, BackupSchedule
 from deskraft.statemachine.limits import MAX_BACKUP_MINUTES, MAX_BACKUPS_KEPT, MIN_BACKUP_MINUTES
-from deskraft.statemachine.records.backups import LOCATION_PATTERN, BackupSchedule
 
 S3_SCHEME = "s3://"
 DEFAULT_KEPT = 28

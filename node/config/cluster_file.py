@@ -38,9 +38,9 @@ from deskraft.node.config.yaml_source import (
     take_whole,
 )
 from deskraft.node.raft import membership
-from deskraft.statemachine.commands import NewSpace
-from deskraft.statemachine.records import CELL_SECONDS, Seat
-from deskraft.statemachine.records.backups import BackupSchedule
+from deskraft.statemachine.cluster.backups.model import BackupSchedule
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 
 VOTERS_ALLOWED = (3, 5)
 DEFAULT_SNAPSHOT_EVERY_ENTRIES = 50_000

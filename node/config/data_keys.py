@@ -14,7 +14,7 @@ from typing import Literal
 
 from deskraft.node.config import sealing
 from deskraft.node.config.keyring import DERIVED_BYTES, Keyring
-from deskraft.statemachine.records.key_ring import DataKey
+from deskraft.statemachine.cluster.keys.model import DataKey
 from deskraft.statemachine.store.tables import Tables
 
 Purpose = Literal["storage", "webhook", "push"]

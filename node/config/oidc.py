@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.sealing import seal
 from deskraft.node.config.yaml_source import Mistake, Section, take_items, take_text, take_whole
+from deskraft.statemachine.accounts.sso_settings.model import FirstLogIn, Provider
 from deskraft.statemachine.limits import MAX_PROVIDERS, SESSION_MS
-from deskraft.statemachine.records.sso import FirstLogIn, Provider
 
 PROVIDER_ID = re.compile(r"[a-z][a-z0-9_-]{0,31}")
 PROVIDER_ID_RULE = "a lower-case Latin letter, then letters, digits, '-' or '_', 32 at most"

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage import backup_key
-from deskraft.statemachine.records.sso import Sealed
+from deskraft.statemachine.accounts.sso_settings.model import Sealed
 
 _PURPOSE = b"sealed secret"
 _NONCE_BYTES = 12

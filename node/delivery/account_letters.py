@@ -6,12 +6,12 @@ from typing import NamedTuple
 
 from deskraft.node.delivery.localization import Language, length
 from deskraft.node.delivery.mail_content import Fact, MailContent
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.events.accounts import PasswordChanged, PasswordReset
+from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorsChanged
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced
+from deskraft.statemachine.accounts.tokens.model import TokenMade
+from deskraft.statemachine.accounts.users.model import PasswordChanged, PasswordReset
 from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS, RESET_MS
-from deskraft.statemachine.records.access_tokens import TokenMade
-from deskraft.statemachine.records.factors import CodesThrottled, FactorsChanged
-from deskraft.statemachine.records.password_recovery import AddressReplaced
+from deskraft.statemachine.protocol import Event
 
 
 class _Words(NamedTuple):

@@ -7,7 +7,7 @@ too few servers on the way have.
 A code is made from the members' secret, the user and the address, so nothing is stored and every node knows it. It is good for that
 user and that address alone, and does not run out: who shows it has read a mail to the address, which stays true.
 
-A link of refusal names the user, and the mailbox by its hash (`statemachine.accounts.address_consent`), with a mac: it says nothing of the
+A link of refusal names the user, and the mailbox by its hash (`statemachine.delivery.address_consent.rules`), with a mac: it says nothing of the
 address in logs and histories, and only who got the mail has it.
 
 Fifty bits, in ten characters of Crockford's Base32 (no I, L, O, U): at a thousand guesses a second, trying half of them takes
@@ -21,7 +21,7 @@ import hmac
 import re
 
 from deskraft.node.config.keyring import Keyring
-from deskraft.statemachine.accounts.address_consent import mailbox_of
+from deskraft.statemachine.delivery.address_consent.rules import mailbox_of
 
 CODE_CHARACTERS = 10
 _PURPOSE = b"mail address code"

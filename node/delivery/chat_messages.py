@@ -14,20 +14,17 @@ from deskraft.node.delivery import localization
 from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_content import plain
-from deskraft.statemachine.events import (
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.bookings.model import (
+    Booking,
     BookingAffected,
-    BookingApproved,
     BookingCancelled,
-    BookingCheckedIn,
-    BookingDeclined,
-    BookingMoved,
-    BookingReleased,
-    BookingRequested,
-    Event,
     SeatBooked,
 )
-from deskraft.statemachine.records import Booking
-from deskraft.statemachine.records.delivery import Chat
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.delivery.sinks.model import Chat
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 _WORDS: dict[type, dict[Language, str]] = {

@@ -22,23 +22,70 @@ from typing import Any
 
 from msgspec import Struct
 
-from deskraft.statemachine import events as domain
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.accounts.choices.model import ChoicesChanged
+from deskraft.statemachine.accounts.deletion.model import AccountLapsing
+from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorChecked, FactorsChanged
+from deskraft.statemachine.accounts.groups.model import GroupRemoved, GroupsChanged, GroupSet
+from deskraft.statemachine.accounts.login_throttle.model import LogInsFailed
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, ResetAsked
+from deskraft.statemachine.accounts.registration.model import Invited, UserRegistered
+from deskraft.statemachine.accounts.security_log.model import SecurityNoted
+from deskraft.statemachine.accounts.sessions.model import (
+    PasswordRehashed,
+    Session,
+    SessionEnded,
+    SessionOpened,
+    SessionRotated,
+)
+from deskraft.statemachine.accounts.tokens.model import TokenActed, TokenMade, TokenRevoked
+from deskraft.statemachine.accounts.user_limits.model import LimitsChanged
+from deskraft.statemachine.accounts.users.model import (
+    GUEST,
+    NOBODY,
+    AccountErased,
+    BookingsErased,
+    PasswordChanged,
+    PasswordReset,
+    RoleChanged,
+    StaffChanged,
+    UserBlocked,
+    UserUnblocked,
+)
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.bookings.model import (
+    Booking,
+    BookingAffected,
+    BookingCancelled,
+    SeatBooked,
+)
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, CheckInSet
+from deskraft.statemachine.booking.front_desk.model import BookingNoted
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.waitlist.model import (
+    WaiterPromoted,
+    WaitingBegun,
+    WaitingEnded,
+    WaitlistEntry,
+)
+from deskraft.statemachine.cluster.bootstrap.model import ClusterBorn
+from deskraft.statemachine.delivery.calendars.model import CalendarClosed, CalendarOpened
+from deskraft.statemachine.delivery.mail_texts.model import MailTextSet
+from deskraft.statemachine.delivery.notifications.model import (
+    AddressConfirmed,
+    BookingReminded,
+    ColleagueBooked,
+    NotificationsSet,
+    ReportDue,
+    RequestsWaiting,
+)
+from deskraft.statemachine.delivery.sinks.model import SinkChanged
 from deskraft.statemachine.event_log import BEGINNING, EventPosition
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.events import accounts as people
-from deskraft.statemachine.events import delivery as outbox
-from deskraft.statemachine.records import CELL_MS, GUEST, NOBODY, Booking, Session, Space
-from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
-from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
-from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
-from deskraft.statemachine.records.factors import CodesThrottled, FactorChecked, FactorsChanged
-from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
-from deskraft.statemachine.records.mail_texts import MailTextSet
-from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
-from deskraft.statemachine.records.pictures import PictureChanged
-from deskraft.statemachine.records.registration import AccountLapsing
-from deskraft.statemachine.records.security_log import SecurityNoted
-from deskraft.statemachine.records.waitlist import WaitlistEntry
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
+from deskraft.statemachine.spaces.pictures.model import PictureChanged
+from deskraft.statemachine.spaces.spaces.model import SeatRevised, Space, SpaceCreated, SpaceRevised
 
 Data = dict[str, Any]
 
@@ -176,17 +223,17 @@ def _owners(user_id: str) -> tuple[str, ...]:
     return () if user_id in NOBODY else (user_id,)
 
 
-def _booked(event: domain.SeatBooked) -> EventStory:
+def _booked(event: SeatBooked) -> EventStory:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
     return _booking_story("confirmed", event, _seat_states(_state_of(event.booking, "taken")), more)
 
 
-def _cancelled(event: domain.BookingCancelled) -> EventStory:
+def _cancelled(event: BookingCancelled) -> EventStory:
     more = {"by_user_id": event.by_user_id, "reason": event.reason}
     return _booking_story("cancelled", event, _seat_states(_state_of(event.booking, "free")), more)
 
 
-def _moved(event: domain.BookingMoved) -> EventStory:
+def _moved(event: BookingMoved) -> EventStory:
     before = event.before
     public = _seat_states(_state_of(before, "free"), _state_of(event.booking, "taken"))
     spaces = tuple(dict.fromkeys((before.space_id, event.booking.space_id)))
@@ -194,41 +241,41 @@ def _moved(event: domain.BookingMoved) -> EventStory:
     return _booking_story("moved", event, public, more, spaces)
 
 
-def _affected(event: domain.BookingAffected) -> EventStory:
+def _affected(event: BookingAffected) -> EventStory:
     return _booking_story("affected", event, more={"reason": event.reason})
 
 
-def _checked_in(event: domain.BookingCheckedIn) -> EventStory:
+def _checked_in(event: BookingCheckedIn) -> EventStory:
     return _booking_story("checked-in", event, more={"by_user_id": event.by_user_id})
 
 
-def _noted(event: domain.BookingNoted) -> EventStory:
+def _noted(event: BookingNoted) -> EventStory:
     return _booking_story("noted", event, more={"by_user_id": event.by_user_id})
 
 
-def _released(event: domain.BookingReleased) -> EventStory:
+def _released(event: BookingReleased) -> EventStory:
     return _booking_story("released", event, _seat_states(_state_of(event.booking, "free")))
 
 
-def _requested(event: domain.BookingRequested) -> EventStory:
+def _requested(event: BookingRequested) -> EventStory:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
     return _booking_story("requested", event, _seat_states(_state_of(event.booking, "taken")), more)
 
 
-def _approved(event: domain.BookingApproved) -> EventStory:
+def _approved(event: BookingApproved) -> EventStory:
     return _booking_story("approved", event, more={"by_user_id": event.by_user_id})
 
 
-def _declined(event: domain.BookingDeclined) -> EventStory:
+def _declined(event: BookingDeclined) -> EventStory:
     more = {"by_user_id": event.by_user_id or None, "reason": event.reason}
     return _booking_story("declined", event, _seat_states(_state_of(event.booking, "free")), more)
 
 
-def _reminded(event: outbox.BookingReminded) -> EventStory:
+def _reminded(event: BookingReminded) -> EventStory:
     return _booking_story("reminder", event)
 
 
-def _erased_bookings(event: people.BookingsErased) -> EventStory:
+def _erased_bookings(event: BookingsErased) -> EventStory:
     data = {"booking_ids": list(event.booking_ids)}
     return EventStory("deskraft.booking.erased", "bookings", event.at_ms, data)
 
@@ -253,16 +300,16 @@ def _waiting_story(what: str, waiter: WaitlistEntry, at_ms: int, more: Data | No
     )
 
 
-def _joined(event: domain.WaitingBegun) -> EventStory:
+def _joined(event: WaitingBegun) -> EventStory:
     return _waiting_story("joined", event.waiter, event.at_ms)
 
 
-def _promoted(event: domain.WaiterPromoted) -> EventStory:
+def _promoted(event: WaiterPromoted) -> EventStory:
     got = {"booking_id": event.booking.id, "seat_id": event.booking.seat_id}
     return _waiting_story("promoted", event.waiter, event.at_ms, got)
 
 
-def _stopped_waiting(event: domain.WaitingEnded) -> EventStory:
+def _stopped_waiting(event: WaitingEnded) -> EventStory:
     return _waiting_story(event.reason, event.waiter, event.at_ms)
 
 
@@ -294,23 +341,23 @@ def _space_data(space: Space) -> Data:
     }
 
 
-def _space_created(event: domain.SpaceCreated) -> EventStory:
+def _space_created(event: SpaceCreated) -> EventStory:
     space = event.space
     return _public_story("space.created", f"spaces/{space.id}", event.at_ms, _space_data(space))
 
 
-def _space_revised(event: domain.SpaceRevised) -> EventStory:
+def _space_revised(event: SpaceRevised) -> EventStory:
     data = {**_space_data(event.space), "retired": event.rules.retired}
     return _public_story("space.revised", f"spaces/{event.space.id}", event.at_ms, data, event.by_user_id)
 
 
-def _check_in_set(event: domain.CheckInSet) -> EventStory:
+def _check_in_set(event: CheckInSet) -> EventStory:
     rule = event.rule
     data = {"space_id": rule.space_id, "grace_minutes": rule.grace_minutes}
     return _public_story("space.check-in-set", f"spaces/{rule.space_id}", event.at_ms, data, event.by_user_id)
 
 
-def _seat_revised(event: domain.SeatRevised) -> EventStory:
+def _seat_revised(event: SeatRevised) -> EventStory:
     details = event.details
     data = {
         "space_id": details.space_id,
@@ -366,18 +413,18 @@ def _token_acted(event: TokenActed) -> EventStory:
     return story
 
 
-def _group_set(event: people.GroupSet) -> EventStory:
+def _group_set(event: GroupSet) -> EventStory:
     group = event.group
     data = {"group_id": group.id, "name": group.name, "by_user_id": event.by_user_id}
     return EventStory("deskraft.group.set", f"groups/{group.id}", event.at_ms, data)
 
 
-def _group_removed(event: people.GroupRemoved) -> EventStory:
+def _group_removed(event: GroupRemoved) -> EventStory:
     data = {"group_id": event.group_id, "by_user_id": event.by_user_id}
     return EventStory("deskraft.group.removed", f"groups/{event.group_id}", event.at_ms, data)
 
 
-def _invited(event: people.Invited) -> EventStory:
+def _invited(event: Invited) -> EventStory:
     data = {"invitation_id": event.invitation_id, "by_user_id": event.by_user_id or None}
     return EventStory("deskraft.invitation.made", f"invitations/{event.invitation_id}", event.at_ms, data)
 
@@ -401,13 +448,13 @@ def _session_story(what: str, session: Session, at_ms: int) -> EventStory:
     return EventStory(f"deskraft.session.{what}", f"users/{session.user_id}", at_ms, data, users)
 
 
-def _session_ended(event: domain.SessionEnded) -> EventStory:
+def _session_ended(event: SessionEnded) -> EventStory:
     data = {"user_id": event.user_id, "reason": event.reason}
     users = _owners(event.user_id)
     return EventStory("deskraft.session.ended", f"users/{event.user_id}", event.at_ms, data, users)
 
 
-def _notifications_set(event: outbox.NotificationsSet) -> EventStory:
+def _notifications_set(event: NotificationsSet) -> EventStory:
     return _user_story("notifications-set", event)
 
 
@@ -421,7 +468,7 @@ def _mail_text_set(event: MailTextSet) -> EventStory:
     return EventStory("deskraft.mail-text.set", "mail-texts", event.at_ms, data)
 
 
-def _report_due(event: outbox.ReportDue) -> EventStory:
+def _report_due(event: ReportDue) -> EventStory:
     data = {"user_id": event.user_id, "month": f"{event.month // 12:04}-{event.month % 12 + 1:02}"}
     return EventStory(
         "deskraft.user.report-due", f"users/{event.user_id}", event.at_ms, data, _owners(event.user_id)
@@ -446,65 +493,65 @@ def _requests_waiting(event: RequestsWaiting) -> EventStory:
     return EventStory(name, f"users/{event.user_id}", event.at_ms, data, users, (event.space_id,))
 
 
-def _address_confirmed(event: outbox.AddressConfirmed) -> EventStory:
+def _address_confirmed(event: AddressConfirmed) -> EventStory:
     return _user_story("address-confirmed", event)
 
 
 # --- the cluster ----------------------------------------------------------------------------------------------
 
 
-def _born(event: domain.ClusterBorn) -> EventStory:
+def _born(event: ClusterBorn) -> EventStory:
     return EventStory("deskraft.cluster.born", "cluster", event.at_ms, {"admin_id": event.admin_id})
 
 
-def _sink_changed(event: outbox.SinkChanged) -> EventStory:
+def _sink_changed(event: SinkChanged) -> EventStory:
     data = {"sink_id": event.sink_id, "by_user_id": event.by_user_id or None}
     return EventStory(f"deskraft.sink.{event.what}", f"sinks/{event.sink_id}", event.at_ms, data)
 
 
-def _log_ins_failed(event: people.LogInsFailed) -> EventStory:
+def _log_ins_failed(event: LogInsFailed) -> EventStory:
     return EventStory("deskraft.audit.log-ins-failed", "audit", event.at_ms, {"keys": event.keys})
 
 
-def _act_noted(event: people.ActNoted) -> EventStory:
+def _act_noted(event: ActNoted) -> EventStory:
     return EventStory("deskraft.audit.act-noted", "audit", event.at_ms, {"what": event.what})
 
 
 _STORIES: dict[type, Callable[[Any], EventStory]] = {
-    domain.SeatBooked: _booked,
-    domain.BookingMoved: _moved,
-    domain.BookingCancelled: _cancelled,
-    domain.BookingAffected: _affected,
-    domain.BookingCheckedIn: _checked_in,
-    domain.BookingNoted: _noted,
-    domain.BookingReleased: _released,
-    domain.BookingRequested: _requested,
-    domain.BookingApproved: _approved,
-    domain.BookingDeclined: _declined,
-    outbox.BookingReminded: _reminded,
-    people.BookingsErased: _erased_bookings,
-    domain.WaitingBegun: _joined,
-    domain.WaiterPromoted: _promoted,
-    domain.WaitingEnded: _stopped_waiting,
-    domain.SpaceCreated: _space_created,
-    domain.SpaceRevised: _space_revised,
-    domain.CheckInSet: _check_in_set,
-    domain.SeatRevised: _seat_revised,
-    domain.UserRegistered: lambda event: _user_story("registered", event, "role"),
-    domain.PasswordRehashed: lambda event: _user_story("password-rehashed", event, owner=False),
-    people.PasswordChanged: lambda event: _user_story("password-changed", event),
-    people.PasswordReset: lambda event: _user_story("password-reset", event, "by_user_id"),
-    people.UserBlocked: lambda event: _user_story("blocked", event, "by_user_id"),
-    people.UserUnblocked: lambda event: _user_story("unblocked", event, "by_user_id"),
-    people.RoleChanged: lambda event: _user_story("role-changed", event, "role", "by_user_id"),
-    people.StaffChanged: lambda event: _user_story("staff-changed", event, "staff_of", "by_user_id"),
-    people.GroupsChanged: lambda event: _user_story("groups-changed", event, "groups", "by_user_id"),
-    people.LimitsChanged: lambda event: _user_story("limits-changed", event, "by_user_id"),
-    people.ChoicesChanged: lambda event: _user_story("choices-changed", event),
-    people.GroupSet: _group_set,
-    people.Invited: _invited,
-    people.GroupRemoved: _group_removed,
-    people.AccountErased: lambda event: _user_story("erased", event),
+    SeatBooked: _booked,
+    BookingMoved: _moved,
+    BookingCancelled: _cancelled,
+    BookingAffected: _affected,
+    BookingCheckedIn: _checked_in,
+    BookingNoted: _noted,
+    BookingReleased: _released,
+    BookingRequested: _requested,
+    BookingApproved: _approved,
+    BookingDeclined: _declined,
+    BookingReminded: _reminded,
+    BookingsErased: _erased_bookings,
+    WaitingBegun: _joined,
+    WaiterPromoted: _promoted,
+    WaitingEnded: _stopped_waiting,
+    SpaceCreated: _space_created,
+    SpaceRevised: _space_revised,
+    CheckInSet: _check_in_set,
+    SeatRevised: _seat_revised,
+    UserRegistered: lambda event: _user_story("registered", event, "role"),
+    PasswordRehashed: lambda event: _user_story("password-rehashed", event, owner=False),
+    PasswordChanged: lambda event: _user_story("password-changed", event),
+    PasswordReset: lambda event: _user_story("password-reset", event, "by_user_id"),
+    UserBlocked: lambda event: _user_story("blocked", event, "by_user_id"),
+    UserUnblocked: lambda event: _user_story("unblocked", event, "by_user_id"),
+    RoleChanged: lambda event: _user_story("role-changed", event, "role", "by_user_id"),
+    StaffChanged: lambda event: _user_story("staff-changed", event, "staff_of", "by_user_id"),
+    GroupsChanged: lambda event: _user_story("groups-changed", event, "groups", "by_user_id"),
+    LimitsChanged: lambda event: _user_story("limits-changed", event, "by_user_id"),
+    ChoicesChanged: lambda event: _user_story("choices-changed", event),
+    GroupSet: _group_set,
+    Invited: _invited,
+    GroupRemoved: _group_removed,
+    AccountErased: lambda event: _user_story("erased", event),
     AccountLapsing: lambda event: _user_story("lapsing", event),
     FactorsChanged: lambda event: _user_story("factors-changed", event, "what", "by_user_id"),
     FactorChecked: lambda event: _user_story("factor-checked", event, "method", "accepted"),
@@ -519,20 +566,20 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     KioskAdded: lambda event: _kiosk_story("added", event),
     KioskRemoved: lambda event: _kiosk_story("removed", event),
     PictureChanged: _picture_changed,
-    domain.SessionOpened: lambda event: _session_story("opened", event.session, event.at_ms),
-    domain.SessionRotated: lambda event: _session_story("rotated", event.session, event.at_ms),
-    domain.SessionEnded: _session_ended,
-    outbox.NotificationsSet: _notifications_set,
-    outbox.AddressConfirmed: _address_confirmed,
-    outbox.ReportDue: _report_due,
+    SessionOpened: lambda event: _session_story("opened", event.session, event.at_ms),
+    SessionRotated: lambda event: _session_story("rotated", event.session, event.at_ms),
+    SessionEnded: _session_ended,
+    NotificationsSet: _notifications_set,
+    AddressConfirmed: _address_confirmed,
+    ReportDue: _report_due,
     MailTextSet: _mail_text_set,
     ColleagueBooked: _colleague_booked,
     RequestsWaiting: _requests_waiting,
-    outbox.SinkChanged: _sink_changed,
-    domain.ClusterBorn: _born,
+    SinkChanged: _sink_changed,
+    ClusterBorn: _born,
     SecurityNoted: lambda it: EventStory(
         "deskraft.audit.security-noted", "audit", it.at_ms, {"what": it.what}
     ),
-    people.LogInsFailed: _log_ins_failed,
-    people.ActNoted: _act_noted,
+    LogInsFailed: _log_ins_failed,
+    ActNoted: _act_noted,
 }

@@ -13,7 +13,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
-from deskraft.statemachine.records import CELL_MS, LIVE, Booking, Space
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Space
 
 MAX_SEQUENCE = 2**31 - 1
 MAX_LINE_OCTETS = 75  # without the line break (RFC 5545, 3.1)

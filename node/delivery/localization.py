@@ -16,7 +16,8 @@ from zoneinfo import ZoneInfo
 from babel.dates import format_date, get_timezone_location
 from babel.units import format_unit
 
-from deskraft.statemachine.records import CELL_MS, CELL_SECONDS, Booking
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import CELL_MS, CELL_SECONDS
 
 Language = Literal["ru", "en"]
 

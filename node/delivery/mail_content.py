@@ -19,22 +19,22 @@ from deskraft.node.delivery import localization
 from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_templates import filled
-from deskraft.statemachine.booking.checkin import EARLY_MS
-from deskraft.statemachine.events import (
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.bookings.model import (
+    Booking,
     BookingAffected,
-    BookingApproved,
     BookingCancelled,
-    BookingDeclined,
-    BookingMoved,
-    BookingReleased,
-    BookingRequested,
-    Event,
     SeatBooked,
-    WaiterPromoted,
 )
-from deskraft.statemachine.records import CELL_MS, Booking, Space
-from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
-from deskraft.statemachine.records.mail_texts import MailText, TextKind
+from deskraft.statemachine.booking.checkin.model import BookingReleased
+from deskraft.statemachine.booking.checkin.rules import EARLY_MS
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
+from deskraft.statemachine.delivery.mail_texts.model import MailText, TextKind
+from deskraft.statemachine.delivery.notifications.model import ColleagueBooked, RequestsWaiting
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
 _UNSEEN = frozenset(("Cc", "Cf", "Cs", "Zl", "Zp"))  # general categories of Unicode

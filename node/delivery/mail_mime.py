@@ -30,7 +30,8 @@ from urllib.parse import quote
 
 from deskraft.node.delivery.icalendar import content, event_lines, parameter, text
 from deskraft.node.delivery.mail_content import Fact, MailContent
-from deskraft.statemachine.records import LIVE, Booking, Space
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.spaces.spaces.model import Space
 
 # Bytes above 127 would need the server's 8BITMIME; text of any language goes as quoted-printable or base64 instead.
 POLICY = SMTP.clone(cte_type="7bit")

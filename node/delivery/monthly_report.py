@@ -1,7 +1,7 @@
 """The report that staff gets by mail about the month that is over: when it is due, and what it says.
 
 A month is a number, `12 * year + month - 1`, as the log knows no calendar. It is over when that is so in every zone but the last few: at noon UTC on
-the first. The leader then has the log notify everybody who wants a report (`statemachine.delivery.notifications.announce_reports`), once.
+the first. The leader then has the log notify everybody who wants a report (`statemachine.delivery.notifications.rules.announce_reports`), once.
 """
 
 from __future__ import annotations
@@ -16,7 +16,8 @@ from deskraft.node.booking_figures import Figures, Span, figures_of
 from deskraft.node.delivery.localization import Language, length
 from deskraft.node.delivery.mail_content import Fact, MailContent
 from deskraft.statemachine.booking.policies import is_staff
-from deskraft.statemachine.records import CELL_SECONDS, Space
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
 HALF_DAY_MS = 12 * 3_600_000

@@ -30,11 +30,10 @@ from deskraft.node.delivery.security_stream import (
 )
 from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, SinkScheduler
 from deskraft.node.delivery.transports import Delivery, Result
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands.delivery import AnnounceReports, OpenSink
+from deskraft.statemachine.delivery.notifications.model import AnnounceReports
+from deskraft.statemachine.delivery.sinks.model import OpenSink, Sink, SinkKind
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import Sink, SinkKind
+from deskraft.statemachine.protocol import Command, Event
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 

@@ -21,11 +21,10 @@ from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Ou
 from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Result, Retry, SinkTransport
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
-from deskraft.statemachine.commands import Command
+from deskraft.statemachine.delivery.sinks.model import SinkKind
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.events import Event
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.delivery import SinkKind
+from deskraft.statemachine.protocol import Command, Event
 from deskraft.statemachine.state import State
 
 log = logging.getLogger("deskraft.outbox")

@@ -9,9 +9,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from deskraft.node.delivery.cloudevents import instant
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import EventPosition, Sink, SinkKind
-from deskraft.statemachine.records.security_log import Origin, SecurityRecord
+from deskraft.statemachine.accounts.security_log.model import Origin, SecurityRecord
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink, SinkKind
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 SECURITY_TYPE = "deskraft.security"

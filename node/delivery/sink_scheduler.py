@@ -1,6 +1,6 @@
 """Schedules one sink on the leader: which deliveries to attempt and what progress to record. No I/O; see `node/delivery/outbox.py`.
 
-Durable progress is in the replicated state: the cursor, pending retries and dead letters (`statemachine/delivery/sinks.py`). This holds
+Durable progress is in the replicated state: the cursor, pending retries and dead letters (`statemachine/delivery/sinks/rules.py`). This holds
 only the leader's progress since the last settlement, and is bounded: at most MAX_AHEAD events read ahead of the cursor, at most MAX_WIDTH
 attempts in flight.
 
@@ -23,11 +23,11 @@ from dataclasses import dataclass
 
 from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.transports import Delivered, PermanentFailure, Rejected, Result, Retry
-from deskraft.statemachine.commands.delivery import HoldBack, MoveToDeadLetter, Settle
+from deskraft.statemachine.delivery.sinks.letters import PendingRetry
+from deskraft.statemachine.delivery.sinks.model import HoldBack, MoveToDeadLetter, Settle, Sink
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.events import Event
 from deskraft.statemachine.limits import MAX_HELD_EVENTS, MAX_SETTLED_ROWS, MAX_WHY_CHARS
-from deskraft.statemachine.records.delivery import PendingRetry, Sink
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 MAX_AHEAD = 256  # wanted events after the cursor; beyond, the sink has to take some first

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import ENTRY_PREFIX
-from deskraft.statemachine.commands import decode_batch
+from deskraft.statemachine.protocol import decode_batch
 from deskraft.statemachine.state import State
 
 SETTLED_MS = 60_000  # a request lives for seconds

@@ -38,9 +38,9 @@ from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import ConfigurationAt
 from deskraft.node.storage.backup_key import PROOF_BYTES, BackupKey, RecoveryError, RecoveryKey, seal
 from deskraft.node.storage.new_cluster import Origin, make_members
+from deskraft.statemachine.accounts.sso_settings.model import Sealed
 from deskraft.statemachine.archive.rows import ArchiveView
-from deskraft.statemachine.records.key_ring import DataKey
-from deskraft.statemachine.records.sso import Sealed
+from deskraft.statemachine.cluster.keys.model import DataKey
 from deskraft.statemachine.snapshot.codec import FrozenState, SnapshotError
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import UnknownVersionError

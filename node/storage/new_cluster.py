@@ -38,7 +38,7 @@ from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
 from deskraft.node.storage.wal import SegmentedLog
-from deskraft.statemachine.accounts import audit
+from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.state import State
 
 INDEX_STRIDE = 100_000_000  # more entries than a cluster writes between a backup and its loss

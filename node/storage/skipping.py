@@ -17,7 +17,7 @@ from types import FrameType
 
 from deskraft.node.failed_steps import Position, applying, current_step, describe_subject, progress
 from deskraft.node.storage.verify import Examined, Failure, Replayed, StepFailedError, examine_files
-from deskraft.statemachine import upgrades
+from deskraft.statemachine.cluster.upgrades import rules as upgrades
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE

@@ -38,10 +38,10 @@ from deskraft.node.storage.data_directory import DiskIdentity
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.wal import SEGMENT_BYTES, scan_journal
+from deskraft.statemachine.accounts.users.model import AccountErased, UserBlocked
 from deskraft.statemachine.archive.rows import ArchiveView, Row, decode_facts
-from deskraft.statemachine.events.accounts import AccountErased, UserBlocked
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import LIVE, Booking
 from deskraft.statemachine.snapshot.codec import SnapshotError, table_checksums
 from deskraft.statemachine.state import Applied, State, restore
 from deskraft.statemachine.store.occupancy import day_masks

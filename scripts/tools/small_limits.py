@@ -54,7 +54,7 @@ PIECES: Final[Mapping[str, tuple[int, ...]]] = {
     "deskraft.statemachine.limits.MAX_HELD_EVENTS": SIZES,
     "deskraft.statemachine.store.paged_list.PAGE_ITEMS": SIZES,
     "deskraft.statemachine.store.paged_list.RUN_ITEMS": SIZES,
-    "deskraft.statemachine.accounts.administration.ERASE_STEP": SIZES,
+    "deskraft.statemachine.accounts.users.rules.ERASE_STEP": SIZES,
     # less is a step for each row, which took half of the time of such a world
     "deskraft.statemachine.snapshot.codec.CHUNK_BYTES": (
         200,

@@ -5,9 +5,11 @@ An archived booking never changes, so these answers need no place in the log. Th
 
 from __future__ import annotations
 
-from deskraft.statemachine.commands import AnswerRequest, CancelBooking, Command
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, CancelBooking
 from deskraft.statemachine.outcomes import Code
-from deskraft.statemachine.records import CELL_MS, LIVE, Booking
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS
 
 
 def answer_to(command: Command, booking: Booking, now_ms: int, *, is_staff: bool) -> Code:

@@ -13,19 +13,18 @@ from typing import Literal, NamedTuple
 
 from msgspec import msgpack
 
-from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
-from deskraft.statemachine.records import (
-    CELL_MS,
-    ERASED,
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.bookings.model import (
     Booking,
     BookingChange,
     BookingDetails,
     BookingStatus,
     FullBooking,
-    Record,
-    Series,
 )
-from deskraft.statemachine.records.archive import LostRows
+from deskraft.statemachine.booking.series.model import Series
+from deskraft.statemachine.cluster.lost_segments.model import LostRows
+from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
+from deskraft.statemachine.record import CELL_MS, Record
 
 REDACTED_REVISION = "0.0"  # the real one would lead to the event that names the person
 

@@ -13,11 +13,14 @@ from operator import attrgetter
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.users.model import GUEST, NOBODY
 from deskraft.statemachine.archive.rows import Facts, Personal, Row
 from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import MINUTE_MS, policy_for
+from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS, ARCHIVE_STEP
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, GUEST, LIVE, NOBODY, Booking, Series
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.statemachine.store.tables import Tables
 from deskraft.statemachine.versions import encode

@@ -8,10 +8,11 @@ from collections.abc import Collection, Iterable, Sequence
 from msgspec.structs import replace
 
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Redaction, Row, chained, was_used
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.cluster.lost_segments.model import LostRows
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Record
-from deskraft.statemachine.records.archive import LostRows
-from deskraft.statemachine.records.spaces import seat_name
+from deskraft.statemachine.record import CELLS_PER_DAY, Record
+from deskraft.statemachine.spaces.spaces.model import seat_name
 
 USAGE_PERIOD_CELLS = 8 * CELLS_PER_DAY  # usage is dropped a period at a time
 USAGE_KEPT_CELLS = 40 * CELLS_PER_DAY  # the month in which a booking that is still running may have begun

@@ -3,7 +3,7 @@
 Every limit is off until an administrator sets it, and administrators are exempt from all of them, though never from the overlap check.
 A change of policy never touches bookings that were accepted before it.
 
-Staff and deputies (`accounts/own_choices.py`) book within the limits of the user they book for. Staff is exempt from the cancellation
+Staff and deputies (`statemachine/accounts/choices/rules.py`) book within the limits of the user they book for. Staff is exempt from the cancellation
 cutoff, which protects the space that they represent.
 
 On a move, limits apply only to what the move adds. A user who is already over a limit may change places but not take more.
@@ -17,19 +17,20 @@ A user can also be barred from all spaces for a period.
 Limits apply per space, except `one_seat_everywhere`: a booking in such a space excludes simultaneous ones in any other, whichever was
 made first. "That day" is the local day on which the booking begins, which is one window of the grid that came with the request; the
 grid also says which week and month that is. A cancelled booking does not count, even when it had begun; a pending request
-(`approval.py`) counts. Horizons and cutoffs are elapsed time in log time.
+(`approval/rules.py`) counts. Horizons and cutoffs are elapsed time in log time.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from deskraft.statemachine.commands import BookSeat, DayGrid
+from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Code
-from deskraft.statemachine.records import CELL_MINUTES, CELL_MS, CELLS_PER_DAY, NOBODY, Booking
-from deskraft.statemachine.records.spaces import NO_POLICY, Limit, Policy, ZoneRules
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Limit, Policy, ZoneRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 STAFF_PLANS_FREELY = 2  # the version since when staff is not bound by how far ahead one may book

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from deskraft.statemachine.archive.store import ArchivedCount, ArchivedUsage, Positions
-from deskraft.statemachine.records.archive import LostRows
+from deskraft.statemachine.cluster.lost_segments.model import LostRows
 from deskraft.statemachine.snapshot.frames import require
 from deskraft.statemachine.store.frozen_view import FrozenTable, joined, listed, pairs
 from deskraft.statemachine.store.pre_images import PreImages

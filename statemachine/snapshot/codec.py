@@ -23,7 +23,7 @@ import msgspec
 from msgspec import Raw, Struct
 
 from deskraft.statemachine.budget import BOUNDED_VERSION
-from deskraft.statemachine.records import Record
+from deskraft.statemachine.record import Record
 from deskraft.statemachine.snapshot.frames import SnapshotError, bodies, frame, require
 from deskraft.statemachine.snapshot.tables import TABLES
 from deskraft.statemachine.store.pre_images import PreImages

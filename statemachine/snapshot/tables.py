@@ -15,54 +15,43 @@ from msgspec import Raw
 from msgspec.msgpack import Decoder
 from msgspec.structs import force_setattr, replace
 
+from deskraft.statemachine.accounts.choices.model import OwnChoices
+from deskraft.statemachine.accounts.deletion.model import LapseSweep, UnusedAccount
+from deskraft.statemachine.accounts.factors.model import UserFactors
+from deskraft.statemachine.accounts.groups.model import Group
+from deskraft.statemachine.accounts.login_throttle.model import LoginFailures
+from deskraft.statemachine.accounts.password_recovery.model import PendingReset
+from deskraft.statemachine.accounts.registration.model import Invitation, RegistrationRule
+from deskraft.statemachine.accounts.security_log.model import ChainHead, SecurityRecord
+from deskraft.statemachine.accounts.service_accounts.model import ServiceAccount
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.sso.model import Applicant, LinkedIdentity, ProviderSession, UsedFlow
+from deskraft.statemachine.accounts.sso_settings.model import Provider, SsoSettings
+from deskraft.statemachine.accounts.tokens.model import AccessToken
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits
+from deskraft.statemachine.accounts.users.model import NOBODY, AccountStatus, User
 from deskraft.statemachine.archive.store import ArchiveMark
+from deskraft.statemachine.booking.approval.model import OpenRequest
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, BookingDetails
+from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
+from deskraft.statemachine.booking.series.model import Series
+from deskraft.statemachine.booking.waitlist.model import PendingRefit, Postponed, Recheck, WaitlistEntry
+from deskraft.statemachine.cluster.backups.model import BackupSchedule
+from deskraft.statemachine.cluster.flags import FLAGS
+from deskraft.statemachine.cluster.keys.model import DataKey, SigningKey
+from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Declined
+from deskraft.statemachine.delivery.calendars.model import CalendarFeed
+from deskraft.statemachine.delivery.mail_texts.model import MailText
+from deskraft.statemachine.delivery.notifications.model import Burst, Notifications, Reminder
+from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
+from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.event_log import FeedRow
 from deskraft.statemachine.outcomes import Outcome, Remembered
-from deskraft.statemachine.records import (
-    LIVE,
-    NOBODY,
-    AccountStatus,
-    Booking,
-    BookingChange,
-    BookingDetails,
-    CheckInRule,
-    Group,
-    LoginFailures,
-    OpenRequest,
-    OwnChoices,
-    PendingCheckIn,
-    Series,
-    Session,
-    Space,
-    User,
-)
-from deskraft.statemachine.records.access_tokens import AccessToken, ServiceAccount
-from deskraft.statemachine.records.backups import BackupSchedule
-from deskraft.statemachine.records.bursts import Burst
-from deskraft.statemachine.records.calendar_feed import CalendarFeed
-from deskraft.statemachine.records.cluster_flags import FLAGS
-from deskraft.statemachine.records.delivery import DeadLetter, PendingRetry, Sink
-from deskraft.statemachine.records.factors import UserFactors
-from deskraft.statemachine.records.key_ring import DataKey, SigningKey
-from deskraft.statemachine.records.kiosks import Kiosk
-from deskraft.statemachine.records.mail_texts import MailText
-from deskraft.statemachine.records.notifications import CodesAsked, Declined, Notifications, Reminder
-from deskraft.statemachine.records.password_recovery import PendingReset
-from deskraft.statemachine.records.pictures import FloorPicture
-from deskraft.statemachine.records.registration import Invitation, LapseSweep, RegistrationRule, UnusedAccount
-from deskraft.statemachine.records.security_log import ChainHead, SecurityRecord
-from deskraft.statemachine.records.spaces import OwnLimits, SeatDetails, SpaceRules, named_groups
-from deskraft.statemachine.records.sso import (
-    Applicant,
-    LinkedIdentity,
-    Provider,
-    ProviderSession,
-    SsoSettings,
-    UsedFlow,
-)
-from deskraft.statemachine.records.waitlist import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
+from deskraft.statemachine.spaces.kiosks.model import Kiosk
+from deskraft.statemachine.spaces.pictures.model import FloorPicture
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, named_groups
 from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.statemachine.store.bookings import intern_fields
 from deskraft.statemachine.store.frozen_view import (

@@ -8,13 +8,18 @@ from itertools import islice
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.choices.model import OwnChoices
+from deskraft.statemachine.accounts.factors.model import UserFactors
+from deskraft.statemachine.accounts.groups.model import Group
+from deskraft.statemachine.accounts.login_throttle.model import LoginFailures
+from deskraft.statemachine.accounts.password_recovery.model import PendingReset
+from deskraft.statemachine.accounts.service_accounts.model import ServiceAccount
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.tokens.model import AccessToken
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits
+from deskraft.statemachine.accounts.users.model import AccountStatus, User
+from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.limits import RESET_MS
-from deskraft.statemachine.records import AccountStatus, Group, LoginFailures, OwnChoices, Session, User
-from deskraft.statemachine.records.access_tokens import AccessToken, ServiceAccount
-from deskraft.statemachine.records.calendar_feed import CalendarFeed
-from deskraft.statemachine.records.factors import UserFactors
-from deskraft.statemachine.records.password_recovery import PendingReset
-from deskraft.statemachine.records.spaces import OwnLimits
 from deskraft.statemachine.store.discarded import Discarded
 from deskraft.statemachine.store.expiry_queue import ExpiryQueue
 from deskraft.statemachine.store.last_changes import SPACES, LastChanges

@@ -1,4 +1,4 @@
-"""The audit table. `accounts/audit.py` decides what is recorded and evicted."""
+"""The audit table. `statemachine/accounts/audit/rules.py` decides what is recorded and evicted."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Iterator
 from operator import attrgetter
 
-from deskraft.statemachine.records import Record
+from deskraft.statemachine.record import Record
 
 
 class AuditRecord(Record, frozen=True):

@@ -7,21 +7,19 @@ from collections.abc import Sequence
 
 from msgspec.structs import asdict, force_setattr, replace
 
-from deskraft.statemachine.keys import day_name, days_of
-from deskraft.statemachine.limits import GUEST_KEPT_MS
-from deskraft.statemachine.records import (
-    CELL_MS,
-    CELLS_PER_DAY,
-    ERASED,
+from deskraft.statemachine.accounts.users.model import ERASED, NOBODY
+from deskraft.statemachine.booking.bookings.model import (
     LIVE,
-    NOBODY,
     Booking,
     BookingChange,
     BookingDetails,
     FullBooking,
-    Series,
 )
-from deskraft.statemachine.records.spaces import seat_name
+from deskraft.statemachine.booking.series.model import Series
+from deskraft.statemachine.keys import day_name, days_of
+from deskraft.statemachine.limits import GUEST_KEPT_MS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import seat_name
 from deskraft.statemachine.store.interning import intern_number, intern_text
 from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.records import CELL_MS, Booking, CheckInRule, PendingCheckIn
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.timers import BOOKING_DUE, Timers
 
 

@@ -21,7 +21,7 @@ from functools import partial
 from itertools import chain, islice
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
-from deskraft.statemachine.records import Session
+from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.store.accounts import AccountStore
 from deskraft.statemachine.store.paged_list import RUN_ITEMS, Pages, SplicedPages, View
 

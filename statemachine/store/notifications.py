@@ -6,17 +6,18 @@ from collections import OrderedDict
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.limits import BURST_MS
-from deskraft.statemachine.records import CELL_MS, Booking
-from deskraft.statemachine.records.bursts import Burst, BurstKind
-from deskraft.statemachine.records.mail_texts import MailText, TextKey, TextKind
-from deskraft.statemachine.records.notifications import (
-    CodesAsked,
-    Declined,
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Declined
+from deskraft.statemachine.delivery.mail_texts.model import MailText, TextKey, TextKind
+from deskraft.statemachine.delivery.notifications.model import (
+    Burst,
+    BurstKind,
     Language,
     Notifications,
     Reminder,
 )
+from deskraft.statemachine.limits import BURST_MS
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.timers import BURST_DUE, REMINDER_DUE, Timers
 
 

@@ -13,9 +13,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from itertools import chain, compress, islice
 
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Space
-from deskraft.statemachine.records.spaces import Outage
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Outage, Space
 from deskraft.statemachine.store.interning import intern_number
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
 

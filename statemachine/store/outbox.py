@@ -6,9 +6,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.event_log import without_user
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import DeadLetter, EventPosition, PendingRetry, Sink
+from deskraft.statemachine.protocol import Event
 
 
 class OutboxStore:

@@ -9,7 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from weakref import ref
 
-from deskraft.statemachine.records import Booking, Session, User
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.bookings.model import Booking
 
 
 class PreImages:

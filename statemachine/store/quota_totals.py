@@ -5,7 +5,7 @@ A cache: it is in no snapshot, and members may hold different parts of it. A tot
 
 from __future__ import annotations
 
-from deskraft.statemachine.records import Booking
+from deskraft.statemachine.booking.bookings.model import Booking
 
 USERS_CACHED = 4_096
 PERIODS_CACHED = 64  # of one user: a day, a week and a month for each waitlist entry

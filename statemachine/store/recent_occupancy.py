@@ -17,7 +17,7 @@ from bisect import bisect_right
 from collections.abc import Iterator
 from struct import Struct
 
-from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.record import CELLS_PER_DAY
 
 RECENT_CHANGES = 65_536  # of bitmaps; older ones are forgotten, and `floor` rises
 # Identity of the seat's bitmaps, index, first cell, end, taken. A seat's bitmaps are one dictionary for as long as the state lives.

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.records.registration import Invitation, LapseSweep, RegistrationRule, UnusedAccount
+from deskraft.statemachine.accounts.deletion.model import LapseSweep, UnusedAccount
+from deskraft.statemachine.accounts.registration.model import Invitation, RegistrationRule
 from deskraft.statemachine.store.timers import LAPSE_DUE, Timers
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.records import OpenRequest
+from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.store.timers import REQUEST_DUE, Timers
 
 

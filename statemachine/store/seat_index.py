@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from deskraft.statemachine.records.seat_fields import Condition, is_met
-from deskraft.statemachine.records.spaces import Attribute, SeatDetails
+from deskraft.statemachine.spaces.spaces.model import Attribute, SeatDetails
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition, is_met
 
 CONDITIONS_CACHED = 1_024
 

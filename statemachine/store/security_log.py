@@ -1,4 +1,4 @@
-"""The table of the security log. What enters it, and in which chain: `accounts/security_log.py`."""
+"""The table of the security log. What enters it, and in which chain: `statemachine/accounts/security_log/rules.py`."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from typing import get_args
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.security_log.model import Chain, ChainHead, SecurityRecord
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
-from deskraft.statemachine.records.security_log import Chain, ChainHead, SecurityRecord
 from deskraft.statemachine.store.timers import SECURITY_DUE, Timers
 
 DAY_MS = 24 * 3600 * 1000

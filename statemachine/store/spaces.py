@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.records import Space
-from deskraft.statemachine.records.kiosks import Kiosk
-from deskraft.statemachine.records.pictures import FloorPicture
-from deskraft.statemachine.records.spaces import SeatDetails, SpaceRules, seat_name
+from deskraft.statemachine.spaces.kiosks.model import Kiosk
+from deskraft.statemachine.spaces.pictures.model import FloorPicture
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, seat_name
 from deskraft.statemachine.store.last_changes import SPACES, LastChanges
 from deskraft.statemachine.store.seat_index import SeatIndex
 

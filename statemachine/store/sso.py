@@ -4,15 +4,9 @@ from __future__ import annotations
 
 from collections import OrderedDict
 
+from deskraft.statemachine.accounts.sso.model import Applicant, LinkedIdentity, ProviderSession, UsedFlow
+from deskraft.statemachine.accounts.sso_settings.model import Provider, SsoSettings
 from deskraft.statemachine.limits import APPLICANT_MS, MAX_APPLICANTS, MAX_USED_FLOWS, USED_FLOW_MS
-from deskraft.statemachine.records.sso import (
-    Applicant,
-    LinkedIdentity,
-    Provider,
-    ProviderSession,
-    SsoSettings,
-    UsedFlow,
-)
 
 
 class SsoStore:

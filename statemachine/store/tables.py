@@ -13,16 +13,15 @@ from __future__ import annotations
 from sys import maxsize
 
 from deskraft.statemachine.archive.store import ArchiveStore, Positions
-from deskraft.statemachine.booking.alternatives import Finder
+from deskraft.statemachine.booking.bookings.alternatives import Finder
 from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.cluster.backups.model import BackupSchedule
+from deskraft.statemachine.cluster.keys.model import DataKey, SigningKey
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.keys import day_name, keep_class, key_name
 from deskraft.statemachine.limits import EXPIRED_KEYS_PER_ENTRY, EXPIRED_SESSIONS_PER_ENTRY
-from deskraft.statemachine.records import Space
-from deskraft.statemachine.records.backups import BackupSchedule
-from deskraft.statemachine.records.key_ring import DataKey, SigningKey
-from deskraft.statemachine.records.spaces import SeatDetails
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
 from deskraft.statemachine.steps import Steps
 from deskraft.statemachine.store.accounts import AccountStore
 from deskraft.statemachine.store.audit_log import AuditLog
@@ -84,7 +83,7 @@ class Tables:
         self.audit = AuditLog()
         self.security = SecurityLog(self.timers)
         self.feed = EventLog()
-        self.cluster_flags: list[str] = []  # of `records.cluster_flags`, sorted
+        self.cluster_flags: list[str] = []  # of `statemachine.cluster.flags`, sorted
         self.data_keys: dict[str, DataKey] = {}
         self.signing_keys: list[SigningKey] = []  # oldest first; none: the secret file signs
         self.backup_schedule: list[BackupSchedule] = []  # one, or none

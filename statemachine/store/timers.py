@@ -1,4 +1,4 @@
-"""Timer deadlines and their subjects. `booking/timers.py` fires them."""
+"""Timer deadlines and their subjects. `statemachine/upkeep.py` fires them."""
 
 from __future__ import annotations
 

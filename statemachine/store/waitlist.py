@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from itertools import chain
 from typing import NamedTuple
 
+from deskraft.statemachine.booking.waitlist.model import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.keys import day_name, days_of
-from deskraft.statemachine.records.waitlist import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.store.timers import POSTPONED_DUE, RECHECK_DUE, WAITER_DUE, Timers
 
 

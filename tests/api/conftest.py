@@ -26,11 +26,12 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.server.bootstrap import birth_command
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.config.keyring import Keyring
-from deskraft.statemachine.commands import Command, NewSpace, OpenSession
+from deskraft.statemachine.accounts.sessions.model import OpenSession, Session
 from deskraft.statemachine.disk_pressure import grows
 from deskraft.statemachine.limits import SESSION_MS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Seat, Session
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 from tests.api.fake_replica import FakeReplica
 
 CHEAP = Cost(memory_kib=8, passes=1, lanes=1)

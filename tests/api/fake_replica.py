@@ -34,7 +34,9 @@ from deskraft.node.replica import ChangeRefusedError, ChangeResult, Statistics, 
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.transport.certificates import Certificate
-from deskraft.statemachine.commands import (
+from deskraft.statemachine.accounts.security_log.model import Origin
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import (
     KEEP_CLIENT_KEY_MS,
     KEEP_NODE_KEY_MS,
     Command,
@@ -43,8 +45,6 @@ from deskraft.statemachine.commands import (
     encode_batch,
     encode_envelope,
 )
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.security_log import Origin
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.statemachine.versions import VERSION
 from deskraft.wire.cluster import ClusterStatus, MemberStatus

@@ -24,8 +24,8 @@ from deskraft.api.auth.tokens import (
 )
 from deskraft.api.core.problems import Refusal
 from deskraft.node.config.keyring import Keyring
+from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.limits import REFRESH_GRACE_MS
-from deskraft.statemachine.records import Session
 from tests.api.conftest import CHEAP, PASSWORD, SECRET, Node, expect_problem
 
 ME = "/api/v1/me"

@@ -17,7 +17,7 @@ from deskraft.client._async_client import Client
 from deskraft.node.archive import newest, reader, segments
 from deskraft.node.delivery.monthly_report import report_of
 from deskraft.statemachine.archive.settling import erase_archived
-from deskraft.statemachine.commands import encode_batch
+from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.small_limits import limited
 from tests.api.conftest import PASSWORD, Node, expect_problem, serving
 from tests.api.fake_replica import FakeReplica

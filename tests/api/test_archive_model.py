@@ -15,9 +15,10 @@ from hypothesis import strategies as st
 
 from deskraft.node.archive.index import Index
 from deskraft.node.delivery.monthly_report import report_of
+from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive import settling
-from deskraft.statemachine.commands import encode_batch
-from deskraft.statemachine.records import CELL_MS, ERASED
+from deskraft.statemachine.protocol import encode_batch
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import restore
 from tests.api.conftest import PASSWORD, Node, give_birth, serving
 from tests.api.fake_replica import FakeReplica

@@ -14,7 +14,7 @@ from deskraft.api.delivery.calendars import icalendar as ical
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.icalendar import folded, sequence_of
 from deskraft.node.delivery.icalendar import text as escaped
-from deskraft.statemachine.records.calendar_feed import CalendarFeed
+from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_front_desk import a_clerk

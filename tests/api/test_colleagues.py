@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from deskraft.node.delivery.mail_content import about
+from deskraft.statemachine.delivery.notifications.model import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.limits import BURST_MS
-from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_front_desk import a_clerk, booked, id_of
 from tests.api.test_who_is_in import show_to

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from deskraft.client._proof_of_work import solve
 from deskraft.console import main
-from deskraft.statemachine.records.registration import RegistrationRule
+from deskraft.statemachine.accounts.registration.model import RegistrationRule
 from tests.api.conftest import PASSWORD, Node, expect_problem
 
 REGISTER, SETTINGS = "/api/v1/auth/register", "/api/v1/admin/settings"

@@ -22,7 +22,7 @@ from deskraft.client._async_client import Client
 from deskraft.console import main
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.node.config.keyring import Keyring
-from deskraft.statemachine.records.password_recovery import PendingReset
+from deskraft.statemachine.accounts.password_recovery.model import PendingReset
 from tests.api.conftest import PASSWORD, SECRET_LINE, Node, expect_problem
 from tests.api.identity_provider import Visitor, identity_provider
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from deskraft.api.app import SERVICES
-from deskraft.statemachine.commands.delivery import OpenSink
-from deskraft.statemachine.records.registration import AskToRegister
+from deskraft.statemachine.accounts.registration.model import AskToRegister
+from deskraft.statemachine.delivery.sinks.model import OpenSink
 from tests.api.conftest import PASSWORD, Node, expect_problem
 
 SETTINGS, OPTIONS = "/api/v1/admin/settings", "/api/v1/auth/options"

@@ -8,8 +8,8 @@ import pytest
 
 from deskraft.node.delivery.mail_content import about
 from deskraft.node.delivery.mail_templates import filled, validate_template
-from deskraft.statemachine.events import SeatBooked
-from deskraft.statemachine.records.mail_texts import TextKind
+from deskraft.statemachine.booking.bookings.model import SeatBooked
+from deskraft.statemachine.delivery.mail_texts.model import TextKind
 from deskraft.statemachine.state import restore
 from tests.api.conftest import Node, expect_problem
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.statemachine.commands.delivery import MoveToDeadLetter, Settle
+from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter, Settle
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.outcomes import Outcome
 from tests.api.conftest import Node, expect_problem

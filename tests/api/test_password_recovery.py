@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from deskraft.api.app import SERVICES
-from deskraft.statemachine.commands.delivery import ConfirmAddress
+from deskraft.statemachine.accounts.password_recovery.model import AskReset
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS, RESET_MS
-from deskraft.statemachine.records.password_recovery import AskReset
 from tests.api.conftest import PASSWORD, Node, expect_problem
 
 RESET, CONFIRM = "/api/v1/auth/reset", "/api/v1/auth/reset/confirm"

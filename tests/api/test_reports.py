@@ -14,7 +14,7 @@ import pytest
 
 from deskraft.api.booking.reports import utilisation, utilisation_tally
 from deskraft.api.core.spreadsheet import csv_of
-from deskraft.statemachine.records import CELL_SECONDS
+from deskraft.statemachine.record import CELL_SECONDS
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import Node, expect_problem
 

@@ -20,8 +20,8 @@ from deskraft.console import main
 from deskraft.node.delivery.outbox import Deliver, Outbox
 from deskraft.node.delivery.transports.syslog import message_of
 from deskraft.node.replica import UnavailableError
+from deskraft.statemachine.accounts.security_log.model import Failure
 from deskraft.statemachine.limits import MAX_FAILURES_NOTED, SECURITY_LOG_DAYS
-from deskraft.statemachine.records.security_log import Failure
 from deskraft.wire.security_log import SecurityReceiptView, SecurityRecordView
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_programs import GRANT, form_of

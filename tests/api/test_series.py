@@ -10,7 +10,7 @@ import pytest
 from deskraft.api.booking.series.recurrence import occurrences, parse_rule
 from deskraft.api.core.problems import Refusal
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
-from deskraft.statemachine.records import Seat, Space
+from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from tests.api.conftest import Node, expect_problem
 
 SERIES = "/api/v1/series"

@@ -13,9 +13,9 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import OutcomeUnknownError, UnavailableError
-from deskraft.statemachine.accounts.login_throttle import TERMS
-from deskraft.statemachine.commands import OpenSession
-from deskraft.statemachine.commands.accounts import CountLogIns
+from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
+from deskraft.statemachine.accounts.login_throttle.rules import TERMS
+from deskraft.statemachine.accounts.sessions.model import OpenSession
 from tests.api.conftest import PASSWORD, SECRET, Node, expect_problem
 from tests.api.fake_replica import FakeReplica
 

@@ -16,8 +16,9 @@ from hypothesis import strategies as st
 
 from deskraft.api.core.local_time import cell_of_local, first_instant, grid_for, parse_date, window_of
 from deskraft.api.core.problems import Refusal
-from deskraft.statemachine.booking.placement import validate_slots
-from deskraft.statemachine.records import CELL_SECONDS, Seat, Space
+from deskraft.statemachine.booking.bookings.placement import validate_slots
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from tests.api.conftest import Node, expect_problem
 
 

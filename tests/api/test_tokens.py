@@ -11,7 +11,7 @@ from deskraft.api.app import API_CALLS
 from deskraft.api.auth.access_tokens import hash_of_token, text_of
 from deskraft.api.auth.scopes import ALWAYS, NEVER, Scope, scope_of
 from deskraft.node.config.derived_secrets import hash_of
-from deskraft.statemachine.records.access_tokens import NoteTokenUse
+from deskraft.statemachine.accounts.tokens.model import NoteTokenUse
 from tests.api.conftest import Node, expect_problem
 
 TOKENS, ME = "/api/v1/me/tokens", "/api/v1/me"

@@ -15,8 +15,8 @@ import pytest
 from deskraft.api.server import watchdog
 from deskraft.api.server.watchdog import Watchdog
 from deskraft.node.storage.disk import RealDisk
-from deskraft.statemachine.commands import BookSeat
-from deskraft.statemachine.events.accounts import ActNoted
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.state import _RULES
 from scripts.tools.model.builders import World
 

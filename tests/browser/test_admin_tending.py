@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest_asyncio
 from playwright.async_api import Page, expect
 
-from deskraft.statemachine.commands.delivery import MoveToDeadLetter
+from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_calendars import book
 from tests.api.test_outbox import newest_place, settled

@@ -19,9 +19,9 @@ from deskraft.node.raft.program import Program
 from deskraft.node.raft.proposals import PendingCommands
 from deskraft.node.runtime import garbage_collector
 from deskraft.node.storage import disk
-from deskraft.statemachine.commands import Envelope
 from deskraft.statemachine.keys import key_name
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import real_clock_afterwards
 from tests.node import (

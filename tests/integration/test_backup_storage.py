@@ -14,7 +14,7 @@ from deskraft.node.config.backups import S3Config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.statemachine.records.backups import BackupSchedule
+from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, SPACES, running_cluster
 from scripts.tools.servers import s3_server
 from tests.integration.test_backup import BACKUP_SECONDS, booked, deskraft

@@ -15,7 +15,7 @@ from deskraft.node.archive.indexer import INDEX_NAME, Indexer
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, SEATS, World
 from scripts.tools.small_limits import limited
 

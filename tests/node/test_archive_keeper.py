@@ -18,8 +18,8 @@ from deskraft.node.sequences import OnThread, Sequence
 from deskraft.node.storage.disk_space import Room
 from deskraft.statemachine.archive.rows import LOST_ROW, decode_facts
 from deskraft.statemachine.archive.settling import erase_archived
-from deskraft.statemachine.records.archive import GiveUpSegment
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, SEATS, World
 from scripts.tools.simulator.disk import ROOMY_BYTES, SimDisk
 from scripts.tools.small_limits import limited

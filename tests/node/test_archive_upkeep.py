@@ -19,9 +19,9 @@ from deskraft.node.archive.keeper import ArchiveKeeper
 from deskraft.node.replica import UnavailableError
 from deskraft.node.sequences import OnThread, Sequence
 from deskraft.node.storage.disk import RealDisk
-from deskraft.statemachine.commands.accounts import EraseAccount
+from deskraft.statemachine.accounts.users.model import EraseAccount
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import State
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, World
 
 

@@ -17,15 +17,12 @@ from deskraft.node.delivery.cloudevents import (
     seen_by,
     story_of,
 )
-from deskraft.statemachine.events import (
-    BookingCancelled,
-    BookingMoved,
-    Event,
-    SeatBooked,
-    UserRegistered,
-    WaitingEnded,
-)
-from deskraft.statemachine.records import ERASED, Booking
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, SeatBooked
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.waitlist.model import WaitingEnded
+from deskraft.statemachine.protocol import Event
 from scripts.tools.members.every_event import EVERY_EVENT
 
 BOOKING = Booking("b1", "hq", "A1", "ann", 6_000_000, 6_000_012, "confirmed", 5, 0, "7.2")

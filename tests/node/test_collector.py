@@ -13,7 +13,7 @@ from deskraft.node.raft.log import NO_OP
 from deskraft.node.raft.membership import ConfigurationAt, birth
 from deskraft.node.runtime.garbage_collector import FREEZE_ABOVE_SECONDS, Collector, settle
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter, load
-from deskraft.statemachine.commands import encode_batch
+from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import BIRTH, envelope, register
 from scripts.tools.simulator.disk import SimDisk

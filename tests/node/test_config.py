@@ -21,8 +21,7 @@ from deskraft.node.config.web import WebConfig
 from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.raft import membership
 from deskraft.node.raft.membership import Configuration, ConfigurationAt
-from deskraft.statemachine.commands import NewSpace
-from deskraft.statemachine.records import Seat
+from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 
 GOOD = """\
 cluster: demo

@@ -5,17 +5,11 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.raft.core import Core
-from deskraft.statemachine.commands import (
-    BookSeat,
-    Command,
-    DayGrid,
-    Envelope,
-    JoinWaitlist,
-    OpenSession,
-    RegisterUser,
-    encode_envelope,
-)
-from deskraft.statemachine.events import WaitingEnded
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaitingEnded
+from deskraft.statemachine.protocol import Command, Envelope, encode_envelope
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, real_clock_afterwards
 from scripts.tools.members.virtual import EPOCH_MS

@@ -17,9 +17,11 @@ from deskraft.node.raft.erased_entries import SETTLED_MS, settled_ms
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.storage import erasure as forgetting
 from deskraft.node.storage.erasure import FORGET_AFTER_MS, Forgetting
-from deskraft.statemachine.commands import Command, OpenSession, RegisterUser, encode_batch
-from deskraft.statemachine.commands.accounts import EraseAccount
-from deskraft.statemachine.commands.delivery import SetNotifications
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import EraseAccount
+from deskraft.statemachine.delivery.notifications.model import SetNotifications
+from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, real_clock_afterwards
 from scripts.tools.members.virtual import EPOCH_MS

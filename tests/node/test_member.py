@@ -28,8 +28,9 @@ from deskraft.node.replica import NoRoomError, OutcomeUnknownError, UnavailableE
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage import disk as disk_module
 from deskraft.node.storage.disk import Disk
-from deskraft.statemachine.commands import CancelBooking, Command
+from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import BIRTH, register
 from scripts.tools.ports import free_ports

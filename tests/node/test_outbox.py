@@ -16,12 +16,13 @@ from deskraft.node.delivery.monthly_report import month_at
 from deskraft.node.delivery.outbox import Abandon, Outbox
 from deskraft.node.delivery.sink_scheduler import LAZY_EVENTS, MAX_AHEAD, MAX_ATTEMPTS, MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Rejected, Result, Retry
-from deskraft.statemachine.commands import OpenSession
-from deskraft.statemachine.commands.accounts import EraseAccount
-from deskraft.statemachine.commands.delivery import ConfirmAddress, ReplayLetters, SetNotifications, SetSink
-from deskraft.statemachine.delivery import sinks as rules
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import EraseAccount
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.delivery.sinks import rules
+from deskraft.statemachine.delivery.sinks.model import ReplayLetters, SetSink
 from deskraft.statemachine.limits import MAX_HELD_EVENTS
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.members.outbox_world import HANGS, Desk, book, misordered, wanted, with_hooks
 from scripts.tools.model.builders import World
 

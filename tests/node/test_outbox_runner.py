@@ -11,8 +11,8 @@ import pytest
 from deskraft.node.delivery import runner as outbox_runner
 from deskraft.node.delivery.runner import OutboxRunner
 from deskraft.node.delivery.transports import Delivered, Delivery, Result
-from deskraft.statemachine.commands import Command
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Command
 from scripts.tools.members.outbox_world import book, only_bookings, with_hooks
 from scripts.tools.model.builders import World
 

@@ -24,7 +24,7 @@ from deskraft.node.storage.disk_space import LAST_SEGMENTS, MEASURE_SECONDS, WAR
 from deskraft.node.storage.disk_watch import LIMITS, Limits
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
 from deskraft.node.storage.wal import frame_size_bytes
-from deskraft.statemachine.records import User
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import BIRTH as BIRTH_COMMAND
 from scripts.tools.members.harness import envelope, real_clock_afterwards

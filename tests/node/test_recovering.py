@@ -15,7 +15,7 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.node.storage.recovery import UnfitError, best_survivor
 from deskraft.node.storage.verify import examine_directories
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
 from tests.node.test_verification import SEATS, SEGMENT_BYTES, Member, contents, flip, opened
 

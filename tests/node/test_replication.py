@@ -21,7 +21,7 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import Entry, RaftLog
 from deskraft.node.storage import snapshot_files, wal
-from deskraft.statemachine.commands import encode_batch
+from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.members.harness import HarnessNode, Table, envelope, real_clock_afterwards, register
 from scripts.tools.members.virtual import EPOCH_MS
 

@@ -12,7 +12,7 @@ from deskraft.node.snapshot_transfer import SnapshotFetcher
 from deskraft.node.storage import disk_space as room_module
 from deskraft.node.storage.disk_space import LAST_SEGMENTS, Measured, Room
 from deskraft.node.storage.snapshot_files import snapshot_name
-from deskraft.statemachine.commands import CancelBooking
+from deskraft.statemachine.booking.bookings.model import CancelBooking
 from scripts.tools.members.harness import BIRTH, Table, real_clock_afterwards, register
 from scripts.tools.simulator.disk import ROOMY_BYTES, SimDisk
 

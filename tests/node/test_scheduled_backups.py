@@ -19,7 +19,7 @@ from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.backup_secret import key_for
 from deskraft.node.storage.verify import examine_backup
-from deskraft.statemachine.records.backups import BackupSchedule
+from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.state import FrozenState, State
 from scripts.tools.model.builders import World
 

@@ -12,16 +12,20 @@ from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.recovery import UnfitError, best_survivor
 from deskraft.node.storage.verify import examine_directories, examine_directory
 from deskraft.statemachine import state as state_module
-from deskraft.statemachine.accounts import administration, login_throttle
+from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
+from deskraft.statemachine.accounts.users import rules as administration
 from deskraft.statemachine.archive import settling
-from deskraft.statemachine.booking import placement
-from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS, BookSeat, JoinWaitlist
-from deskraft.statemachine.delivery import sinks
+from deskraft.statemachine.booking.bookings import rules as bookings
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.sinks import rules as sinks
 from deskraft.statemachine.event_log import EventLog
-from deskraft.statemachine.records import CELL_MS
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP
 from deskraft.statemachine.store.waitlist import WaitlistStore
-from deskraft.statemachine.versions import VERSIONS, RaiseVersion
+from deskraft.statemachine.versions import VERSIONS
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from tests.node.test_recovering import config
 from tests.node.test_verification import SEGMENT_BYTES, Member, contents
@@ -58,7 +62,7 @@ def plant_in_booking(monkeypatch, defect=fail):
     """The rule fails after it has changed the state."""
 
     def rule(tables, context, envelope, command):
-        outcome = placement.book_seat(tables, context, envelope, command)
+        outcome = bookings.book_seat(tables, context, envelope, command)
         if command.booking_id.startswith("bad"):
             defect()
         return outcome

@@ -14,7 +14,7 @@ from deskraft.node.errors import OtherProgramError, StorageError
 from deskraft.node.raft.membership import Verdict
 from deskraft.node.raft.program import Program
 from deskraft.node.replica import NotYetError
-from deskraft.statemachine.commands import OpenSession
+from deskraft.statemachine.accounts.sessions.model import OpenSession
 from scripts.tools.members.harness import BIRTH, Table, real_clock_afterwards, register
 from tests.node.test_member import BOUND_SECONDS, Trio, until
 

@@ -38,8 +38,8 @@ from deskraft.node.storage.verify import (
     faults_of_state,
 )
 from deskraft.node.storage.wal import SECTOR_BYTES, SECTOR_MARK
-from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS, encode_batch
-from deskraft.statemachine.commands.accounts import EraseAccount, SetBlocked
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, encode_batch
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.model.logs import Batch, encoded, logs

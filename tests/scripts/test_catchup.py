@@ -7,7 +7,10 @@ from operator import attrgetter
 
 import pytest
 
-from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS, BookSeat, DayGrid, OpenSession, RegisterUser
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS
 from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.state import State, restore
 from scripts.benchmark import MIN_BOOKINGS, parse

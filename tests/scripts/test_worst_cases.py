@@ -10,8 +10,8 @@ import pytest
 from deskraft.api.app import API_CALLS
 from deskraft.api.core import pacing
 from deskraft.api.delivery.calendars import icalendar
-from deskraft.statemachine.accounts import audit
-from deskraft.statemachine.commands import Command
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.store import timers
 from scripts import benchmark
 from scripts.tools.benchmarks.worst import accounts, run

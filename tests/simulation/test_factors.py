@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts import factor_checks
+from deskraft.statemachine.accounts.factors import checks as factor_checks
 from scripts.tools.model.derived import differences
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.workloads.alone import Alone

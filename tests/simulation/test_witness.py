@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from deskraft.node.raft.core import Core
-from deskraft.statemachine.records import Booking
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.store.bookings import BookingStore
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays

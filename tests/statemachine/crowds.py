@@ -4,22 +4,36 @@ from random import Random
 
 from msgspec.structs import replace
 
-from deskraft.statemachine import commands as c
-from deskraft.statemachine import spaces
-from deskraft.statemachine.commands import accounts as a
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
+from deskraft.statemachine.accounts.users.model import SetBlocked
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.booking.checkin.model import SetCheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.limits import MAX_CELL
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, LIVE
-from deskraft.statemachine.records.seat_fields import Condition, FieldValue, SeatField
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportSeats, SeatsOfSpace
+from deskraft.statemachine.spaces.spaces import rules as spaces
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
     GroupPolicy,
     Hours,
     Outage,
-    OwnPolicy,
     Policy,
+    PutSeat,
+    ReviseSpace,
     SeatDetails,
     SpaceRules,
     ZoneRules,
 )
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue, SeatField
 from deskraft.statemachine.state import State
 from scripts.tools.model.builders import HOUR, HOUR_MS, MONTH_MS, TODAY, World, new_space
 
@@ -41,13 +55,13 @@ class Crowd(World):
         listed = tuple(f"S{number}" for number in range(seats))
         super().__init__(state, spaces=(new_space("hq", seats=listed), new_space("annex", seats=("S0",))))
         for person in PEOPLE:
-            assert self.do(c.RegisterUser(person, person, person, "hash"), scope=f"login:{person}").ok
+            assert self.do(RegisterUser(person, person, person, "hash"), scope=f"login:{person}").ok
             self._log_in(person)
         for group in GROUPS:
-            assert self.do(a.PutGroup(group, group, True), session="s-root").ok
+            assert self.do(PutGroup(group, group, True), session="s-root").ok
 
     def _log_in(self, person):
-        self.do(c.OpenSession(f"s-{person}", person, "hash", "", MONTH_MS), scope=f"login:{person}")
+        self.do(OpenSession(f"s-{person}", person, "hash", "", MONTH_MS), scope=f"login:{person}")
 
     def raw(self, payload):
         outcomes = super().raw(payload)
@@ -63,10 +77,10 @@ class Crowd(World):
         )
         for person in PEOPLE:
             if f"s-{person}" not in self.state.accounts.sessions and dice.random() < 0.2:
-                self.do(a.SetBlocked(person, False), session="s-root")
+                self.do(SetBlocked(person, False), session="s-root")
                 self._log_in(person)
         if "s-root" not in self.state.accounts.sessions or self.state.session("s-root", self.now_ms) is None:
-            self.do(c.OpenSession("s-root", "root", "hash-root", "", MONTH_MS), scope="login:root")
+            self.do(OpenSession("s-root", "root", "hash-root", "", MONTH_MS), scope="login:root")
         made = [self._command() for _ in range(dice.randint(1, most))]
         outcomes = self.batch(*(self.envelope(command, session=f"s-{by}") for by, command in made))
         return [(command, outcome) for (_, command), outcome in zip(made, outcomes, strict=True)]
@@ -91,11 +105,9 @@ class Crowd(World):
         periods = [
             (first * CELLS_PER_DAY, (first + n) * CELLS_PER_DAY) for first, n in ((week, 2), (month, 5))
         ]
-        grid = c.DayGrid(space.revision, step, self._windows(step), *periods)
+        grid = DayGrid(space.revision, step, self._windows(step), *periods)
         seat_id = "" if anywhere or not space.seats else dice.choice(space.seats[:2] + space.seats[-2:]).id
-        return c.BookSeat(
-            booking_id or self._name(), space.id, seat_id, start, dice.choice((1, 2, 2, 4)), grid
-        )
+        return BookSeat(booking_id or self._name(), space.id, seat_id, start, dice.choice((1, 2, 2, 4)), grid)
 
     def _command(self):
         dice, state = self.dice, self.state
@@ -108,39 +120,39 @@ class Crowd(World):
             anywhere = dice.random() < 0.6
             attributes = ("window",) if anywhere and dice.random() < 0.2 else ()
             wishes = (Condition("height", "at-least", 2),) if anywhere and dice.random() < 0.2 else ()
-            return person, c.JoinWaitlist(self._name(), self._want(anywhere=anywhere), attributes, wishes)
+            return person, JoinWaitlist(self._name(), self._want(anywhere=anywhere), attributes, wishes)
         booking = dice.choice(live)
         if roll < 0.62:
-            return booking.user_id, c.CancelBooking(booking.id)
+            return booking.user_id, CancelBooking(booking.id)
         if roll < 0.67:
             return booking.user_id, self._move(booking)
         if roll < 0.69:
-            return "root", c.AnswerRequest(booking.id, dice.random() < 0.5)
+            return "root", AnswerRequest(booking.id, dice.random() < 0.5)
         if roll < 0.8:
             return self._several(dice.choice((person, "root")), booking)
         return "root", self._administration(person)
 
     def _move(self, booking):
-        return c.MoveBooking(want=self._want(booking.id), from_revision=booking.revision)
+        return MoveBooking(want=self._want(booking.id), from_revision=booking.revision)
 
     def _several(self, person, booking):
         dice, known = self.dice, self.state.bookings
         items = tuple(self._want() for _ in range(dice.randint(2, 6)))
         kind = dice.randrange(6)
         if kind == 0:
-            return person, c.BookTogether(items[:2])
+            return person, BookTogether(items[:2])
         if kind == 1:
             days = (booking.space_id, booking.start_cell, booking.start_cell + CELLS_PER_DAY)
-            return booking.user_id, c.GiveUpDays((days,), "")
+            return booking.user_id, GiveUpDays((days,), "")
         if kind == 2:
-            return "root", c.ImportBookings((c.BookFor(dice.choice(PEOPLE), "", "", items[0]),))
+            return "root", ImportBookings((BookFor(dice.choice(PEOPLE), "", "", items[0]),))
         if kind == 3 or not known.series:
-            return person, c.BookSeries(self._name(), "daily", False, items)
+            return person, BookSeries(self._name(), "daily", False, items)
         series = dice.choice(list(known.series.values())[-3:])
         if kind == 4:
-            return series.user_id, c.CancelSeries(series.id, "", "")
+            return series.user_id, CancelSeries(series.id, "", "")
         moves = tuple(self._move(known.by_id[each]) for each in series.booking_ids if each in known.by_id)
-        return series.user_id, c.MoveSeries(series.id, moves)
+        return series.user_id, MoveSeries(series.id, moves)
 
     def _policy(self, *, of_space=False):
         dice = self.dice
@@ -175,19 +187,19 @@ class Crowd(World):
         if kind < 5:
             details = replace(self._details(space, dice.choice(seat_ids)), retired=dice.random() < 0.2)
             touched = spaces.affected_by_seat(state, details, self.now_ms)
-            return c.PutSeat(space.revision, details.seat_id not in known, details, self._consent(touched))
+            return PutSeat(space.revision, details.seat_id not in known, details, self._consent(touched))
         if kind < 7:
             chosen = dice.sample(seat_ids, min(len(seat_ids), 5))
             seats = tuple(replace(self._details(space, each), outages=()) for each in chosen)
-            return c.ImportSeats((c.SeatsOfSpace(space.id, space.revision, seats),))
+            return ImportSeats((SeatsOfSpace(space.id, space.revision, seats),))
         if kind < 9:
             people = dice.sample(PEOPLE, 4)
-            return a.ChangeGroup(dice.choice(GROUPS), tuple(people[:2]), tuple(people[2:]))
+            return ChangeGroup(dice.choice(GROUPS), tuple(people[:2]), tuple(people[2:]))
         if kind == 9:
             start = self._want().start_cell
             own = (OwnPolicy(space.id, self._policy()),) * dice.randint(0, 1)
-            return a.SetLimits(person, own, dice.choice(((0, 0), (start, start + 6 * HOUR))))
-        return c.SetCheckIn(space.id, dice.choice((0, 15))) if kind == 10 else a.SetBlocked(person, True)
+            return SetLimits(person, own, dice.choice(((0, 0), (start, start + 6 * HOUR))))
+        return SetCheckIn(space.id, dice.choice((0, 15))) if kind == 10 else SetBlocked(person, True)
 
     def _revision(self, space):
         dice = self.dice
@@ -205,7 +217,7 @@ class Crowd(World):
         start = self._want().start_cell
         closing = ((start, start + 3 * HOUR), (start + 20 * HOUR, start + 30 * HOUR))[: dice.randint(0, 2)]
         until_cell = MAX_CELL if dice.random() < 0.9 else start + CELLS_PER_DAY
-        change = c.ReviseSpace(
+        change = ReviseSpace(
             space.id, space.revision, "HQ", "UTC", minutes, rules, closing, until_cell, self._consent([]), self._windows(minutes // 5)
         )  # fmt: skip
         return replace(
@@ -213,6 +225,6 @@ class Crowd(World):
         )
 
     def _consent(self, touched):
-        return c.ChangeConsent(
+        return ChangeConsent(
             spaces.token_of(touched or []), self.dice.choice(("keep", "cancel", "cancel")), ""
         )

@@ -6,27 +6,9 @@ import hashlib
 
 import pytest
 
-from deskraft.statemachine.commands import (
-    KEEP_CLIENT_KEY_MS,
-    CancelBooking,
-    CloseSession,
-    Command,
-    RotateSession,
-)
-from deskraft.statemachine.commands.accounts import (
-    ChangePassword,
-    EndSessions,
-    EndSessionsOf,
-    EraseAccount,
-    PutGroup,
-    ResetPassword,
-    SetBlocked,
-)
-from deskraft.statemachine.commands.delivery import SetNotifications
-from deskraft.statemachine.limits import MAX_TOKENS_PER_USER
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Booking
-from deskraft.statemachine.records.access_tokens import (
+from deskraft.statemachine.accounts.groups.model import PutGroup
+from deskraft.statemachine.accounts.sessions.model import CloseSession, RotateSession
+from deskraft.statemachine.accounts.tokens.model import (
     AccessToken,
     MakeToken,
     NoteTokenUse,
@@ -34,8 +16,22 @@ from deskraft.statemachine.records.access_tokens import (
     TokenMade,
     TokenRevoked,
 )
+from deskraft.statemachine.accounts.users.model import (
+    ChangePassword,
+    EndSessions,
+    EndSessionsOf,
+    EraseAccount,
+    ResetPassword,
+    SetBlocked,
+)
+from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.notifications.model import SetNotifications
+from deskraft.statemachine.limits import MAX_TOKENS_PER_USER
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, Command
 from deskraft.statemachine.store import idempotency
-from deskraft.statemachine.versions import RaiseVersion, needed
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

@@ -6,7 +6,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.records import CELLS_PER_DAY, Alternative
+from deskraft.statemachine.booking.bookings.model import Alternative
+from deskraft.statemachine.record import CELLS_PER_DAY
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, OPEN_CELL, SEATS, TODAY, World, new_space
 
 

@@ -9,15 +9,11 @@ from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
 from deskraft.statemachine import state as state_module
-from deskraft.statemachine.commands import (
-    KEEP_CLIENT_KEY_MS,
-    KEEP_NODE_KEY_MS,
-    CancelBooking,
-    CloseSession,
-    RegisterUser,
-    encode_batch,
-)
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import CloseSession
+from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.limits import KEY_SHARE
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, KEEP_NODE_KEY_MS, encode_batch
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store import idempotency
 from scripts.tools.model.builders import DAY_MS, NOW_MS, World, birth

@@ -8,47 +8,37 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.booking.history import is_checked_in
-from deskraft.statemachine.commands import (
+from deskraft.statemachine.accounts.choices.model import SetDeputies
+from deskraft.statemachine.accounts.groups.model import PutGroup
+from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
+from deskraft.statemachine.booking.approval.model import (
     AnswerRequest,
-    BookFor,
-    BookTogether,
-    CancelBooking,
-    ChangeConsent,
-    CheckIn,
-    Command,
-    JoinWaitlist,
-    MoveBooking,
-    PutSeat,
-    SetCheckIn,
-    WriteNote,
-)
-from deskraft.statemachine.commands.accounts import (
-    EraseAccount,
-    PutGroup,
-    SetDeputies,
-    SetLimits,
-    SetStaff,
-)
-from deskraft.statemachine.events import (
     BookingApproved,
-    BookingCheckedIn,
     BookingDeclined,
     BookingRequested,
-    SeatBooked,
-    WaiterPromoted,
 )
+from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings.history import is_checked_in
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, CancelBooking, SeatBooked
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, CheckIn, SetCheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, LIVE, Booking
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
     GroupPolicy,
-    OwnPolicy,
     Policy,
+    PutSeat,
     SeatDetails,
     SpaceRules,
     ZoneRules,
 )
-from deskraft.statemachine.versions import RaiseVersion, needed
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

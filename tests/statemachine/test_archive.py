@@ -8,15 +8,16 @@ from collections.abc import Callable
 import pytest
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.users.model import ERASED, EraseAccount
 from deskraft.statemachine.archive.rows import booking_of, chained, decode_personal
-from deskraft.statemachine.commands import BookFor, BookSeries, CancelSeries
-from deskraft.statemachine.commands.accounts import EraseAccount
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, ERASED
-from deskraft.statemachine.records.spaces import Policy, SpaceRules
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.store.paged_list import SplicedPages
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, OPEN_CELL, SEATS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences
@@ -205,7 +206,7 @@ def test_spliced_pages_are_a_list() -> None:
 def test_a_sweep_that_is_due_during_an_erasure_waits_for_it(world: World) -> None:
     for seat in ("A1", "A2", "A3"):
         world.booked(seat, seat)
-    with limited({"deskraft.statemachine.accounts.administration.ERASE_STEP": 1}):
+    with limited({"deskraft.statemachine.accounts.users.rules.ERASE_STEP": 1}):
         world.now_ms += 6 * DAY_MS
         assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
         world.now_ms += 2 * DAY_MS

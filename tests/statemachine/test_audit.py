@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts import audit
+from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.limits import MAX_AUDIT_DETAIL_CHARS, MAX_ID_CHARS
 from deskraft.statemachine.state import State
 

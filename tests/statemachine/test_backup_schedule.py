@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.backups import OFF
-from deskraft.statemachine.records.backups import BackupSchedule, ScheduleBackups
+from deskraft.statemachine.cluster.backups.model import BackupSchedule, ScheduleBackups
+from deskraft.statemachine.cluster.backups.rules import OFF
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import State, restore
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import World
 
 DAILY = ScheduleBackups(1_440, 7, "/var/backups/deskraft")

@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.commands import DayGrid
-from deskraft.statemachine.events import BookingCancelled, SeatBooked
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking
+from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, DayGrid, SeatBooked
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, OPEN_CELL, TODAY, World, new_space
 from scripts.tools.model.checker import complaints
 

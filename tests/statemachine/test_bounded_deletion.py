@@ -5,16 +5,16 @@ import random
 import pytest
 from msgspec.structs import replace
 
-from deskraft.statemachine import commands as c
 from deskraft.statemachine import event_log, limits
-from deskraft.statemachine.accounts import administration
-from deskraft.statemachine.commands.accounts import EndAllSessions, EraseAccount
-from deskraft.statemachine.commands.delivery import AnnounceReports
-from deskraft.statemachine.delivery import notifications
+from deskraft.statemachine import protocol as c
+from deskraft.statemachine.accounts.sessions.model import CloseSession, RotateSession, Session
+from deskraft.statemachine.accounts.sso_settings.model import PutProvider, RemoveProvider
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import ERASED, EndAllSessions, EraseAccount
+from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled
+from deskraft.statemachine.delivery.notifications import rules as notifications
+from deskraft.statemachine.delivery.notifications.model import AnnounceReports
 from deskraft.statemachine.event_log import BEGINNING, EventLog
-from deskraft.statemachine.events import BookingCancelled
-from deskraft.statemachine.records import ERASED, Booking, Session
-from deskraft.statemachine.records.sso import PutProvider, RemoveProvider
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.store import discarded, expiry_queue, tables
 from scripts.tools.benchmarks.worst import accounts
@@ -56,8 +56,8 @@ def test_sessions_of_a_removed_provider_are_void_before_they_are_deleted():
     assert send(office, RemoveProvider(PROVIDER.id)) == "ok"
     assert state.session(f"s-{last}", office.now_ms) is None
     assert state.user_sessions(last) == state.sso.identities_of(last) == []
-    assert send(office, c.CloseSession(), last) == "unauthenticated"
-    assert send(office, c.RotateSession(f"s-{last}", 0, DAY_MS)) == "unauthenticated"
+    assert send(office, CloseSession(), last) == "unauthenticated"
+    assert send(office, RotateSession(f"s-{last}", 0, DAY_MS)) == "unauthenticated"
     assert send(office, PutProvider(PROVIDER)) == "busy"
     assert f"s-{last}" in state.accounts.sessions
     assert finish(office) > 0
@@ -77,11 +77,11 @@ def test_no_command_runs_while_expired_sessions_are_left(monkeypatch):
         session = state.accounts.sessions[f"s-{person}"]
         state.accounts.replace_session(replace(session, expires_at_ms=session.expires_at_ms + 5))
     office.now_ms += 3 * HOUR_MS
-    assert send(office, c.RotateSession(f"s-{last}", 0, DAY_MS)) == "busy"
+    assert send(office, RotateSession(f"s-{last}", 0, DAY_MS)) == "busy"
     assert finish(office) > 3
     assert not state.accounts.tokens
     assert all(each.expires_at_ms > state.now_ms for each in state.idempotency.outcomes.values())
-    assert send(office, c.RotateSession(f"s-{last}", 0, DAY_MS)) == "unauthenticated"
+    assert send(office, RotateSession(f"s-{last}", 0, DAY_MS)) == "unauthenticated"
 
 
 def test_an_erased_deputy_leaves_every_list_in_steps(monkeypatch):

@@ -6,19 +6,30 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.statemachine import budget, limits
-from deskraft.statemachine import commands as c
-from deskraft.statemachine.booking import placement, policies, promotion, waitlist_refit
-from deskraft.statemachine.booking.fitting import fitted, is_fit
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings import placement
+from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import BookSeries, GiveUpDays, MoveSeries
+from deskraft.statemachine.booking.waitlist import promotion
+from deskraft.statemachine.booking.waitlist import refit as waitlist_refit
+from deskraft.statemachine.booking.waitlist.fitting import fitted, is_fit
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.context import ApplyContext
-from deskraft.statemachine.records import CELLS_PER_DAY
-from deskraft.statemachine.records.spaces import Policy, SeatDetails, SpaceRules
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import ImportBookings
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Policy, PutSeat, SeatDetails, SpaceRules
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR, MONTH_MS, OPEN_CELL, World, new_space
 from scripts.tools.model.derived import differences
 from tests.statemachine.crowds import Crowd
 
-KEEP = c.ChangeConsent("", "keep", "")
+KEEP = ChangeConsent("", "keep", "")
 
 
 def drain(world):
@@ -145,7 +156,7 @@ class Office(World):
 
     def want(self, name, seat, day, hour=0, hours=1):
         opens = OPEN_CELL + day * CELLS_PER_DAY
-        return c.BookSeat(name, "hq", seat, opens + hour * HOUR, hours, self.grid((opens, 14)))
+        return BookSeat(name, "hq", seat, opens + hour * HOUR, hours, self.grid((opens, 14)))
 
     def ok(self, command, user):
         outcome = self.do(command, session=f"s-{user}")
@@ -154,12 +165,12 @@ class Office(World):
 
     def person(self, name):
         if name not in self.state.accounts.users:
-            self.do(c.RegisterUser(name, name, name, "hash"), scope=f"login:{name}")
-            self.do(c.OpenSession(f"s-{name}", name, "hash", "", MONTH_MS), scope=f"login:{name}")
+            self.do(RegisterUser(name, name, name, "hash"), scope=f"login:{name}")
+            self.do(OpenSession(f"s-{name}", name, "hash", "", MONTH_MS), scope=f"login:{name}")
         return name
 
     def give_up(self, first_day):
-        return c.GiveUpDays((("hq", OPEN_CELL + first_day * CELLS_PER_DAY, limits.MAX_CELL),), "")
+        return GiveUpDays((("hq", OPEN_CELL + first_day * CELLS_PER_DAY, limits.MAX_CELL),), "")
 
     def status(self, waiter_id):
         return self.state.waitlist.by_id[waiter_id].status
@@ -171,7 +182,7 @@ def wanted_days(days):
     for day in range(1, days + 1):
         office.ok(office.want(f"b{day}", "A0", day), "ann")
         office.ok(
-            c.JoinWaitlist(f"w{day}", office.want(f"got{day}", "A0", day)), office.person(f"p{day // 20}")
+            JoinWaitlist(f"w{day}", office.want(f"got{day}", "A0", day)), office.person(f"p{day // 20}")
         )
     return office
 
@@ -211,21 +222,19 @@ def test_a_large_change_is_answered_whole_and_later_entries_serve_the_waitlist(o
 
 @pytest.mark.parametrize("way", ["book", "for", "basket", "series", "move", "move series", "import", "join"])
 def test_whoever_comes_meanwhile_finds_the_seat_given_to_the_waiter(office, monkeypatch, way):
-    monkeypatch.setattr(
-        "deskraft.statemachine.booking.timers.MAX_DUE_PER_ENTRY", 0
-    )  # only the command can serve
-    (own,) = office.ok(c.BookSeries("series", "daily", True, (office.want("own", "A0", 1, 5),)), "root").items
+    monkeypatch.setattr("deskraft.statemachine.upkeep.MAX_DUE_PER_ENTRY", 0)  # only the command can serve
+    (own,) = office.ok(BookSeries("series", "daily", True, (office.want("own", "A0", 1, 5),)), "root").items
     want = office.want("new", "A0", LAST)
-    move = c.MoveBooking(want=replace(want, booking_id="own"), from_revision=own.booking.revision)
+    move = MoveBooking(want=replace(want, booking_id="own"), from_revision=own.booking.revision)
     command, code = {
         "book": (want, "seat-taken"),
-        "for": (c.BookFor("bob", "", "", want), "seat-taken"),
-        "basket": (c.BookTogether((want,)), "seat-taken"),
-        "series": (c.BookSeries("other", "daily", False, (want,)), "seat-taken"),
+        "for": (BookFor("bob", "", "", want), "seat-taken"),
+        "basket": (BookTogether((want,)), "seat-taken"),
+        "series": (BookSeries("other", "daily", False, (want,)), "seat-taken"),
         "move": (move, "seat-taken"),
-        "move series": (c.MoveSeries("series", (move,)), "seat-taken"),
-        "import": (c.ImportBookings((c.BookFor("bob", "", "", want),)), "import-refused"),
-        "join": (c.JoinWaitlist("later", want), "ok"),
+        "move series": (MoveSeries("series", (move,)), "seat-taken"),
+        "import": (ImportBookings((BookFor("bob", "", "", want),)), "import-refused"),
+        "join": (JoinWaitlist("later", want), "ok"),
     }[way]
     assert office.do(command, session="s-root").code == code
     assert office.status(f"w{LAST}") == "promoted"
@@ -235,15 +244,15 @@ def test_whoever_comes_meanwhile_finds_the_seat_given_to_the_waiter(office, monk
 def test_a_series_does_not_move_onto_what_it_has_just_freed_for_a_waiter(monkeypatch):
     office = Office(1)
     items = (office.want("one", "A0", 1), office.want("two", "A0", 2))
-    made = office.ok(c.BookSeries("series", "daily", True, items), "ann").items
-    office.ok(c.JoinWaitlist("w", office.want("got", "A0", 1)), "bob")
+    made = office.ok(BookSeries("series", "daily", True, items), "ann").items
+    office.ok(JoinWaitlist("w", office.want("got", "A0", 1)), "bob")
     wants = (office.want("one", "A0", 3), office.want("two", "A0", 1))
     moves = tuple(
-        c.MoveBooking(want=want, from_revision=each.booking.revision)
+        MoveBooking(want=want, from_revision=each.booking.revision)
         for want, each in zip(wants, made, strict=True)
     )
     shrink(monkeypatch, 1)
-    assert [each.code for each in office.ok(c.MoveSeries("series", moves), "ann").items] == [
+    assert [each.code for each in office.ok(MoveSeries("series", moves), "ann").items] == [
         "ok",
         "seat-taken",
     ]
@@ -254,7 +263,7 @@ def test_a_series_does_not_move_onto_what_it_has_just_freed_for_a_waiter(monkeyp
 def test_bulk_commands_beyond_the_budget_wait_and_hold_up_no_ordinary_one():
     office = Office(30)
     series = [
-        c.BookSeries(f"s{seat}", "daily", True, tuple(office.want(f"b{seat}-{day}", f"A{seat}", day) for day in range(1, 61)))
+        BookSeries(f"s{seat}", "daily", True, tuple(office.want(f"b{seat}-{day}", f"A{seat}", day) for day in range(1, 61)))
         for seat in range(30)
     ]  # fmt: skip
     left = [office.envelope(each, session="s-ann") for each in series]
@@ -283,7 +292,7 @@ def test_a_long_waitlist_is_refitted_by_later_entries_and_never_looks_outdated(m
     office = wanted_days(20)
     state = office.state
     office.ok(
-        c.PutSeat(state.spaces.by_id["hq"].revision, False, SeatDetails("hq", "A0", "Renamed"), KEEP), "root"
+        PutSeat(state.spaces.by_id["hq"].revision, False, SeatDetails("hq", "A0", "Renamed"), KEEP), "root"
     )
     space = state.spaces.by_id["hq"]
     assert not any(is_fit(each, space) for each in state.waitlist.by_id.values())
@@ -302,7 +311,7 @@ def test_a_skipped_recheck_is_given_up_and_its_day_is_served_again_afterwards(of
     assert [each.id for each in state.waitlist.by_id.values() if each.status == "waiting"] == [f"w{day}"]
     assert not state.waitlist.rechecks
     assert not state.timers.suspended
-    office.ok(c.JoinWaitlist("later", office.want("later", "A0", day)), "bob")
+    office.ok(JoinWaitlist("later", office.want("later", "A0", day)), "bob")
     assert office.status(f"w{day}") == "promoted"
 
 
@@ -313,10 +322,10 @@ def test_policies_are_checked_once_for_a_waiter_however_many_seats_are_free(monk
     office.ok(office.want("in-the-way", "A0", 1), "ann")
     office.ok(office.want("other", "A0", 2), "ann")
     for hours in range(2, 7):
-        office.ok(c.JoinWaitlist(f"w{hours}", office.want(f"got{hours}", "", 1, 0, hours)), "ann")
+        office.ok(JoinWaitlist(f"w{hours}", office.want(f"got{hours}", "", 1, 0, hours)), "ann")
     checks, check = [], policies.check_booking_policy
     monkeypatch.setattr(
         policies, "check_booking_policy", lambda *terms: checks.append(terms) or check(*terms)
     )
-    office.ok(c.CancelBooking("other"), "ann")
+    office.ok(CancelBooking("other"), "ann")
     assert len(checks) == 5

@@ -6,16 +6,25 @@ from typing import Any
 
 import pytest
 
-from deskraft.statemachine.commands import AnswerRequest, BookSeries, Command, MoveBooking
-from deskraft.statemachine.commands.accounts import EraseAccount, Follow, SetBlocked, SetStaff, ShowTo
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
-from deskraft.statemachine.delivery.notifications import addressee
+from deskraft.statemachine.accounts.choices.model import Follow, ShowTo
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked, SetStaff
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import BookSeries
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.notifications.model import (
+    ColleagueBooked,
+    ConfirmAddress,
+    MoreKind,
+    RequestsWaiting,
+    SetNotifications,
+)
+from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import BURST_MS, MAX_COLLEAGUES
-from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
-from deskraft.statemachine.records.notifications import MoreKind
-from deskraft.statemachine.records.spaces import Policy, SpaceRules
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import RaiseVersion, needed
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts import calendar_feed
-from deskraft.statemachine.commands.accounts import EraseAccount, SetStaff
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.calendar_feed import (
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
+from deskraft.statemachine.delivery.calendars import rules as calendar_feed
+from deskraft.statemachine.delivery.calendars.model import (
     CalendarClosed,
     CalendarFeed,
     CalendarOpened,
     CloseCalendar,
     OpenCalendar,
 )
+from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World
 

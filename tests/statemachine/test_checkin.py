@@ -5,8 +5,10 @@ from __future__ import annotations
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import BookSeat, CheckIn, JoinWaitlist, MoveBooking, SetCheckIn
-from deskraft.statemachine.events import BookingCheckedIn, BookingReleased, SeatBooked, WaiterPromoted
+from deskraft.statemachine.booking.bookings.model import BookSeat, SeatBooked
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, CheckIn, SetCheckIn
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.state import restore

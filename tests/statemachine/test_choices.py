@@ -4,25 +4,29 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts.own_choices import is_shown
-from deskraft.statemachine.commands import BookFor, CheckIn, Command, MoveBooking
-from deskraft.statemachine.commands.accounts import (
+from deskraft.statemachine.accounts.choices.model import (
     AddDevice,
-    ChangeGroup,
-    EraseAccount,
-    PutGroup,
+    ChoicesChanged,
+    Device,
+    OwnChoices,
     RemoveDevice,
-    SetBlocked,
     SetDeputies,
     SetFavourites,
     ShowTo,
 )
-from deskraft.statemachine.events.accounts import ChoicesChanged
+from deskraft.statemachine.accounts.choices.rules import is_shown
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.checkin.model import CheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_DEVICES
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Booking, Device, OwnChoices
-from deskraft.statemachine.records.spaces import Policy, SpaceRules, ZoneRules
-from deskraft.statemachine.versions import RaiseVersion, needed
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules, ZoneRules
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

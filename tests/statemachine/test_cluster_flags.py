@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.backups import OFF
-from deskraft.statemachine.records.backups import BackupSchedule, SeedBackups
-from deskraft.statemachine.records.cluster_flags import PEER_TLS, RequirePeerTls
+from deskraft.statemachine.cluster.backups.model import BackupSchedule, SeedBackups
+from deskraft.statemachine.cluster.backups.rules import OFF
+from deskraft.statemachine.cluster.flags import PEER_TLS
+from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
 from deskraft.statemachine.state import State, restore
 from scripts.tools.model.builders import World
 from tests.statemachine.test_backup_schedule import world

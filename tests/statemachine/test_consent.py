@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts import address_consent
-from deskraft.statemachine.accounts.address_consent import DAY_MS, DECLINED_MS, mailbox_of
-from deskraft.statemachine.commands import KEEP_NODE_KEY_MS, OpenSession, RegisterUser
-from deskraft.statemachine.commands.delivery import ConfirmAddress, DeclineAddress, SetNotifications
-from deskraft.statemachine.delivery.notifications import addressee
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
+from deskraft.statemachine.delivery.address_consent.rules import DAY_MS, DECLINED_MS, mailbox_of
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS, MAX_CODES_PER_NETWORK
+from deskraft.statemachine.protocol import KEEP_NODE_KEY_MS
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import MONTH_MS, World
 from scripts.tools.small_limits import limited

@@ -5,16 +5,14 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.storage.new_cluster import _end_sessions
-from deskraft.statemachine.commands import BookFor, Command, OpenSession, RegisterUser
-from deskraft.statemachine.commands.accounts import EndSessions, SetBlocked, SetStaff
-from deskraft.statemachine.records.access_tokens import MakeToken
-from deskraft.statemachine.records.registration import (
-    AccountLapsing,
-    DeleteAccount,
-    RegistrationRule,
-    SetRegistration,
-)
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.accounts.deletion.model import AccountLapsing, DeleteAccount
+from deskraft.statemachine.accounts.registration.model import RegisterUser, RegistrationRule, SetRegistration
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.tokens.model import MakeToken
+from deskraft.statemachine.accounts.users.model import EndSessions, SetBlocked, SetStaff
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import Command
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, World
 from scripts.tools.model.derived import differences
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.commands.accounts import EndAllSessions
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.accounts.users.model import EndAllSessions
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
 from tests.statemachine.test_access_tokens import make, sound
 

@@ -6,16 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from deskraft.statemachine.commands import OpenSession
-from deskraft.statemachine.limits import (
-    FIRST_CODE_DELAY_MS,
-    FREE_WRONG_CODES,
-    MAX_FACTORS_PER_USER,
-    RECOVERY_CODES,
-    STEP_UP_MS,
-)
-from deskraft.statemachine.records import FactorProof
-from deskraft.statemachine.records.factors import (
+from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     CodesThrottled,
     Factor,
@@ -26,6 +17,14 @@ from deskraft.statemachine.records.factors import (
     RequireFactors,
     ResetFactors,
     StepUp,
+)
+from deskraft.statemachine.accounts.sessions.model import FactorProof, OpenSession
+from deskraft.statemachine.limits import (
+    FIRST_CODE_DELAY_MS,
+    FREE_WRONG_CODES,
+    MAX_FACTORS_PER_USER,
+    RECOVERY_CODES,
+    STEP_UP_MS,
 )
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import MONTH_MS, World

@@ -10,9 +10,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine import event_log as feed_module
-from deskraft.statemachine.commands import CancelBooking, RegisterUser, encode_batch
+from deskraft.statemachine.accounts.registration.model import RegisterUser, UserRegistered
+from deskraft.statemachine.booking.bookings.model import BookingCancelled, CancelBooking, SeatBooked
+from deskraft.statemachine.cluster.bootstrap.model import ClusterBorn
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
-from deskraft.statemachine.events import BookingCancelled, ClusterBorn, SeatBooked, UserRegistered
+from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.snapshot.frames import SnapshotError
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World

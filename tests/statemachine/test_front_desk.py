@@ -8,28 +8,28 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.booking.history import is_checked_in
-from deskraft.statemachine.commands import (
-    BookFor,
-    CancelBooking,
-    ChangeConsent,
-    CheckIn,
-    Command,
-    JoinWaitlist,
-    MoveBooking,
-    ReviseSpace,
-    SetCheckIn,
-    WriteNote,
+from deskraft.statemachine.accounts.users.model import (
+    ERASED,
+    GUEST,
+    BookingsErased,
+    EraseAccount,
+    SetBlocked,
+    SetStaff,
+    StaffChanged,
 )
-from deskraft.statemachine.commands.accounts import EraseAccount, SetBlocked, SetStaff
+from deskraft.statemachine.booking.bookings.history import is_checked_in
+from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails, CancelBooking, SeatBooked
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, CheckIn, SetCheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor, BookingNoted, WriteNote
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaitingEnded
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.event_log import BEGINNING
-from deskraft.statemachine.events import BookingCheckedIn, BookingNoted, SeatBooked, WaitingEnded
-from deskraft.statemachine.events.accounts import BookingsErased, StaffChanged
 from deskraft.statemachine.limits import GUEST_KEPT_MS, MAX_GUEST_CHARS, MAX_NOTE_CHARS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY, ERASED, GUEST, Booking, BookingDetails
-from deskraft.statemachine.records.spaces import Limit, Policy, SpaceRules
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Limit, Policy, ReviseSpace, SpaceRules
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, HOUR_MS, NOW_CELL, NOW_MS, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

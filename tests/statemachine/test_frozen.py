@@ -10,8 +10,9 @@ import pytest
 from hypothesis import HealthCheck, Phase, find, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import CloseSession, OpenSession, RegisterUser, RotateSession
-from deskraft.statemachine.records import Booking
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.snapshot import codec
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.store import frozen_view, paged_list

@@ -8,10 +8,10 @@ from typing import get_args
 import pytest
 
 from deskraft.statemachine.archive.rows import booking_of, decode_personal
-from deskraft.statemachine.commands import Command, encode_batch
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.state import Applied, State, restore
 from deskraft.statemachine.store.bookings import BookingStore
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS
 from scripts.tools.model.derived import differences
 from scripts.tools.model.fuzzer import Fuzzer
@@ -106,7 +106,7 @@ def test_bookings_may_settle_between_any_two_entries(
             "deskraft.statemachine.limits.ARCHIVE_AFTER_MS": after_ms,
             "deskraft.statemachine.limits.ARCHIVE_STEP": step,
             "deskraft.statemachine.limits.MAX_DUE_PER_ENTRY": step,
-            "deskraft.statemachine.accounts.administration.ERASE_STEP": step,
+            "deskraft.statemachine.accounts.users.rules.ERASE_STEP": step,
             "deskraft.statemachine.store.paged_list.PAGE_ITEMS": 2,
         }
     ):

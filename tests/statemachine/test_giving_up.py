@@ -1,9 +1,9 @@
 """The rule for giving up a segment of the archive."""
 
-from deskraft.statemachine.commands import OpenSession
-from deskraft.statemachine.records.archive import GiveUpSegment
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, World
 
 

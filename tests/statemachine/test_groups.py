@@ -6,19 +6,31 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import BookFor, ChangeConsent, Command, JoinWaitlist, MoveBooking, PutSeat
-from deskraft.statemachine.commands.accounts import (
+from deskraft.statemachine.accounts.groups.model import (
     ChangeGroup,
-    EraseAccount,
+    Group,
+    GroupRemoved,
+    GroupsChanged,
+    GroupSet,
     PutGroup,
     RemoveGroup,
-    SetBlocked,
-    SetStaff,
 )
-from deskraft.statemachine.events.accounts import GroupRemoved, GroupsChanged, GroupSet
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked, SetStaff
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, Group
-from deskraft.statemachine.records.spaces import Limit, Policy, SeatDetails, SpaceRules, ZoneRules
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    Limit,
+    Policy,
+    PutSeat,
+    SeatDetails,
+    SpaceRules,
+    ZoneRules,
+)
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, NOW_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

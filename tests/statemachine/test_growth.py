@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import get_args
 
-from deskraft.statemachine.commands import Command
 from deskraft.statemachine.disk_pressure import WITHOUT_GROWTH
+from deskraft.statemachine.protocol import Command
 
 GROWING = {
     "AskToRegister", "Invite", "MakeToken",

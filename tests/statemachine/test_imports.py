@@ -5,23 +5,26 @@ from __future__ import annotations
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import (
-    BookFor,
-    Command,
-    ImportBookings,
-    ImportSeats,
-    OpenSession,
-    SeatsOfSpace,
-)
-from deskraft.statemachine.commands.accounts import ImportPeople, NewPerson, PutGroup, SetBlocked
-from deskraft.statemachine.events import SeatBooked, SeatRevised, UserRegistered
-from deskraft.statemachine.events.accounts import GroupsChanged
+from deskraft.statemachine.accounts.groups.model import GroupsChanged, PutGroup
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, SetBlocked
+from deskraft.statemachine.booking.bookings.model import SeatBooked
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import GUEST, NO_PASSWORD, Imported
-from deskraft.statemachine.records.spaces import SeatDetails
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.imports.model import (
+    ImportBookings,
+    Imported,
+    ImportPeople,
+    ImportSeats,
+    NewPerson,
+    SeatsOfSpace,
+)
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, SeatRevised
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, NOW_CELL, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

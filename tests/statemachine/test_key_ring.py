@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine import key_ring
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.limits import MAX_SIGNING_KEYS
-from deskraft.statemachine.records.key_ring import (
+from deskraft.statemachine.accounts.sso_settings.model import Sealed
+from deskraft.statemachine.cluster.keys import rules as key_ring
+from deskraft.statemachine.cluster.keys.model import (
     AddDataKey,
     DataKey,
     RenewSigningKey,
@@ -15,8 +14,9 @@ from deskraft.statemachine.records.key_ring import (
     RotateSigningKey,
     SigningKey,
 )
-from deskraft.statemachine.records.sso import Sealed
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.limits import MAX_SIGNING_KEYS
+from deskraft.statemachine.protocol import Command
 from scripts.tools.model.builders import World
 from scripts.tools.model.derived import differences
 

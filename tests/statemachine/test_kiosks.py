@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine import kiosks
-from deskraft.statemachine.commands.accounts import SetStaff
+from deskraft.statemachine.accounts.users.model import SetStaff
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.kiosks import AddKiosk, Kiosk, KioskAdded, KioskRemoved, RemoveKiosk
+from deskraft.statemachine.spaces.kiosks import rules as kiosks
+from deskraft.statemachine.spaces.kiosks.model import AddKiosk, Kiosk, KioskAdded, KioskRemoved, RemoveKiosk
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import NOW_MS, World, new_space
 

@@ -10,13 +10,22 @@ from collections import Counter
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import BookSeries, CancelBooking, CancelSeries, Command, MoveBooking
-from deskraft.statemachine.commands.accounts import EndSessionsOf, NoteAct, ResetPassword, SetBlocked, SetRole
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
-from deskraft.statemachine.delivery.notifications import addressee
-from deskraft.statemachine.events.delivery import BookingReminded, NotificationsSet
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, BasketResult, SeriesResult
-from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
+from deskraft.statemachine.accounts.audit.model import NoteAct
+from deskraft.statemachine.accounts.users.model import EndSessionsOf, ResetPassword, SetBlocked, SetRole
+from deskraft.statemachine.booking.baskets.model import BasketResult
+from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, SeriesResult
+from deskraft.statemachine.delivery.calendars.model import CloseCalendar, OpenCalendar
+from deskraft.statemachine.delivery.notifications.model import (
+    BookingReminded,
+    ConfirmAddress,
+    NotificationsSet,
+    SetNotifications,
+)
+from deskraft.statemachine.delivery.notifications.rules import addressee
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World
 from scripts.tools.model.checker import complaints

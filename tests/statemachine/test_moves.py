@@ -6,11 +6,12 @@ from typing import Any
 
 import pytest
 
-from deskraft.statemachine.booking.moves import at_its_time
-from deskraft.statemachine.commands import BookSeat, MoveBooking
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.moves.rules import at_its_time
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking
-from deskraft.statemachine.records.spaces import Limit, Outage, Policy
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Limit, Outage, Policy
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World
 from scripts.tools.model.checker import complaints
 from tests.statemachine.test_refitting import CLOSED_TODAY, CLOSURE, USUAL, put_seat, revise

@@ -4,17 +4,26 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.commands import CancelBooking, JoinWaitlist, MoveBooking
-from deskraft.statemachine.commands.accounts import EraseAccount, SetStaff
-from deskraft.statemachine.commands.delivery import AnnounceReports, ConfirmAddress, SetNotifications
-from deskraft.statemachine.delivery.notifications import addressee
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
+from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.notifications.model import (
+    AnnounceReports,
+    BookingReminded,
+    ConfirmAddress,
+    MailKind,
+    Notifications,
+    NotificationsSet,
+    ReportDue,
+    SetNotifications,
+)
+from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.events.delivery import BookingReminded, NotificationsSet, ReportDue
 from deskraft.statemachine.limits import MAX_ADDRESSES_PER_DAY
-from deskraft.statemachine.records import CELL_MS
-from deskraft.statemachine.records.notifications import MailKind, Notifications
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, World
 
 ALL: tuple[MailKind, ...] = ("confirmed", "moved", "cancelled", "released", "affected", "promoted")

@@ -8,12 +8,14 @@ from hypothesis import strategies as st
 from msgspec import structs
 
 from deskraft.statemachine import event_log as feed_module
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands.accounts import EraseAccount
-from deskraft.statemachine.commands.delivery import (
+from deskraft.statemachine.accounts.users.model import EraseAccount
+from deskraft.statemachine.booking.bookings.model import SeatBooked
+from deskraft.statemachine.delivery.sinks import rules as sinks
+from deskraft.statemachine.delivery.sinks.model import (
     CreateWebhook,
     DropLetters,
     HoldBack,
+    Letters,
     MoveToDeadLetter,
     OpenSink,
     RemoveSink,
@@ -22,14 +24,13 @@ from deskraft.statemachine.commands.delivery import (
     RotateWebhook,
     SetSink,
     Settle,
+    Sink,
+    SinkChanged,
 )
-from deskraft.statemachine.delivery import sinks
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.events import SeatBooked
-from deskraft.statemachine.events.delivery import SinkChanged
 from deskraft.statemachine.limits import MAX_DEAD_LETTERS, MAX_HELD_EVENTS, MAX_SINKS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.delivery import Letters, Sink
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 

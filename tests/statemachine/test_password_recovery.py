@@ -4,20 +4,26 @@ from __future__ import annotations
 
 import hashlib
 
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands.accounts import ChangePassword, EndSessions, EraseAccount, SetBlocked
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
-from deskraft.statemachine.events.accounts import PasswordChanged
-from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS, MAX_RESETS_PER_USER, RESET_MS
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.access_tokens import MakeToken
-from deskraft.statemachine.records.password_recovery import (
+from deskraft.statemachine.accounts.password_recovery.model import (
     AddressReplaced,
     AskReset,
     FinishReset,
     ResetAsked,
 )
-from deskraft.statemachine.versions import RaiseVersion, needed
+from deskraft.statemachine.accounts.tokens.model import MakeToken
+from deskraft.statemachine.accounts.users.model import (
+    ChangePassword,
+    EndSessions,
+    EraseAccount,
+    PasswordChanged,
+    SetBlocked,
+)
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS, MAX_RESETS_PER_USER, RESET_MS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

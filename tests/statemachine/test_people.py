@@ -8,38 +8,37 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.accounts import administration, login_throttle
-from deskraft.statemachine.commands import (
-    KEEP_CLIENT_KEY_MS,
-    BookSeries,
-    CancelBooking,
-    ChangeConsent,
+from deskraft.statemachine.accounts.audit.model import NoteAct
+from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
+from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import (
     CloseSession,
-    Command,
     OpenSession,
-    PutSeat,
-    RegisterUser,
     RotateSession,
+    SessionEnded,
 )
-from deskraft.statemachine.commands.accounts import (
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import (
+    ERASED,
+    AccountErased,
+    BookingsErased,
     ChangePassword,
-    CountLogIns,
     EndSessions,
     EndSessionsOf,
     EraseAccount,
-    NoteAct,
     ResetPassword,
     SetBlocked,
     SetRole,
     SetStaff,
 )
+from deskraft.statemachine.booking.bookings.model import BookingCancelled, CancelBooking
+from deskraft.statemachine.booking.series.model import BookSeries
 from deskraft.statemachine.event_log import BEGINNING
-from deskraft.statemachine.events import BookingCancelled, SessionEnded
-from deskraft.statemachine.events.accounts import AccountErased, BookingsErased
-from deskraft.statemachine.records import ERASED
-from deskraft.statemachine.records.spaces import SeatDetails
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, Command
 from deskraft.statemachine.snapshot.codec import table_checksums
-from deskraft.statemachine.spaces import affected_by_seat, token_of
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, PutSeat, SeatDetails
+from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, token_of
 from deskraft.statemachine.state import State, restore
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, HOUR_MS, MONTH_MS, OPEN_CELL, World
 from scripts.tools.model.checker import complaints

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from deskraft.statemachine import pictures
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.pictures import PictureChanged, PutPicture, RemovePicture
 from deskraft.statemachine.snapshot.frames import MAX_BODY_BYTES
+from deskraft.statemachine.spaces.pictures import rules as pictures
+from deskraft.statemachine.spaces.pictures.model import PictureChanged, PutPicture, RemovePicture
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import NOW_MS
 from scripts.tools.model.derived import differences
 from tests.statemachine.test_spaces import Premises

@@ -12,26 +12,18 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnPolicy, SetLimits
+from deskraft.statemachine.accounts.users.model import EraseAccount
+from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
+from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
+from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.policies import DAY_MS
-from deskraft.statemachine.commands import (
-    BookSeries,
-    BookTogether,
-    CancelBooking,
-    CancelSeries,
-    JoinWaitlist,
-    MoveBooking,
-)
-from deskraft.statemachine.commands.accounts import ChangeGroup, EraseAccount, PutGroup, SetLimits
-from deskraft.statemachine.events.accounts import LimitsChanged
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, SeriesResult
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import (
-    CELL_MS,
-    CELLS_PER_DAY,
-    BasketResult,
-    Booking,
-    SeriesResult,
-)
-from deskraft.statemachine.records.spaces import GroupPolicy, Limit, OwnPolicy, Policy, SpaceRules
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import GroupPolicy, Limit, Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World, new_space
 from scripts.tools.model.checker import complaints

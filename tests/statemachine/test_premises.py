@@ -13,13 +13,20 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.accounts import users
-from deskraft.statemachine.commands import ChangeConsent, DayGrid
+from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.booking.bookings.model import Booking, DayGrid
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, Booking
-from deskraft.statemachine.records.spaces import Affected, OnAffected, Outage, Policy, SeatDetails
-from deskraft.statemachine.spaces import rules_of, token_of
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import (
+    Affected,
+    ChangeConsent,
+    OnAffected,
+    Outage,
+    Policy,
+    SeatDetails,
+)
+from deskraft.statemachine.spaces.spaces.rules import rules_of, token_of
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, HOUR, HOUR_MS, NOW_CELL
 from scripts.tools.model.checker import complaints

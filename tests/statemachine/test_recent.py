@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import random
 
-from deskraft.statemachine.records import CELLS_PER_DAY, Seat, Space
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.store.occupancy import Occupancy, cells_between
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory

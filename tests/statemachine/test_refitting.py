@@ -7,24 +7,28 @@ from __future__ import annotations
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.booking.fitting import is_fit
-from deskraft.statemachine.booking.waitlist_refit import line_of
-from deskraft.statemachine.commands import BookSeat, ChangeConsent, JoinWaitlist, PutSeat, ReviseSpace
-from deskraft.statemachine.events import SeatRevised, SpaceRevised, WaiterPromoted
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.waitlist.fitting import is_fit
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted, WaitlistEntry
+from deskraft.statemachine.booking.waitlist.refit import line_of
 from deskraft.statemachine.limits import MAX_CELL, MAX_LINE_WINDOWS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import (
     Affected,
+    ChangeConsent,
     Hours,
     Outage,
     Policy,
+    PutSeat,
+    ReviseSpace,
     SeatDetails,
+    SeatRevised,
+    SpaceRevised,
     SpaceRules,
     SpecialDays,
 )
-from deskraft.statemachine.records.waitlist import WaitlistEntry
-from deskraft.statemachine.spaces import rules_of
+from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, SEATS, World
 from scripts.tools.model.checker import complaints

@@ -6,24 +6,26 @@ import hashlib
 
 import pytest
 
-from deskraft.statemachine.accounts.address_consent import mailbox_of
-from deskraft.statemachine.commands import Command, RegisterUser
-from deskraft.statemachine.commands.accounts import PutGroup, RemoveGroup, SetBlocked, SetRole
-from deskraft.statemachine.commands.delivery import DeclineAddress
-from deskraft.statemachine.events.accounts import Invited
-from deskraft.statemachine.limits import ASKED_INVITATION_MS, MAX_CODES_PER_ADDRESS
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Role, User
-from deskraft.statemachine.records.registration import (
+from deskraft.statemachine.accounts.groups.model import PutGroup, RemoveGroup
+from deskraft.statemachine.accounts.registration.model import (
     AskToRegister,
     Invitation,
     Invite,
+    Invited,
+    RegisterUser,
     Registration,
     RegistrationRule,
     SetRegistration,
     WithdrawInvitation,
 )
-from deskraft.statemachine.versions import RaiseVersion, needed
+from deskraft.statemachine.accounts.users.model import Role, SetBlocked, SetRole, User
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
+from deskraft.statemachine.delivery.address_consent.rules import mailbox_of
+from deskraft.statemachine.limits import ASKED_INVITATION_MS, MAX_CODES_PER_ADDRESS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

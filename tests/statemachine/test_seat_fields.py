@@ -8,14 +8,14 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import BookFor, BookSeat, JoinWaitlist, WriteNote
-from deskraft.statemachine.events import WaiterPromoted
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted, WaitlistEntry
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_NOTE_CHARS, MAX_SEAT_FIELDS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.seat_fields import Condition, FieldValue, SeatField, meets
-from deskraft.statemachine.records.waitlist import WaitlistEntry
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue, SeatField, meets
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts import security_log
-from deskraft.statemachine.commands import OpenSession, RotateSession
-from deskraft.statemachine.commands.accounts import EraseAccount, SetBlocked
+from deskraft.statemachine.accounts.security_log import rules as security_log
+from deskraft.statemachine.accounts.security_log.model import DisownRecord, Failure, NoteFailures, Origin
+from deskraft.statemachine.accounts.sessions.model import OpenSession, RotateSession
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
-from deskraft.statemachine.records.security_log import DisownRecord, Failure, NoteFailures, Origin
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, TODAY, World
 from scripts.tools.model.derived import differences
 

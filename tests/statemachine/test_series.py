@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.commands import (
+from deskraft.statemachine.booking.baskets.model import BasketResult
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import (
     BookSeries,
     CancelSeries,
     GiveUpDays,
-    JoinWaitlist,
-    MoveBooking,
     MoveSeries,
+    SeriesResult,
 )
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY, BasketResult, SeriesResult
-from deskraft.statemachine.records.spaces import Limit, Policy, SpaceRules
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.snapshot.codec import table_checksums
+from deskraft.statemachine.spaces.spaces.model import Limit, Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, OPEN_CELL, World
 from scripts.tools.model.checker import complaints

@@ -5,17 +5,16 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts import deletion, service_accounts
-from deskraft.statemachine.commands import OpenSession
-from deskraft.statemachine.commands.accounts import PutGroup, ResetPassword, SetBlocked, SetRole
-from deskraft.statemachine.records import NO_PASSWORD, sso
-from deskraft.statemachine.records.access_tokens import (
-    AddServiceAccount,
-    MakeToken,
-    RemoveServiceAccount,
-    RevokeToken,
-)
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.accounts.deletion import rules as deletion
+from deskraft.statemachine.accounts.groups.model import PutGroup
+from deskraft.statemachine.accounts.service_accounts import rules as service_accounts
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.sso import model as sso
+from deskraft.statemachine.accounts.sso_settings.model import PutProvider
+from deskraft.statemachine.accounts.tokens.model import MakeToken, RevokeToken
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD, ResetPassword, SetBlocked, SetRole
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
 from scripts.tools.model.derived import differences
 from tests.statemachine.test_sso import CORP
@@ -36,7 +35,7 @@ def world() -> World:
 def test_nobody_logs_in_as_one(world: World) -> None:
     assert world.do(OpenSession("s", "bot", NO_PASSWORD, "", 1000)).code == "passwords-off"
     assert world.do(ResetPassword("bot", "hash"), session="s-root").code == "forbidden"
-    assert world.do(sso.PutProvider(replace(CORP, first_login="approve")), session="s-root").ok
+    assert world.do(PutProvider(replace(CORP, first_login="approve")), session="s-root").ok
     world.do(
         sso.ProviderLogIn(
             "f", sso.Claims("a", CORP.issuer, "x", "", "bot", "bot", "", ("staff",)), "new", "s", 1000

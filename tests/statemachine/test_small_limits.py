@@ -7,7 +7,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.booking import timers
+from deskraft.statemachine import upkeep as timers
 from deskraft.statemachine.state import State
 from scripts.tools.model import judges
 from scripts.tools.model.derived import differences
@@ -22,8 +22,8 @@ LIMITS = [
     ),
     *(
         "deskraft.statemachine.store.recent_occupancy.RECENT_CHANGES",
-        "deskraft.statemachine.accounts.login_throttle.MAX_COUNT",
-        "deskraft.statemachine.accounts.users.MAX_FORGOTTEN_KEYS",
+        "deskraft.statemachine.accounts.login_throttle.rules.MAX_COUNT",
+        "deskraft.statemachine.accounts.sessions.rules.MAX_FORGOTTEN_KEYS",
     ),
     *(name for name in PIECES if name.startswith("deskraft.statemachine.") and ".limits." not in name),
 ]

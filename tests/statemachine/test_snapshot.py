@@ -9,8 +9,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS, RegisterUser, RotateSession
-from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import RotateSession
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.snapshot import frames as snapshot_frames
 from deskraft.statemachine.snapshot.codec import CHUNK_BYTES, Header, Rows, Trailer
 from deskraft.statemachine.snapshot.tables import TABLES

@@ -7,32 +7,36 @@ from typing import Any
 import msgspec
 import pytest
 
-from deskraft.statemachine.commands import (
+from deskraft.statemachine.booking.bookings.model import (
+    Booking,
+    BookingAffected,
+    BookingCancelled,
     CancelBooking,
-    ChangeConsent,
-    Command,
-    CreateSpace,
-    MoveBooking,
-    NewSpace,
-    PutSeat,
-    ReviseSpace,
 )
-from deskraft.statemachine.events import BookingAffected, BookingCancelled, SeatRevised, SpaceRevised
+from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Booking, Seat
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.snapshot.codec import SnapshotError
+from deskraft.statemachine.spaces.spaces.model import (
     Affected,
+    ChangeConsent,
+    CreateSpace,
     Hours,
+    NewSpace,
     Outage,
+    PutSeat,
+    ReviseSpace,
+    Seat,
     SeatDetails,
+    SeatRevised,
     SpaceChange,
+    SpaceRevised,
     SpaceRules,
     SpecialDays,
     hours_on,
 )
-from deskraft.statemachine.snapshot.codec import SnapshotError
-from deskraft.statemachine.spaces import rules_of, without
+from deskraft.statemachine.spaces.spaces.rules import rules_of, without
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, World, new_space
 from scripts.tools.model.checker import complaints
@@ -256,7 +260,7 @@ def test_an_outage_touches_what_it_newly_covers(world: Premises) -> None:
 
 
 def test_too_many_bookings_to_touch(world: Premises, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("deskraft.statemachine.spaces.MAX_AFFECTED", 1)
+    monkeypatch.setattr("deskraft.statemachine.spaces.spaces.rules.MAX_AFFECTED", 1)
     world.booked("b1")
     world.booked("b2", "A2")
     seen = affected(world.revise(retired=True))

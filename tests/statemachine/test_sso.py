@@ -8,17 +8,30 @@ from typing import get_args
 import pytest
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts.administration import is_active_administrator
-from deskraft.statemachine.commands import Command, OpenSession
-from deskraft.statemachine.commands.accounts import EraseAccount, ResetPassword, SetBlocked, SetRole
-from deskraft.statemachine.records import sso
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.sso import model as sso
+from deskraft.statemachine.accounts.sso.model import SsoCommand
+from deskraft.statemachine.accounts.sso_settings.model import (
+    Provider,
+    PutProvider,
+    RemoveProvider,
+    ResealSecret,
+    Sealed,
+    SeedProviders,
+    SetBreakGlass,
+    SsoSettingsCommand,
+)
+from deskraft.statemachine.accounts.users.model import EraseAccount, ResetPassword, SetBlocked, SetRole
+from deskraft.statemachine.accounts.users.rules import is_active_administrator
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.store import sso as store
-from deskraft.statemachine.versions import RaiseVersion, needed
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.derived import differences
 
-CORP = sso.Provider("a", "A", "https://a", "c", None, (), "l", "m", "g", "root", "staff", (), "create", 1)
-SEALED = sso.Sealed((("kid", b"box"),), (), b"")
+CORP = Provider("a", "A", "https://a", "c", None, (), "l", "m", "g", "root", "staff", (), "create", 1)
+SEALED = Sealed((("kid", b"box"),), (), b"")
 
 
 def any_command(world: World, dice: Random, name: str) -> Command:
@@ -29,17 +42,13 @@ def any_command(world: World, dice: Random, name: str) -> Command:
     applicant = next((each.id for each in world.state.sso.applicants.values()), "")
     commands: list[Command] = [
         *[sso.ProviderLogIn(name, claims, f"u{name}", name, 10**7)] * 6,
-        *[
-            sso.PutProvider(
-                replace(CORP, id=provider, secret=SEALED, first_login="create" if yes else "approve")
-            )
-        ]
+        *[PutProvider(replace(CORP, id=provider, secret=SEALED, first_login="create" if yes else "approve"))]
         * 3,
         *[OpenSession(name, user.id, user.password_hash, "", 10**7)] * 2,
-        sso.RemoveProvider("b"),
-        sso.SeedProviders((CORP,)),
-        sso.ResealSecret(provider, SEALED, replace(SEALED, recovery=b"r")),
-        sso.SetBreakGlass((user.id,) if yes else ()),
+        RemoveProvider("b"),
+        SeedProviders((CORP,)),
+        ResealSecret(provider, SEALED, replace(SEALED, recovery=b"r")),
+        SetBreakGlass((user.id,) if yes else ()),
         sso.ProviderLogOut(provider, subject, sid, name),
         sso.LinkIdentity(name, claims),
         sso.UnlinkIdentity(user.id, provider),
@@ -62,7 +71,7 @@ def test_any_order(monkeypatch: pytest.MonkeyPatch) -> None:
         assert world.do(RaiseVersion(2)).ok
         for step in range(150):
             command = any_command(world, dice, f"n{step}")
-            assert needed(command, 1) == (2 if isinstance(command, sso.SsoCommand) else 1)
+            assert needed(command, 1) == (2 if isinstance(command, SsoCommand | SsoSettingsCommand) else 1)
             if world.do(command, session=dice.choice(["", *state.accounts.sessions])).ok:
                 done.add(type(command))
             assert any(
@@ -76,16 +85,16 @@ def test_any_order(monkeypatch: pytest.MonkeyPatch) -> None:
                     in state.sso.by_user[state.accounts.sessions[origin.session_id].user_id]
                 )
         assert differences(state) == [], seed
-    assert done >= set(get_args(sso.SsoCommand))
+    assert done >= set(get_args(SsoCommand | SsoSettingsCommand))
 
 
 def test_a_provider_that_was_removed_is_not_seeded_again() -> None:
     world = World()
     for command in (
         RaiseVersion(2),
-        sso.SeedProviders((CORP,)),
-        sso.RemoveProvider("a"),
-        sso.SeedProviders((CORP,)),
+        SeedProviders((CORP,)),
+        RemoveProvider("a"),
+        SeedProviders((CORP,)),
     ):
         assert world.do(command, session="s-root").ok
     assert not world.state.sso.providers

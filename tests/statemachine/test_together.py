@@ -5,11 +5,11 @@ from __future__ import annotations
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import BookTogether, CancelBooking, MoveBooking
-from deskraft.statemachine.events import BookingMoved, SeatBooked
+from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
+from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking, SeatBooked
+from deskraft.statemachine.booking.moves.model import BookingMoved, MoveBooking
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS, MAX_REASON_CHARS, MAX_STEPS_PER_BOOKING
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import BasketResult, Booking
 from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, SEATS, World

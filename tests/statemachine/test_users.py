@@ -5,26 +5,21 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.accounts import registration
-from deskraft.statemachine.commands import (
-    BirthCluster,
+from deskraft.statemachine.accounts.registration import rules as registration
+from deskraft.statemachine.accounts.registration.model import RegisterUser, UserRegistered
+from deskraft.statemachine.accounts.sessions.model import (
     CloseSession,
-    NewSpace,
     OpenSession,
-    RegisterUser,
-    RotateSession,
-)
-from deskraft.statemachine.commands.accounts import SetRole
-from deskraft.statemachine.events import (
-    ClusterBorn,
     PasswordRehashed,
+    RotateSession,
+    Session,
     SessionEnded,
     SessionOpened,
     SessionRotated,
-    SpaceCreated,
-    UserRegistered,
 )
-from deskraft.statemachine.records import Seat, Session
+from deskraft.statemachine.accounts.users.model import SetRole
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster, ClusterBorn
+from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat, SpaceCreated
 from scripts.tools.model.builders import DAY_MS, HOUR_MS, MONTH_MS, NOW_MS, World, birth, new_space
 
 

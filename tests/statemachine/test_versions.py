@@ -7,25 +7,15 @@ from collections.abc import Callable
 import pytest
 from msgspec import msgpack
 
-from deskraft.statemachine.commands import (
-    CancelBooking,
-    Envelope,
-    RegisterUser,
-    RotateSession,
-    decode_envelope,
-    encode_envelope,
-)
-from deskraft.statemachine.commands.accounts import SetBlocked
-from deskraft.statemachine.records import Seat
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import RotateSession
+from deskraft.statemachine.accounts.users.model import SetBlocked
+from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades, RaiseVersion
+from deskraft.statemachine.protocol import Envelope, decode_envelope, encode_envelope
+from deskraft.statemachine.spaces.spaces.model import Seat
 from deskraft.statemachine.state import State, restore
-from deskraft.statemachine.versions import (
-    HoldUpgrades,
-    RaiseVersion,
-    UnknownVersionError,
-    encode,
-    in_form_of,
-    needed,
-)
+from deskraft.statemachine.versions import UnknownVersionError, encode, in_form_of, needed
 from scripts.tools.model.builders import World, birth
 
 OLD = range(1, 2)

@@ -9,29 +9,31 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.booking import timers, waitlist
-from deskraft.statemachine.commands import (
-    BookSeat,
-    ChangeConsent,
+from deskraft.statemachine import upkeep as timers
+from deskraft.statemachine.accounts.users.model import SetBlocked
+from deskraft.statemachine.booking.bookings.model import BookingCancelled, BookSeat, SeatBooked
+from deskraft.statemachine.booking.checkin.model import SetCheckIn
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.waitlist import rules as waitlist
+from deskraft.statemachine.booking.waitlist.model import (
     JoinWaitlist,
     LeaveWaitlist,
-    MoveBooking,
-    PutSeat,
-    SetCheckIn,
-    encode_batch,
-)
-from deskraft.statemachine.commands.accounts import SetBlocked
-from deskraft.statemachine.events import (
-    BookingCancelled,
-    SeatBooked,
     WaiterPromoted,
     WaitingBegun,
     WaitingEnded,
+    WaitlistEntry,
 )
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.records.spaces import Attribute, Policy, SeatDetails, SpaceRules
-from deskraft.statemachine.records.waitlist import WaitlistEntry
+from deskraft.statemachine.protocol import encode_batch
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import (
+    Attribute,
+    ChangeConsent,
+    Policy,
+    PutSeat,
+    SeatDetails,
+    SpaceRules,
+)
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
 from scripts.tools.model.checker import complaints

@@ -14,9 +14,9 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import Refusal
 from deskraft.node.config import data_keys
 from deskraft.node.config.derived_secrets import hash_of
+from deskraft.statemachine.accounts.factors.model import UserFactors
+from deskraft.statemachine.accounts.sessions.model import FactorProof
 from deskraft.statemachine.limits import RECOVERY_CODES
-from deskraft.statemachine.records import FactorProof
-from deskraft.statemachine.records.factors import UserFactors
 
 STEP_MS = 30_000
 SEED_BYTES = 20

@@ -23,10 +23,9 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.statemachine.accounts.factor_checks import is_valid, next_code_ms
-from deskraft.statemachine.commands import CloseSession
-from deskraft.statemachine.records import FactorProof, Session
-from deskraft.statemachine.records.factors import PasskeyLogIn, StepUp, UserFactors
+from deskraft.statemachine.accounts.factors.checks import is_valid, next_code_ms
+from deskraft.statemachine.accounts.factors.model import PasskeyLogIn, StepUp, UserFactors
+from deskraft.statemachine.accounts.sessions.model import CloseSession, FactorProof, Session
 from deskraft.wire.accounts import PageTokenView, TokensView
 from deskraft.wire.factors import FactorOptionsView
 

@@ -21,10 +21,8 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.qr_codes import qr_code
-from deskraft.statemachine.accounts.factor_checks import is_required
-from deskraft.statemachine.limits import RECOVERY_CODES
-from deskraft.statemachine.records import NO_PASSWORD
-from deskraft.statemachine.records.factors import (
+from deskraft.statemachine.accounts.factors.checks import is_required
+from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     Factor,
     FactorKind,
@@ -34,6 +32,8 @@ from deskraft.statemachine.records.factors import (
     RequireFactors,
     ResetFactors,
 )
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD
+from deskraft.statemachine.limits import RECOVERY_CODES
 from deskraft.wire.factors import FactorPolicyView, FactorSetupView, FactorsView, RecoveryCodesView
 
 SETUP_MS = 15 * 60 * 1000  # time to install an app

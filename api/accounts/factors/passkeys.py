@@ -18,8 +18,9 @@ from deskraft.api.auth import tickets
 from deskraft.api.auth.pending_login import PENDING_MS
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import Refusal
-from deskraft.statemachine.records import FactorProof, User
-from deskraft.statemachine.records.factors import Passkey, UserFactors
+from deskraft.statemachine.accounts.factors.model import Passkey, UserFactors
+from deskraft.statemachine.accounts.sessions.model import FactorProof
+from deskraft.statemachine.accounts.users.model import User
 
 Json = dict[str, Any]
 

@@ -18,8 +18,8 @@ from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSO
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import content_answer, empty_answer, json_answer
 from deskraft.api.core.routes import Routes
+from deskraft.statemachine.accounts.security_log.model import DisownRecord
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
-from deskraft.statemachine.records.security_log import DisownRecord
 from deskraft.statemachine.state import State
 from deskraft.wire.security_log import ChainHeadView, SecurityLogView, SecurityReceiptView
 

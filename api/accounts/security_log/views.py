@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.node.delivery.security_stream import fields_of
-from deskraft.statemachine.records.security_log import SecurityRecord
+from deskraft.statemachine.accounts.security_log.model import SecurityRecord
 from deskraft.statemachine.state import State
 from deskraft.wire.security_log import SecurityRecordView
 

@@ -12,7 +12,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.responses import empty_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.commands.accounts import EndAllSessions
+from deskraft.statemachine.accounts.users.model import EndAllSessions
 
 
 class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):

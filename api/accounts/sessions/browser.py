@@ -36,9 +36,8 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import me_view
-from deskraft.statemachine.commands import RotateSession
+from deskraft.statemachine.accounts.sessions.model import RotateSession, Session
 from deskraft.statemachine.limits import SESSION_MS
-from deskraft.statemachine.records import Session
 from deskraft.wire.accounts import PageTokenView
 
 PROLONG_SHARE = (

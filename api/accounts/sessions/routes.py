@@ -28,10 +28,11 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import me_view, user_view
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
-from deskraft.statemachine.accounts.registration import is_counted, network_wait_ms, why_not
-from deskraft.statemachine.commands import CloseSession, OpenSession, RegisterUser, RotateSession
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.registration.rules import is_counted, network_wait_ms, why_not
+from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession, Session
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Session, User
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import MeView, TokensView, UserView
 

@@ -9,8 +9,9 @@ from deskraft.api.accounts.sso.relying_party import Json, SsoError
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.core.problems import Refusal
 from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.statemachine.accounts.sso.model import Claims
+from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.statemachine.limits import MAX_TEXT_CHARS
-from deskraft.statemachine.records.sso import Claims, Provider
 
 
 def identifier(token: Json, name: str) -> str:

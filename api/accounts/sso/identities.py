@@ -13,8 +13,8 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.records import NO_PASSWORD
-from deskraft.statemachine.records.sso import UnlinkIdentity
+from deskraft.statemachine.accounts.sso.model import UnlinkIdentity
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 from deskraft.wire.sso import IdentitiesView, LinkView, ProviderNameView
 
 

@@ -44,9 +44,10 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.sealing import unseal
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.sso.model import Claims, LinkIdentity, ProviderLogIn
+from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.statemachine.limits import SESSION_MS
-from deskraft.statemachine.records import Session
-from deskraft.statemachine.records.sso import Claims, LinkIdentity, Provider, ProviderLogIn
 from deskraft.wire.accounts import TokensView
 
 PATH = "/api/v1/auth/oidc"

@@ -22,7 +22,7 @@ from deskraft.api.core.endpoint import text_parameter
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer
 from deskraft.api.core.routes import Routes
-from deskraft.statemachine.records.sso import ProviderLogOut
+from deskraft.statemachine.accounts.sso.model import ProviderLogOut
 
 LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"
 

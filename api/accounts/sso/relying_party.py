@@ -19,8 +19,8 @@ import msgspec
 from msgspec import Struct
 
 from deskraft.node.config.oidc import ENDPOINT
+from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.statemachine.limits import MAX_PROVIDERS
-from deskraft.statemachine.records.sso import Provider
 
 PROVIDER_SECONDS = 1.5  # for all calls of one request
 CACHED_MS = 10 * 60 * 1000

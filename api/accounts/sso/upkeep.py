@@ -11,8 +11,8 @@ from deskraft.api.auth.services import Services
 from deskraft.node.config.sealing import is_current, seal, unseal
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.records.sso import ResealSecret, SeedProviders
+from deskraft.statemachine.accounts.sso_settings.model import ResealSecret, SeedProviders
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 

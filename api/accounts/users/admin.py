@@ -28,18 +28,19 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.spaces.patch import narrow_policy
-from deskraft.statemachine.accounts.administration import is_erased
-from deskraft.statemachine.commands.accounts import (
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
+from deskraft.statemachine.accounts.users.model import (
     EndSessionsOf,
     ResetPassword,
+    Role,
     SetBlocked,
-    SetLimits,
     SetRole,
     SetStaff,
+    User,
 )
-from deskraft.statemachine.records import CELL_SECONDS, Role, User
-from deskraft.statemachine.records.registration import DeleteAccount
-from deskraft.statemachine.records.spaces import OwnPolicy
+from deskraft.statemachine.accounts.users.rules import is_erased
+from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import OneTimePasswordView, ProfilesView, ProfileView
 from deskraft.wire.bookings import BookingsView

@@ -37,9 +37,10 @@ from deskraft.api.delivery.calendars.routes import feeds_of
 from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view
 from deskraft.node.replica import Replica
-from deskraft.statemachine.commands.accounts import ChangePassword, EndSessions, EraseAccount
-from deskraft.statemachine.records import Booking, Session, User
-from deskraft.statemachine.records.security_log import SecurityRecord
+from deskraft.statemachine.accounts.security_log.model import SecurityRecord
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.users.model import ChangePassword, EndSessions, EraseAccount, User
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import (
     BarredView,

@@ -17,7 +17,8 @@ from deskraft.node.archive.reader import Wanted
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import Row, booking_of, series_of
 from deskraft.statemachine.archive.store import Positions
-from deskraft.statemachine.records import Booking, Series
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.series.model import Series
 
 T = TypeVar("T", Booking, Series)
 

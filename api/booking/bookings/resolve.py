@@ -25,8 +25,8 @@ from deskraft.api.core.local_time import (
 )
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.statemachine.commands import BookSeat
-from deskraft.statemachine.records import Space
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.wire.fields import Instant
 
 LocalDate = Annotated[str, Meta(description="Local date, as 2026-12-01.", examples=["2026-12-01"])]

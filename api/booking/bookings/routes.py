@@ -40,9 +40,11 @@ from deskraft.api.core.responses import raw_json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_etag, etag, status_at
 from deskraft.node.archive.reader import ANY_TIME, Wanted
-from deskraft.statemachine.commands import BookFor, BookSeat, CancelBooking, WriteNote
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, CancelBooking
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, CELL_SECONDS, CELLS_PER_DAY, LIVE, Booking, Space
+from deskraft.statemachine.record import CELL_MS, CELL_SECONDS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.bookings import BookingsView, BookingView

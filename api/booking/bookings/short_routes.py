@@ -28,7 +28,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
-from deskraft.statemachine.records import Space
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingsView, BookingView
 

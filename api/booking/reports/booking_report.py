@@ -15,7 +15,7 @@ from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.node.booking_figures import LATER, LEADS, Figures, figures_of
-from deskraft.statemachine.records import Space
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import BookingFiguresView, BookingReportView
 

@@ -22,7 +22,8 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_figures import Span, minutes_by_group
-from deskraft.statemachine.records import CELL_SECONDS, Space
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import OccupancyRowView, OccupancyView
 

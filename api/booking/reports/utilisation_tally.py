@@ -21,7 +21,8 @@ from typing import NamedTuple, TypeVar
 
 from deskraft.api.core.local_time import first_instant, window_of, zone_of
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.statemachine.records import CELL_MINUTES, CELL_SECONDS, CELLS_PER_DAY, Space
+from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import SeatDays
 

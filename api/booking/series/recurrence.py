@@ -22,7 +22,8 @@ from dateutil.rrule import DAILY, MO, MONTHLY, WEEKLY, rrule, weekday
 from deskraft.api.core.local_time import LAST_YEAR, cell_of_local, zone_of
 from deskraft.api.core.problems import Refusal
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
-from deskraft.statemachine.records import CELL_SECONDS, Space
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Space
 
 MAX_INTERVAL = 52
 MAX_RULE_CHARACTERS = 200

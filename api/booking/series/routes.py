@@ -49,28 +49,22 @@ from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view, etag, status_at, views_of
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.statemachine.booking.moves import at_its_time
-from deskraft.statemachine.commands import (
-    BookSeat,
+from deskraft.statemachine.booking.baskets.model import BasketResult
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.booking.series.model import (
     BookSeries,
     CancelSeries,
     GiveUpDays,
-    MoveBooking,
     MoveSeries,
+    Series,
+    SeriesResult,
 )
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import (
-    CELL_MS,
-    CELL_SECONDS,
-    LIVE,
-    BasketResult,
-    Booking,
-    Series,
-    SeriesResult,
-    Space,
-)
-from deskraft.statemachine.records.spaces import Hours
+from deskraft.statemachine.record import CELL_MS, CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Hours, Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import (
     BookingView,

@@ -29,7 +29,7 @@ from deskraft.node.config.cluster_file import member_address
 from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.raft.membership import Change, ChangeKind
 from deskraft.node.replica import ChangeRefusedError, OutcomeUnknownError, UnavailableError
-from deskraft.statemachine.records import User
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.wire.cluster import ChangeView, LeaderView, SnapshotView
 
 CHANGE_PROBLEMS = (

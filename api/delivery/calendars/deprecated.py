@@ -17,7 +17,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.calendars.routes import CalendarBody, open_feed, view_of
-from deskraft.statemachine.records.calendar_feed import CalendarFeed, CloseCalendar
+from deskraft.statemachine.delivery.calendars.model import CalendarFeed, CloseCalendar
 from deskraft.wire.accounts import CalendarView
 
 _CALENDAR = "/api/v1/me/calendar"

@@ -21,10 +21,11 @@ from deskraft.api.core.serializers import seats_shown, subject_of
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.node.delivery.icalendar import content, event_lines, label_of, text
 from deskraft.node.replica import Replica
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import is_staff
-from deskraft.statemachine.records import CELL_MS, LIVE, Booking
-from deskraft.statemachine.records.calendar_feed import CalendarFeed
-from deskraft.statemachine.records.spaces import seat_name
+from deskraft.statemachine.delivery.calendars.model import CalendarFeed
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import seat_name
 from deskraft.statemachine.state import State
 
 PAST_DAYS = 90

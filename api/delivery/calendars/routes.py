@@ -31,9 +31,9 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.calendars.icalendar import calendar_of, calendar_of_booking
 from deskraft.node.archive.turns import CALLER
-from deskraft.statemachine.accounts.administration import is_blocked
+from deskraft.statemachine.accounts.users.rules import is_blocked
+from deskraft.statemachine.delivery.calendars.model import CalendarFeed, CloseCalendar, OpenCalendar
 from deskraft.statemachine.limits import MAX_ID_CHARS
-from deskraft.statemachine.records.calendar_feed import CalendarFeed, CloseCalendar, OpenCalendar
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import CalendarsView, CalendarView
 

@@ -24,9 +24,9 @@ from deskraft.api.delivery.events.encoder import EventFilter
 from deskraft.api.delivery.events.hub import EventHub, Stream, first_message
 from deskraft.node.delivery.cloudevents import place_from, place_text
 from deskraft.node.replica import Replica
-from deskraft.statemachine.accounts.factor_checks import must_enrol
+from deskraft.statemachine.accounts.factors.checks import must_enrol
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.records import User
 from deskraft.statemachine.state import State
 from deskraft.wire.events import EventsView
 

@@ -16,8 +16,8 @@ from deskraft.api.delivery.mail_texts.schemas import MailTextBody
 from deskraft.node.delivery.mail_content import sample, usual_words, with_footer
 from deskraft.node.delivery.mail_mime import html_of, plain_of
 from deskraft.node.delivery.mail_templates import validate_template
-from deskraft.statemachine.records.mail_texts import MailText, PutMailText, TextKind
-from deskraft.statemachine.records.notifications import Language
+from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailText, TextKind
+from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.wire.mail_texts import MailPreviewView, MailTextsView, MailTextView
 
 CALLS = Routes()

@@ -7,9 +7,9 @@ from typing import Annotated
 from msgspec import Meta
 
 from deskraft.api.core.bodies import Body, Name
+from deskraft.statemachine.delivery.mail_texts.model import TextKind
+from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.statemachine.limits import MAX_MAIL_OPENING_CHARS, MAX_MAIL_SUBJECT_CHARS
-from deskraft.statemachine.records.mail_texts import TextKind
-from deskraft.statemachine.records.notifications import Language
 
 _BRACES = "`{seat}`, `{space}`, `{when}`, `{reason}` and `{usual}`, the usual sentence, are filled in. Empty: as usual."
 

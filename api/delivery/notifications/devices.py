@@ -28,9 +28,8 @@ from deskraft.node.delivery.transports.push_encryption import (
     to_text,
 )
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_literal, target_of
-from deskraft.statemachine.commands.accounts import AddDevice, RemoveDevice
+from deskraft.statemachine.accounts.choices.model import AddDevice, Device, RemoveDevice
 from deskraft.statemachine.limits import MAX_DEVICE_CHARS, MAX_ID_CHARS
-from deskraft.statemachine.records import Device
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import DevicesView, DeviceView
 

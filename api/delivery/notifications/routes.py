@@ -20,10 +20,9 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.notifications.schemas import ALL_KINDS, MORE_KINDS, CodeBody, NotificationsBody
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.node.delivery.monthly_report import month_at
-from deskraft.statemachine.accounts.address_consent import obstacle
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
+from deskraft.statemachine.delivery.address_consent.rules import obstacle
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, Notifications, SetNotifications
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.notifications import Notifications
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import NotificationsView
 

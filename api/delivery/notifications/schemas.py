@@ -8,8 +8,8 @@ from msgspec import Meta
 
 from deskraft.api.core.bodies import Body
 from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS
+from deskraft.statemachine.delivery.notifications.model import Language, MailKind, MoreKind
 from deskraft.statemachine.limits import MAX_REMIND_MINUTES
-from deskraft.statemachine.records.notifications import Language, MailKind, MoreKind
 
 ALL_KINDS: tuple[MailKind, ...] = ("confirmed", "moved", "cancelled", "released", "affected", "promoted")
 MORE_KINDS: tuple[MoreKind, ...] = ("colleagues", "requests")

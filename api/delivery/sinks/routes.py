@@ -21,16 +21,17 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, story_of
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands.delivery import (
+from deskraft.statemachine.delivery.sinks.model import (
     DropLetters,
     EventPosition,
+    Letters,
     RemoveSink,
     ReplayLetters,
     SetSink,
+    Sink,
 )
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.delivery import Letters, Sink
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 from deskraft.wire.sinks import MAX_LETTERS_NAMED, CountView, LettersView, LetterView, SinksView, SinkView
 

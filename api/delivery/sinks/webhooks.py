@@ -30,16 +30,17 @@ from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.delivery.security_stream import SECURITY_TYPE
 from deskraft.node.delivery.transports import Delivered
 from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookMessage, chat_message, result_of
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands.delivery import (
+from deskraft.statemachine.delivery.sinks.model import (
     CreateWebhook,
     RemoveSink,
     ReviseWebhook,
     RotateWebhook,
     SetSink,
+    Sink,
+    Webhook,
 )
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records.delivery import Sink, Webhook
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 from deskraft.wire.webhooks import WebhooksView, WebhookTestView, WebhookView, WebhookWithSecretView
 

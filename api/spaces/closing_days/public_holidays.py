@@ -10,7 +10,7 @@ import asyncio
 from datetime import date
 from functools import lru_cache
 
-from deskraft.statemachine.records.spaces import CLOSED, SpaceRules, SpecialDays
+from deskraft.statemachine.spaces.spaces.model import CLOSED, SpaceRules, SpecialDays
 from deskraft.wire.tables import CountryView
 
 Holiday = tuple[date, str]

@@ -31,8 +31,8 @@ from deskraft.api.spaces.spaces.admin import CHANGE_PROBLEMS, DRY_RUN, shape
 from deskraft.api.spaces.spaces.patch import rules_with_days
 from deskraft.api.spaces.spaces.schemas import DaysBody
 from deskraft.statemachine.limits import MAX_REASON_CHARS, MAX_SPECIAL_DAYS
-from deskraft.statemachine.records import CELL_MS, Space
-from deskraft.statemachine.records.spaces import SpaceRules
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
 from deskraft.wire.problems import LineView
 from deskraft.wire.spaces import SpaceChangeView
 from deskraft.wire.tables import HolidaysView, HolidayView

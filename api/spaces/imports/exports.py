@@ -23,10 +23,11 @@ from deskraft.api.core.spreadsheet import CSV_TYPE, csv_answer, csv_of
 from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
 from deskraft.api.spaces.spaces.seat_fields import text_of
 from deskraft.node.archive.reader import scan
-from deskraft.statemachine.booking.history import is_checked_in
-from deskraft.statemachine.records import CELL_SECONDS, Booking, Space
-from deskraft.statemachine.records.seat_fields import Condition
-from deskraft.statemachine.records.spaces import SeatDetails
+from deskraft.statemachine.booking.bookings.history import is_checked_in
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import Clock
 

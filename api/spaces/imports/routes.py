@@ -1,7 +1,7 @@
 """Imports tables of people, seats and bookings. The rows become one command, applied atomically.
 
 Each row's space, seat, user and instant are resolved here, and again if a space changes meanwhile, as for a single booking. Errors carry
-their line number. `?dry_run=true` runs the state machine's validation (`statemachine.imports`) and changes nothing.
+their line number. `?dry_run=true` runs the state machine's validation (`statemachine.spaces.imports.rules`) and changes nothing.
 """
 
 from __future__ import annotations
@@ -32,21 +32,23 @@ from deskraft.api.spaces.spaces.admin import DRY_RUN
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
-from deskraft.statemachine import imports
-from deskraft.statemachine.commands import (
-    BookFor,
-    BookSeat,
-    ImportBookings,
-    ImportSeats,
-    SeatsOfSpace,
-)
-from deskraft.statemachine.commands.accounts import ImportPeople, NewPerson
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import MAX_BOOKING_SLOTS, MAX_GUEST_CHARS, MAX_NOTE_CHARS, MAX_PLACE
-from deskraft.statemachine.records import CELL_MS, Imported, Space
-from deskraft.statemachine.records.seat_fields import FieldValue
-from deskraft.statemachine.records.spaces import Attribute, SeatDetails
-from deskraft.statemachine.spaces import FULL_TURN
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.imports import rules as imports
+from deskraft.statemachine.spaces.imports.model import (
+    ImportBookings,
+    Imported,
+    ImportPeople,
+    ImportSeats,
+    NewPerson,
+    SeatsOfSpace,
+)
+from deskraft.statemachine.spaces.spaces.model import Attribute, SeatDetails, Space
+from deskraft.statemachine.spaces.spaces.rules import FULL_TURN
+from deskraft.statemachine.spaces.spaces.seat_fields import FieldValue
 from deskraft.statemachine.state import State
 from deskraft.wire.problems import LineView
 from deskraft.wire.tables import ImportView

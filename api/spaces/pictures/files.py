@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from deskraft.statemachine.limits import MAX_PICTURE_PIXELS
-from deskraft.statemachine.records.pictures import PictureType
+from deskraft.statemachine.spaces.pictures.model import PictureType
 
 _PNG = b"\x89PNG\r\n\x1a\n"
 _PNG_KEPT = (b"IHDR", b"PLTE", b"tRNS", b"gAMA", b"sRGB", b"IDAT", b"IEND")

@@ -18,7 +18,7 @@ from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.pictures.files import NotAPictureError, cleaned
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES, MAX_PLACE
-from deskraft.statemachine.records.pictures import PutPicture, RemovePicture
+from deskraft.statemachine.spaces.pictures.model import PutPicture, RemovePicture
 
 MAX_PICTURE_BODY_BYTES = MAX_PICTURE_BYTES * 4 // 3 + 1024  # base64, and the rest of the JSON
 MAX_REVISION_CHARACTERS = 40

@@ -43,11 +43,24 @@ from deskraft.api.spaces.spaces.schemas import (
     SeatChangeBody,
     SpaceChangeBody,
 )
-from deskraft.statemachine.commands import ChangeConsent, Command, CreateSpace, PutSeat, ReviseSpace
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import Booking, Space
-from deskraft.statemachine.records.spaces import SpaceChange, SpaceRules
-from deskraft.statemachine.spaces import affected_by_revision, affected_by_seat, rules_of, token_of
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    CreateSpace,
+    PutSeat,
+    ReviseSpace,
+    Space,
+    SpaceChange,
+    SpaceRules,
+)
+from deskraft.statemachine.spaces.spaces.rules import (
+    affected_by_revision,
+    affected_by_seat,
+    rules_of,
+    token_of,
+)
 from deskraft.statemachine.state import State
 from deskraft.wire.problems import AffectedView
 from deskraft.wire.spaces import ManagedSpacesView, ManagedSpaceView, SpaceChangeView

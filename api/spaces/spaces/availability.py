@@ -21,9 +21,9 @@ from deskraft.api.core.content import Content, KeptAnswers
 from deskraft.api.core.local_time import instant_of_cell, window_of, zone_of
 from deskraft.statemachine.booking.policies import MINUTE_MS, closed_zones
 from deskraft.statemachine.keys import day_name
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Space
-from deskraft.statemachine.records.seat_fields import Condition, meets
-from deskraft.statemachine.records.spaces import Attribute, ZoneRules
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Attribute, Space, ZoneRules
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition, meets
 from deskraft.statemachine.state import State
 
 MAX_REMEMBERED_PAGES = 512  # beyond it: day pages are rebuilt

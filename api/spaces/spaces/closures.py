@@ -16,9 +16,9 @@ from datetime import UTC, date, datetime, timedelta
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date, open_cells, window_of, zone_of
 from deskraft.api.core.problems import Refusal
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_CELL, MAX_CLOSING_RANGES, MAX_LINE_WINDOWS
-from deskraft.statemachine.records import CELL_MS, CELL_SECONDS, CELLS_PER_DAY, Space
-from deskraft.statemachine.records.spaces import Hours, SpaceRules, hours_on, seat_name
-from deskraft.statemachine.spaces import without
+from deskraft.statemachine.record import CELL_MS, CELL_SECONDS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules, hours_on, seat_name
+from deskraft.statemachine.spaces.spaces.rules import without
 from deskraft.statemachine.state import State
 
 SLACK_CELLS = 14 * CELLS_PER_DAY  # beyond the last booking, so that few of those made meanwhile fall after it

@@ -9,8 +9,8 @@ from datetime import date
 
 from deskraft.api.core.local_time import open_cells, window_of
 from deskraft.api.core.problems import Refusal
-from deskraft.statemachine.records import CELL_MS, Space
-from deskraft.statemachine.records.spaces import Hours, SpaceRules
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules
 
 WHOLE_DAY = "day"  # no space can call a part so
 

@@ -29,11 +29,9 @@ from deskraft.api.spaces.spaces.schemas import (
     WeekBody,
     ZoneRulesBody,
 )
-from deskraft.statemachine.commands import NewSpace
 from deskraft.statemachine.limits import MAX_FIELD_NUMBER, MAX_SPECIAL_DAYS
-from deskraft.statemachine.records import CELL_MINUTES, CELL_MS, CELL_SECONDS, Seat, Space
-from deskraft.statemachine.records.seat_fields import FieldValue, SeatField, is_of
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
     DAYS_OF_WEEK,
     NO_POLICY,
@@ -41,14 +39,18 @@ from deskraft.statemachine.records.spaces import (
     DayPart,
     GroupPolicy,
     Hours,
+    NewSpace,
     Outage,
     Policy,
+    Seat,
     SeatDetails,
+    Space,
     SpaceRules,
     SpecialDays,
     ZoneRules,
 )
-from deskraft.statemachine.spaces import rules_of
+from deskraft.statemachine.spaces.spaces.rules import rules_of
+from deskraft.statemachine.spaces.spaces.seat_fields import FieldValue, SeatField, is_of
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import WEEKDAYS
 

@@ -23,8 +23,8 @@ from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_CONDITIONS
-from deskraft.statemachine.records import CELL_MS, Space
-from deskraft.statemachine.records.spaces import Attribute
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Attribute, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.spaces import AvailabilityView, OutageView, SpacesView, SpaceView

@@ -22,8 +22,8 @@ from deskraft.statemachine.limits import (
     MAX_SEATS_PER_SPACE,
     MAX_ZONES,
 )
-from deskraft.statemachine.records.seat_fields import FieldKind
-from deskraft.statemachine.records.spaces import Attribute
+from deskraft.statemachine.spaces.spaces.model import Attribute
+from deskraft.statemachine.spaces.spaces.seat_fields import FieldKind
 from deskraft.wire.fields import Instant
 from deskraft.wire.spaces import Clock, Date
 

@@ -12,8 +12,8 @@ from typing import Annotated
 from msgspec import Meta
 
 from deskraft.statemachine.limits import MAX_CONDITIONS
-from deskraft.statemachine.records.seat_fields import Condition, Relation, SeatField, is_of, place_of
-from deskraft.statemachine.records.spaces import SpaceRules
+from deskraft.statemachine.spaces.spaces.model import SpaceRules
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition, Relation, SeatField, is_of, place_of
 
 FIELD_ID = "[a-z][a-z0-9_-]{0,31}"
 MAX_CONDITION_CHARS = 200

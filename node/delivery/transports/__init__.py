@@ -28,8 +28,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import EventPosition, Sink
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 if TYPE_CHECKING:

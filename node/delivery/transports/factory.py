@@ -13,7 +13,7 @@ from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 from deskraft.node.delivery.transports.syslog import SyslogTransport
 from deskraft.node.delivery.transports.webhook import WebhookPoster, WebhookTransport
 from deskraft.node.delivery.transports.webhook_signature import SigningKeys
-from deskraft.statemachine.records.delivery import SinkKind
+from deskraft.statemachine.delivery.sinks.model import SinkKind
 
 
 def transports_of(

@@ -31,28 +31,27 @@ from deskraft.node.delivery.monthly_report import report_of
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.smtp import MailServer
 from deskraft.node.replica import UnavailableError
-from deskraft.statemachine.delivery.notifications import addressee
-from deskraft.statemachine.events import (
-    BookingApproved,
-    BookingCancelled,
-    BookingDeclined,
-    BookingMoved,
-    BookingReleased,
-    BookingRequested,
-    Event,
-    SeatBooked,
-    WaiterPromoted,
+from deskraft.statemachine.accounts.deletion.model import AccountLapsing
+from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorsChanged
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, ResetAsked
+from deskraft.statemachine.accounts.registration.model import Invited
+from deskraft.statemachine.accounts.tokens.model import TokenMade
+from deskraft.statemachine.accounts.users.model import PasswordChanged, PasswordReset
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, SeatBooked
+from deskraft.statemachine.booking.checkin.model import BookingReleased
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
+from deskraft.statemachine.delivery.notifications.model import (
+    BookingReminded,
+    ColleagueBooked,
+    Notifications,
+    NotificationsSet,
+    ReportDue,
 )
-from deskraft.statemachine.events.accounts import Invited, PasswordChanged, PasswordReset
-from deskraft.statemachine.events.delivery import BookingReminded, NotificationsSet, ReportDue
-from deskraft.statemachine.records import Booking
-from deskraft.statemachine.records.access_tokens import TokenMade
-from deskraft.statemachine.records.bursts import ColleagueBooked
-from deskraft.statemachine.records.delivery import EventPosition, Sink
-from deskraft.statemachine.records.factors import CodesThrottled, FactorsChanged
-from deskraft.statemachine.records.notifications import Notifications
-from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
-from deskraft.statemachine.records.registration import AccountLapsing
+from deskraft.statemachine.delivery.notifications.rules import addressee
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 _CHANGING = (

@@ -25,8 +25,8 @@ import msgspec
 from deskraft.node.config.delivery import Nats, NatsTls
 from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import EventPosition, Sink
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ from deskraft.node.delivery import mail_content
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.push_encryption import PushKeys, encrypted, to_bytes
 from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookPoster
-from deskraft.statemachine.delivery.notifications import devices_to_notify
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.events.delivery import BookingReminded
-from deskraft.statemachine.records import Device
-from deskraft.statemachine.records.delivery import EventPosition, Sink
+from deskraft.statemachine.accounts.choices.model import Device
+from deskraft.statemachine.delivery.notifications.model import BookingReminded
+from deskraft.statemachine.delivery.notifications.rules import devices_to_notify
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 KEPT_SECONDS = 12 * 3600  # for a device that is switched off

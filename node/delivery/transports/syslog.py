@@ -18,8 +18,8 @@ from deskraft.node.config.delivery import Syslog
 from deskraft.node.delivery.security_stream import SECURITY_TYPE, has_record
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.nats import tls_context
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import EventPosition, Sink
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 STEP_SECONDS = 2.0  # to connect, for the handshake, to send, for the end

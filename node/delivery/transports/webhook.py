@@ -33,8 +33,8 @@ from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Result, Retry
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_literal, target_of
 from deskraft.node.delivery.transports.webhook_signature import SigningKeys
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import EventPosition, Sink, Webhook
+from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink, Webhook
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 TOTAL_SECONDS = 9.0  # of one attempt, from the look-up of the name to the head of the answer

@@ -25,9 +25,14 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.cluster_file import Config, load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.member import Member
-from deskraft.statemachine.commands import BirthCluster, BookSeat, Command, DayGrid, OpenSession, RegisterUser
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_SECONDS, Space
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Space
 
 TIMEOUT_SECONDS = 2.2  # what the API gives to the cluster
 USERS = 100

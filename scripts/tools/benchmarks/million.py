@@ -13,9 +13,11 @@ from deskraft.node.raft.membership import ENTRY_PREFIX
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
-from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Outcome, Remembered
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, User
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.tables import key_name
 

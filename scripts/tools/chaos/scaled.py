@@ -16,7 +16,7 @@ from deskraft.node import asyncio_driver
 from scripts.tools.small_limits import limited
 
 KEYS = "deskraft.statemachine.limits.MAX_CLIENT_KEYS"
-KEY_LIFE_MS = "deskraft.statemachine.commands.KEEP_CLIENT_KEY_MS"
+KEY_LIFE_MS = "deskraft.statemachine.protocol.KEEP_CLIENT_KEY_MS"
 ARCHIVE_AFTER_MS = "deskraft.statemachine.limits.ARCHIVE_AFTER_MS"
 
 

@@ -2,24 +2,82 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine import events
-from deskraft.statemachine.commands import BookSeat, DayGrid
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.events import accounts as events_accounts
-from deskraft.statemachine.events import delivery as events_delivery
-from deskraft.statemachine.records import Booking, CheckInRule, Group, Seat, Session, Space
-from deskraft.statemachine.records.access_tokens import TokenActed, TokenMade, TokenRevoked
-from deskraft.statemachine.records.bursts import ColleagueBooked, RequestsWaiting
-from deskraft.statemachine.records.calendar_feed import CalendarClosed, CalendarOpened
-from deskraft.statemachine.records.factors import CodesThrottled, FactorChecked, FactorsChanged
-from deskraft.statemachine.records.kiosks import KioskAdded, KioskRemoved
-from deskraft.statemachine.records.mail_texts import MailTextSet
-from deskraft.statemachine.records.password_recovery import AddressReplaced, ResetAsked
-from deskraft.statemachine.records.pictures import PictureChanged
-from deskraft.statemachine.records.registration import AccountLapsing
-from deskraft.statemachine.records.security_log import SecurityNoted
-from deskraft.statemachine.records.spaces import Policy, SeatDetails, SpaceRules
-from deskraft.statemachine.records.waitlist import WaitlistEntry
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.accounts.choices.model import ChoicesChanged
+from deskraft.statemachine.accounts.deletion.model import AccountLapsing
+from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorChecked, FactorsChanged
+from deskraft.statemachine.accounts.groups.model import Group, GroupRemoved, GroupsChanged, GroupSet
+from deskraft.statemachine.accounts.login_throttle.model import LogInsFailed
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, ResetAsked
+from deskraft.statemachine.accounts.registration.model import Invited, UserRegistered
+from deskraft.statemachine.accounts.security_log.model import SecurityNoted
+from deskraft.statemachine.accounts.sessions.model import (
+    PasswordRehashed,
+    Session,
+    SessionEnded,
+    SessionOpened,
+    SessionRotated,
+)
+from deskraft.statemachine.accounts.tokens.model import TokenActed, TokenMade, TokenRevoked
+from deskraft.statemachine.accounts.user_limits.model import LimitsChanged
+from deskraft.statemachine.accounts.users.model import (
+    AccountErased,
+    BookingsErased,
+    PasswordChanged,
+    PasswordReset,
+    RoleChanged,
+    StaffChanged,
+    UserBlocked,
+    UserUnblocked,
+)
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.bookings.model import (
+    Booking,
+    BookingAffected,
+    BookingCancelled,
+    BookSeat,
+    DayGrid,
+    SeatBooked,
+)
+from deskraft.statemachine.booking.checkin.model import (
+    BookingCheckedIn,
+    BookingReleased,
+    CheckInRule,
+    CheckInSet,
+)
+from deskraft.statemachine.booking.front_desk.model import BookingNoted
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.waitlist.model import (
+    WaiterPromoted,
+    WaitingBegun,
+    WaitingEnded,
+    WaitlistEntry,
+)
+from deskraft.statemachine.cluster.bootstrap.model import ClusterBorn
+from deskraft.statemachine.delivery.calendars.model import CalendarClosed, CalendarOpened
+from deskraft.statemachine.delivery.mail_texts.model import MailTextSet
+from deskraft.statemachine.delivery.notifications.model import (
+    AddressConfirmed,
+    BookingReminded,
+    ColleagueBooked,
+    NotificationsSet,
+    ReportDue,
+    RequestsWaiting,
+)
+from deskraft.statemachine.delivery.sinks.model import SinkChanged
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
+from deskraft.statemachine.spaces.pictures.model import PictureChanged
+from deskraft.statemachine.spaces.spaces.model import (
+    Policy,
+    Seat,
+    SeatDetails,
+    SeatRevised,
+    Space,
+    SpaceCreated,
+    SpaceRevised,
+    SpaceRules,
+)
 
 AT_MS = 1_800_000_000_005  # 2027-01-15 08:00:00.005 UTC
 START_CELL = 6_000_000  # the same hour
@@ -43,40 +101,40 @@ _WANT = BookSeat("b1", "hq", "A1", START_CELL + 24, 1, DayGrid("1.1", 12, ((STAR
 _WAITER = WaitlistEntry("w1", "ann", _WANT, "waiting", AT_MS, 7, 2, "7.2")
 
 EVERY_EVENT: tuple[Event, ...] = (
-    events.SeatBooked(_BOOKING, AT_MS),
-    events.BookingMoved(_BOOKING, _BEFORE, "ann", AT_MS),
-    events.BookingCancelled(_CANCELLED, "root", AT_MS, "a burst pipe"),
-    events.BookingAffected(_BOOKING, "closed", AT_MS),
-    events.BookingCheckedIn(_BOOKING, "ann", AT_MS),
-    events.BookingNoted(_BOOKING, "ann", AT_MS),
-    events.BookingReleased(_RELEASED, AT_MS),
-    events.BookingRequested(_REQUESTED, AT_MS),
-    events.BookingApproved(_BOOKING, "root", AT_MS),
-    events.BookingDeclined(_DECLINED, "root", AT_MS, "a workshop"),
-    events_accounts.BookingsErased(("b1",), AT_MS),
-    events.WaitingBegun(_WAITER, AT_MS),
-    events.WaiterPromoted(_WAITER, _BOOKING, AT_MS),
-    events.WaitingEnded(_WAITER, "expired", AT_MS),
-    events.SpaceCreated(_SPACE, AT_MS),
-    events.SpaceRevised(_SPACE, SpaceRules("hq", policy=Policy(horizon_days=30)), "root", AT_MS),
-    events.CheckInSet(CheckInRule("hq", 15, "7.2"), "root", AT_MS),
-    events.SeatRevised(SeatDetails("hq", "A2", "By the window", "quiet"), "7.2", "root", AT_MS),
-    events.UserRegistered("ann", "Ann Example", "user", AT_MS),
-    events.PasswordRehashed("ann", AT_MS),
-    events_accounts.PasswordChanged("ann", AT_MS),
-    events_accounts.PasswordReset("ann", "root", AT_MS),
-    events_accounts.UserBlocked("ann", "root", AT_MS),
-    events_accounts.UserUnblocked("ann", "root", AT_MS),
-    events_accounts.RoleChanged("ann", "admin", "root", AT_MS),
-    events_accounts.StaffChanged("ann", ("hq",), "root", AT_MS),
-    events_accounts.GroupsChanged("ann", ("founders",), "root", AT_MS),
-    events_accounts.GroupSet(Group("founders", "Founders", "7.2"), "root", AT_MS),
-    events_accounts.GroupRemoved("founders", "root", AT_MS),
-    events_accounts.Invited("i1", "root", AT_MS),
-    events_accounts.LimitsChanged("ann", "root", AT_MS),
-    events_accounts.ChoicesChanged("ann", AT_MS),
+    SeatBooked(_BOOKING, AT_MS),
+    BookingMoved(_BOOKING, _BEFORE, "ann", AT_MS),
+    BookingCancelled(_CANCELLED, "root", AT_MS, "a burst pipe"),
+    BookingAffected(_BOOKING, "closed", AT_MS),
+    BookingCheckedIn(_BOOKING, "ann", AT_MS),
+    BookingNoted(_BOOKING, "ann", AT_MS),
+    BookingReleased(_RELEASED, AT_MS),
+    BookingRequested(_REQUESTED, AT_MS),
+    BookingApproved(_BOOKING, "root", AT_MS),
+    BookingDeclined(_DECLINED, "root", AT_MS, "a workshop"),
+    BookingsErased(("b1",), AT_MS),
+    WaitingBegun(_WAITER, AT_MS),
+    WaiterPromoted(_WAITER, _BOOKING, AT_MS),
+    WaitingEnded(_WAITER, "expired", AT_MS),
+    SpaceCreated(_SPACE, AT_MS),
+    SpaceRevised(_SPACE, SpaceRules("hq", policy=Policy(horizon_days=30)), "root", AT_MS),
+    CheckInSet(CheckInRule("hq", 15, "7.2"), "root", AT_MS),
+    SeatRevised(SeatDetails("hq", "A2", "By the window", "quiet"), "7.2", "root", AT_MS),
+    UserRegistered("ann", "Ann Example", "user", AT_MS),
+    PasswordRehashed("ann", AT_MS),
+    PasswordChanged("ann", AT_MS),
+    PasswordReset("ann", "root", AT_MS),
+    UserBlocked("ann", "root", AT_MS),
+    UserUnblocked("ann", "root", AT_MS),
+    RoleChanged("ann", "admin", "root", AT_MS),
+    StaffChanged("ann", ("hq",), "root", AT_MS),
+    GroupsChanged("ann", ("founders",), "root", AT_MS),
+    GroupSet(Group("founders", "Founders", "7.2"), "root", AT_MS),
+    GroupRemoved("founders", "root", AT_MS),
+    Invited("i1", "root", AT_MS),
+    LimitsChanged("ann", "root", AT_MS),
+    ChoicesChanged("ann", AT_MS),
     AccountLapsing("ann", AT_MS),
-    events_accounts.AccountErased("ann", AT_MS),
+    AccountErased("ann", AT_MS),
     FactorsChanged("ann", "added", "ann", AT_MS),
     FactorChecked("ann", "totp", True, AT_MS),
     CodesThrottled("ann", AT_MS),
@@ -90,19 +148,19 @@ EVERY_EVENT: tuple[Event, ...] = (
     KioskAdded("k1", "hq", "A1", "root", AT_MS),
     KioskRemoved("k1", "hq", "A1", "root", AT_MS),
     PictureChanged("hq", "2", "7.2", "root", AT_MS),
-    events.SessionOpened(_SESSION, AT_MS),
-    events.SessionRotated(_SESSION, AT_MS),
-    events.SessionEnded("a-session", "ann", "logged-out", AT_MS),
-    events.ClusterBorn("root", AT_MS),
-    events_accounts.LogInsFailed(2, AT_MS),
-    events_accounts.ActNoted("backup", AT_MS),
+    SessionOpened(_SESSION, AT_MS),
+    SessionRotated(_SESSION, AT_MS),
+    SessionEnded("a-session", "ann", "logged-out", AT_MS),
+    ClusterBorn("root", AT_MS),
+    LogInsFailed(2, AT_MS),
+    ActNoted("backup", AT_MS),
     SecurityNoted("log-in-failed", AT_MS),
-    events_delivery.BookingReminded(_BOOKING, AT_MS),
-    events_delivery.NotificationsSet("ann", True, AT_MS),
-    events_delivery.AddressConfirmed("ann", AT_MS),
+    BookingReminded(_BOOKING, AT_MS),
+    NotificationsSet("ann", True, AT_MS),
+    AddressConfirmed("ann", AT_MS),
     ColleagueBooked(_BOOKING, "bob", 2, AT_MS),
     RequestsWaiting("hq", "bob", 3, AT_MS),
     MailTextSet("hq", "en", "confirmed", "root", AT_MS),
-    events_delivery.ReportDue("ann", 12 * 2026 + 11, AT_MS),
-    events_delivery.SinkChanged("hook", "created", "root", AT_MS),
+    ReportDue("ann", 12 * 2026 + 11, AT_MS),
+    SinkChanged("hook", "created", "root", AT_MS),
 )

@@ -19,8 +19,9 @@ from deskraft.node.raft.effects import Changed
 from deskraft.node.raft.membership import Change, ConfigurationAt
 from deskraft.node.storage.data_directory import Opened
 from deskraft.node.storage.wal import scan_journal
-from deskraft.statemachine.commands import Command, Envelope, RegisterUser, encode_envelope
+from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Command, Envelope, encode_envelope
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.stepped_cluster import STEP_SECONDS, Packet, SteppedCluster
 from scripts.tools.members.virtual import SteppedMember, initial_configuration

@@ -10,10 +10,9 @@ from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox
 from deskraft.node.delivery.sink_scheduler import Flight
 from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Delivery, Result, Retry
-from deskraft.statemachine.commands.delivery import CreateWebhook
+from deskraft.statemachine.delivery.sinks.model import CreateWebhook, Sink, SinkKind
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.records.delivery import Sink, SinkKind
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 

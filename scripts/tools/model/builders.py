@@ -2,28 +2,23 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.commands import (
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.security_log.model import Origin
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import (
     KEEP_NODE_KEY_MS,
-    BirthCluster,
-    BookSeat,
-    CancelBooking,
-    ChangeConsent,
     Command,
-    DayGrid,
     Envelope,
-    NewSpace,
-    OpenSession,
-    RegisterUser,
-    ReviseSpace,
     attributed,
     encode_batch,
     encode_envelope,
 )
-from deskraft.statemachine.limits import MAX_CELL
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, Seat
-from deskraft.statemachine.records.security_log import Origin
-from deskraft.statemachine.records.spaces import SpaceRules
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, NewSpace, ReviseSpace, Seat, SpaceRules
 from deskraft.statemachine.state import Applied, State
 
 NOW_MS = 1_800_000_000_000  # 2027-01-15 08:00 UTC

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
 
 

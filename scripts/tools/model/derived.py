@@ -12,7 +12,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import Any
 
-from deskraft.statemachine.records import CELL_MS
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.store.expiry_queue import ExpiryQueue
 

@@ -15,9 +15,11 @@ from typing import Any
 from msgspec import Struct, msgpack
 from msgspec.structs import replace
 
-from deskraft.statemachine.commands import BookSeat, Envelope, decode_batch, decode_envelope, encode_batch
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import Envelope, decode_batch, decode_envelope, encode_batch
 from deskraft.statemachine.state import State
-from deskraft.statemachine.versions import VERSION, RaiseVersion
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.derived import differences
 
 STEPS = (1, 12, 24, 288, 4 * 288, 7 * 288)  # in cells: up to a week

@@ -8,7 +8,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
-from deskraft.statemachine.records import LIVE
+from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.state import State, restore
 from scripts.tools.model.checker import complaints

@@ -7,22 +7,18 @@ import itertools
 import msgspec
 from hypothesis import strategies as st
 
-from deskraft.statemachine.commands import (
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession
+from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.protocol import (
     KEEP_CLIENT_KEY_MS,
     KEEP_NODE_KEY_MS,
-    BookSeat,
-    CancelBooking,
-    CloseSession,
     Command,
-    DayGrid,
     Envelope,
-    OpenSession,
-    RegisterUser,
-    RotateSession,
     encode_batch,
     encode_envelope,
 )
-from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.record import CELLS_PER_DAY
 from scripts.tools.model.builders import (
     DAY_MS,
     HOUR,

@@ -8,17 +8,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from deskraft.statemachine.commands import (
-    BirthCluster,
-    BookSeat,
-    CancelBooking,
-    CloseSession,
-    Envelope,
-    OpenSession,
-    RegisterUser,
-    RotateSession,
-)
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession
+from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
 from deskraft.statemachine.limits import ADMINISTRATOR_SESSION_MS, REFRESH_GRACE_MS, SESSION_MS
+from deskraft.statemachine.protocol import Envelope
 
 CELL_MS = 300_000
 FORGETTABLE = {

@@ -161,7 +161,7 @@ def _upgrade(stage: Stage) -> None:
 
 
 def _skip_entry(stage: Stage) -> None:
-    rules = "rules=$(find /opt/deskraft -path '*/statemachine/booking/cancellation.py' -type f)"
+    rules = "rules=$(find /opt/deskraft -path '*/statemachine/booking/bookings/cancellation.py' -type f)"
     defect = r"\ndef cancel_booking(*_):\n    raise KeyError(0)\n"
     uncache = 'rm -f "${rules%/*}"/__pycache__/cancellation.*'
     for number in THREE:

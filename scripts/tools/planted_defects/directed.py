@@ -29,8 +29,10 @@ from deskraft.node.storage import data_directory, snapshot_files, wal
 from deskraft.node.storage.disk import Disk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotReceiver, SnapshotWriter
 from deskraft.node.storage.wal import SegmentedLog
-from deskraft.statemachine.accounts import registration, users
-from deskraft.statemachine.commands import KEEP_CLIENT_KEY_MS, OpenSession, encode_batch
+from deskraft.statemachine.accounts.registration import rules as registration
+from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, encode_batch
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store import idempotency
 from scripts.tools.members.harness import Table, register

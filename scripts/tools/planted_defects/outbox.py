@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.delivery.sink_scheduler import SinkScheduler
-from deskraft.statemachine.records.delivery import Sink
+from deskraft.statemachine.delivery.sinks.model import Sink
 from scripts.tools.simulator.settings import Settings
 
 FAULTS = ("crash", "crash", "crash_all", "isolate", "transfer", "pause", "cut", "snapshot")

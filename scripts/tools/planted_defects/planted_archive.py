@@ -13,7 +13,7 @@ from deskraft.node.storage.disk import Disk
 from deskraft.node.storage.snapshot_files import SnapshotReceiver
 from deskraft.statemachine.archive import settling
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Row, segment_of
-from deskraft.statemachine.records import Booking
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.store.bookings import BookingStore
 from scripts.tools.planted_defects.registry import Control, InWorld
 from scripts.tools.simulator.member import SimNode

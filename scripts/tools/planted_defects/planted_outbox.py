@@ -20,7 +20,7 @@ OUTBOX = [
         "cursor-not-replicated",
         "the outbox",
         "the next leader does not know the cursors of the sinks, and goes on from now",
-        "cursors are state, `statemachine/delivery/sinks.py`",
+        "cursors are state, `statemachine/delivery/sinks/rules.py`",
         "a new leader begins with the newest event",
         InWorld(hurried, patch=outbox.keep_the_cursor_to_oneself, budget=8),
         "never received",

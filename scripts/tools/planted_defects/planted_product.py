@@ -110,7 +110,7 @@ PRODUCT = [
         "changes-skip-waitlist",
         "the waitlist",
         "a seat that is back can be sniped",
-        "a change offers in its entry, `statemachine/booking/waitlist_refit.py`",
+        "a change offers in its entry, `statemachine/booking/waitlist/refit.py`",
         "it does not",
         InWorld(busy, patch=promised.changes_skip_waitlist, budget=24),
         "waits for what is free",

@@ -7,20 +7,31 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from deskraft.statemachine import spaces
-from deskraft.statemachine.accounts import administration
-from deskraft.statemachine.booking import baskets, cancellation, policies, series
-from deskraft.statemachine.booking.placement import claim, confirm, validate_placement
-from deskraft.statemachine.booking.waitlist import promote
-from deskraft.statemachine.commands import BookSeat, ChangeConsent, JoinWaitlist, PutSeat, ReviseSpace
-from deskraft.statemachine.commands.accounts import EraseAccount
+from deskraft.statemachine.accounts.sessions.model import SessionEnd
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import AccountErased, EraseAccount
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.baskets import rules as baskets
+from deskraft.statemachine.booking.bookings import cancellation
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.placement import claim, confirm, validate_placement
+from deskraft.statemachine.booking.series import rules as series
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.booking.waitlist.rules import promote
 from deskraft.statemachine.event_log import BEGINNING
-from deskraft.statemachine.events import SessionEnd
-from deskraft.statemachine.events.accounts import AccountErased
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Space
-from deskraft.statemachine.records.spaces import Policy, SeatDetails, SpaceRules
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces import rules as spaces
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    Policy,
+    PutSeat,
+    ReviseSpace,
+    SeatDetails,
+    Space,
+    SpaceRules,
+)
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.planted_defects.registry import DamageError

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import msgspec
 
-from deskraft.statemachine.booking.alternatives import Finder
-from deskraft.statemachine.commands import BookSeat, Envelope
+from deskraft.statemachine.booking.bookings.alternatives import Finder
+from deskraft.statemachine.booking.bookings.model import Alternative, BookSeat
 from deskraft.statemachine.outcomes import Outcome, Remembered
-from deskraft.statemachine.records import CELLS_PER_DAY, Alternative
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import Applied, FrozenState, State, restore
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays, day_masks

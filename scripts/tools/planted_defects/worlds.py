@@ -26,10 +26,10 @@ from deskraft.node.storage.snapshot_files import CorruptSnapshotError
 from deskraft.node.storage.wal import SegmentedLog
 from deskraft.node.transport import handshake
 from deskraft.statemachine import state
-from deskraft.statemachine.booking.alternatives import Finder
-from deskraft.statemachine.commands import Envelope, decode_envelope, encode_envelope
+from deskraft.statemachine.booking.bookings.alternatives import Finder
 from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope, decode_envelope, encode_envelope
 from deskraft.statemachine.snapshot import codec
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import SeatDays, day_masks

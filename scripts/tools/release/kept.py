@@ -29,9 +29,9 @@ from typing import Any, TypeVar, get_args
 import msgspec
 from msgspec import Struct
 
-from deskraft.statemachine.commands import Command, decode_batch, decode_envelope
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import Command, decode_batch, decode_envelope
 from deskraft.statemachine.state import State
-from deskraft.statemachine.versions import RaiseVersion
 from scripts.tools.cluster.cluster import ROOT
 
 KEPT = ROOT / "tests" / "fixtures"

@@ -5,18 +5,12 @@ from __future__ import annotations
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import engine
 from deskraft.node.raft.core import Core
-from deskraft.statemachine.commands import (
-    BookSeat,
-    CancelBooking,
-    Command,
-    DayGrid,
-    Envelope,
-    OpenSession,
-    RegisterUser,
-    encode_envelope,
-)
-from deskraft.statemachine.records import CELLS_PER_DAY
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import Command, Envelope, encode_envelope
+from deskraft.statemachine.record import CELLS_PER_DAY
 from scripts.tools.model.builders import DAY_MS, HOUR, MONTH_MS, NOW_MS, OPEN_CELL, TODAY, birth
 from scripts.tools.scenarios import words
 from scripts.tools.scenarios.scenario import STEPS, Play, ScenarioError

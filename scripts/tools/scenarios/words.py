@@ -8,7 +8,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.log import NO_OP, Entry
 from deskraft.node.raft.membership import Configuration, decode_entry
-from deskraft.statemachine.commands import decode_batch, decode_envelope
+from deskraft.statemachine.protocol import decode_batch, decode_envelope
 from scripts.tools.members.stepped_cluster import Packet
 from scripts.tools.scenarios.member import Member
 from scripts.tools.scenarios.world import World

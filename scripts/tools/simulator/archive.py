@@ -15,20 +15,16 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from deskraft.node.archive import segments
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import EraseAccount
 from deskraft.statemachine.archive.answers import answer_to
 from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of
-from deskraft.statemachine.commands import (
-    BookFor,
-    BookSeat,
-    CancelBooking,
-    Command,
-    DayGrid,
-    OpenSession,
-    RegisterUser,
-)
-from deskraft.statemachine.commands.accounts import EraseAccount
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream

@@ -11,8 +11,8 @@ from deskraft.node.raft.membership import ENTRY_PREFIX, Configuration, decode_en
 from deskraft.node.storage import erasure as forgetting
 from deskraft.node.storage import snapshot_files
 from deskraft.node.storage.wal import scan_journal
-from deskraft.statemachine.commands import decode_batch
-from deskraft.statemachine.records import Booking
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.protocol import decode_batch
 from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import EPOCH_MS, ViolationError
 from scripts.tools.model.derived import differences

@@ -15,13 +15,12 @@ from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox
 from deskraft.node.delivery.sink_scheduler import MAX_AHEAD, MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Result, Retry
-from deskraft.statemachine.commands import Command, Envelope, encode_envelope
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.delivery.sinks.model import SinkChanged
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.events import Event
-from deskraft.statemachine.events.delivery import SinkChanged
 from deskraft.statemachine.limits import MAX_HELD_EVENTS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import ERASED
+from deskraft.statemachine.protocol import Command, Envelope, Event, encode_envelope
 from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream

@@ -12,8 +12,9 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
 from scripts.tools.checkers.history import Answer, Ask, Book, Level, Listed, Operation, ReadSeat, ReadUser
 from scripts.tools.checkers.linearizability import check_history

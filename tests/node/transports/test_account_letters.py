@@ -7,20 +7,20 @@ import re
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecrets, hash_of
 from deskraft.node.delivery.transports.mail import MailTransport
-from deskraft.statemachine.commands import CloseSession
-from deskraft.statemachine.commands.accounts import ChangePassword
-from deskraft.statemachine.commands.delivery import ConfirmAddress, SetNotifications
-from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
-from deskraft.statemachine.records.access_tokens import MakeToken
-from deskraft.statemachine.records.factors import AddFactor, Factor
-from deskraft.statemachine.records.password_recovery import AskReset
-from deskraft.statemachine.records.registration import (
+from deskraft.statemachine.accounts.factors.model import AddFactor, Factor
+from deskraft.statemachine.accounts.password_recovery.model import AskReset
+from deskraft.statemachine.accounts.registration.model import (
     AskToRegister,
     Invite,
     RegistrationRule,
     SetRegistration,
 )
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.accounts.sessions.model import CloseSession
+from deskraft.statemachine.accounts.tokens.model import MakeToken
+from deskraft.statemachine.accounts.users.model import ChangePassword
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, mail_server
 from tests.node.transports.test_mail import SECRET, Post

@@ -23,7 +23,7 @@ from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.delivery.cloudevents import cloud_event, story_of
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.nats import NatsTransport, covers, message_id
-from deskraft.statemachine.records.delivery import Sink
+from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.state import State
 from scripts.tools.members.every_event import AT_MS, EVERY_EVENT
 from scripts.tools.servers.nats_server import NatsServer, nats_server

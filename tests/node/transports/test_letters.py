@@ -18,20 +18,20 @@ from deskraft.node.delivery.icalendar import uid_of
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, html_of, mail_of, plain_of
-from deskraft.statemachine.events import (
+from deskraft.statemachine.accounts.choices.model import OwnChoices
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.bookings.model import (
+    Booking,
     BookingAffected,
-    BookingApproved,
     BookingCancelled,
-    BookingCheckedIn,
-    BookingDeclined,
-    BookingMoved,
-    BookingReleased,
-    BookingRequested,
-    Event,
     SeatBooked,
-    WaiterPromoted,
 )
-from deskraft.statemachine.records import CELL_MS, Booking, OwnChoices, PendingCheckIn, Seat, Space
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, PendingCheckIn
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import State
 from scripts.tools.seeds import seed_of_run
 from scripts.tools.servers.mail_server import Received, received

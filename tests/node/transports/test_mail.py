@@ -12,18 +12,20 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.mail import MailTransport
-from deskraft.statemachine.commands import (
-    CancelBooking,
-    Command,
-    JoinWaitlist,
-    MoveBooking,
-    encode_batch,
+from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.notifications.model import (
+    AnnounceReports,
+    ConfirmAddress,
+    Language,
+    MailKind,
+    SetNotifications,
 )
-from deskraft.statemachine.commands.delivery import AnnounceReports, ConfirmAddress, SetNotifications
-from deskraft.statemachine.records import CELL_MS
-from deskraft.statemachine.records.delivery import Sink
-from deskraft.statemachine.records.notifications import Language, MailKind
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.delivery.sinks.model import Sink
+from deskraft.statemachine.protocol import Command, encode_batch
+from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.servers.mail_server import MailServer, Received, mail_server
 

@@ -27,11 +27,11 @@ from deskraft.node.delivery.transports.push_encryption import (
 )
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 from deskraft.node.delivery.transports.webhook import WebhookPoster
-from deskraft.statemachine.commands import BookFor, Command
-from deskraft.statemachine.commands.accounts import AddDevice, SetDeputies
-from deskraft.statemachine.records import Device
-from deskraft.statemachine.records.delivery import Sink
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.accounts.choices.model import AddDevice, Device, SetDeputies
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.delivery.sinks.model import Sink
+from deskraft.statemachine.protocol import Command
 from scripts.tools.model.builders import FREE_CELL, World
 from scripts.tools.servers.receiver import Receiver, answering, receiving
 from tests.statemachine.test_choices import book_for

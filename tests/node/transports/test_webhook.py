@@ -36,8 +36,8 @@ from deskraft.node.delivery.transports.webhook import (
     result_of,
 )
 from deskraft.node.delivery.transports.webhook_signature import SigningKeys
-from deskraft.statemachine.events import UserRegistered
-from deskraft.statemachine.records.delivery import Chat, Sink, Webhook, WebhookKey
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.delivery.sinks.model import Chat, Sink, Webhook, WebhookKey
 from deskraft.statemachine.state import State
 from scripts.tools.members.every_event import EVERY_EVENT
 from scripts.tools.servers.receiver import Received, Receiver, answering, hang, receiving

@@ -9,7 +9,8 @@ import pytest
 
 from deskraft.node.delivery import localization
 from deskraft.node.delivery.localization import Language
-from deskraft.statemachine.records import CELL_SECONDS, Booking
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import CELL_SECONDS
 
 
 def booking(starts_at: str, ends_at: str, zone: str = "Europe/Moscow") -> Booking:

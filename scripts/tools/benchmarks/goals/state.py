@@ -8,8 +8,11 @@ from argparse import Namespace
 from pathlib import Path
 
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.statemachine.commands import OpenSession, RegisterUser, encode_batch
-from deskraft.statemachine.versions import VERSION, RaiseVersion
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import encode_batch
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.benchmarks.goals.common import refuse
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, World, new_space
 

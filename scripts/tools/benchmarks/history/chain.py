@@ -19,7 +19,8 @@ from unittest.mock import patch
 from msgspec.structs import replace
 
 from deskraft.node.config.cluster_file import Config, load_config
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking, BookingStatus
+from deskraft.statemachine.booking.bookings.model import Booking, BookingStatus
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.state import State
 from scripts.tools.benchmarks import million
 

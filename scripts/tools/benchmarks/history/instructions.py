@@ -12,8 +12,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from deskraft.statemachine.commands import OpenSession, RegisterUser, encode_batch
-from deskraft.statemachine.versions import RaiseVersion
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.benchmarks.history import chain, past
 from scripts.tools.model.builders import World, new_space
 

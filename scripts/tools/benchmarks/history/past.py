@@ -17,7 +17,7 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Personal, Redaction, Row, chained
 from deskraft.statemachine.archive.store import ArchivedCount, ArchiveMark
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
-from deskraft.statemachine.records import CELLS_PER_DAY
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
 from scripts.tools.benchmarks.history.chain import PER_DAY, bookings, today
 

@@ -4,22 +4,57 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.statemachine import commands as c
 from deskraft.statemachine import limits
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands import accounts as a
-from deskraft.statemachine.records import (
+from deskraft.statemachine.accounts.audit.model import NoteAct
+from deskraft.statemachine.accounts.choices.model import (
+    AddDevice,
     Device,
-    FactorProof,
-    access_tokens,
-    factors,
-    registration,
-    security_log,
-    sso,
+    Follow,
+    RemoveDevice,
+    SetDeputies,
+    SetFavourites,
+    ShowTo,
 )
-from deskraft.statemachine.records.calendar_feed import CloseCalendar, OpenCalendar
-from deskraft.statemachine.records.password_recovery import AskReset, FinishReset
-from deskraft.statemachine.records.spaces import OwnPolicy
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.factors import model as factors
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
+from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
+from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
+from deskraft.statemachine.accounts.registration import model as registration
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.security_log import model as security_log
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
+from deskraft.statemachine.accounts.sessions.model import (
+    CloseSession,
+    FactorProof,
+    OpenSession,
+    RotateSession,
+)
+from deskraft.statemachine.accounts.sso import model as sso
+from deskraft.statemachine.accounts.sso_settings.model import (
+    PutProvider,
+    RemoveProvider,
+    ResealSecret,
+    Sealed,
+    SeedProviders,
+    SetBreakGlass,
+)
+from deskraft.statemachine.accounts.tokens import model as access_tokens
+from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
+from deskraft.statemachine.accounts.users.model import (
+    ChangePassword,
+    EndAllSessions,
+    EndSessions,
+    EndSessionsOf,
+    EraseAccount,
+    ResetPassword,
+    SetBlocked,
+    SetRole,
+    SetStaff,
+)
+from deskraft.statemachine.delivery.calendars.model import CloseCalendar, OpenCalendar
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.benchmarks.worst.accounts import PROVIDER, RECOVERY_HASHES, favourites
 from scripts.tools.benchmarks.worst.office import (
     ADMIN,
@@ -38,31 +73,31 @@ NEW_HASH = secret_hash("new")
 CLAIMS = sso.Claims(PROVIDER.id, PROVIDER.issuer, "new", "sid", "new", "new", "new@example.com", ())
 ASK_RESET = AskReset("new", NEW_HASH, MEMBER, "network")
 
-fixed(c.RegisterUser("new", "new", "new", "hash", invitation=secret_hash("i0")))
-fixed(c.OpenSession("new", REGULAR, f"hash-{REGULAR}", "stronger", DAY_MS))
-fixed(c.RotateSession(f"s-{MEMBER}", 0, DAY_MS))
-fixed(c.CloseSession(), by=MEMBER)
-fixed(a.ChangePassword(f"hash-{MEMBER}", "new"), by=MEMBER)
-fixed(a.EndSessions(""), by=MEMBER)
-fixed(a.EndSessionsOf(MEMBER))
-fixed(a.EndAllSessions(tokens=True))
-fixed(a.SetBlocked(MEMBER, blocked=True))
-fixed(a.ResetPassword(MEMBER, "new"))
-fixed(a.SetRole(MEMBER, "admin"))
-fixed(a.SetLimits(MEMBER, (OwnPolicy(SPACE, GENEROUS),), (0, 0)))
-fixed(a.PutGroup("new", "New", new=True))
-fixed(a.RemoveGroup("g1"))
-fixed(a.ShowTo("groups"), by=MEMBER)
-fixed(a.AddDevice(Device("new", "https://push.example/", "key", "auth", "en", "kid")), by=MEMBER)
-fixed(a.RemoveDevice("new"), by=MEMBER)
-fixed(a.EraseAccount(f"hash-{MEMBER}"), by=MEMBER)
-fixed(a.CountLogIns(tuple((f"l{number}", 1) for number in range(limits.MAX_KEYS_COUNTED))))
-fixed(a.NoteAct("member-added", "n4", ""))
+fixed(RegisterUser("new", "new", "new", "hash", invitation=secret_hash("i0")))
+fixed(OpenSession("new", REGULAR, f"hash-{REGULAR}", "stronger", DAY_MS))
+fixed(RotateSession(f"s-{MEMBER}", 0, DAY_MS))
+fixed(CloseSession(), by=MEMBER)
+fixed(ChangePassword(f"hash-{MEMBER}", "new"), by=MEMBER)
+fixed(EndSessions(""), by=MEMBER)
+fixed(EndSessionsOf(MEMBER))
+fixed(EndAllSessions(tokens=True))
+fixed(SetBlocked(MEMBER, blocked=True))
+fixed(ResetPassword(MEMBER, "new"))
+fixed(SetRole(MEMBER, "admin"))
+fixed(SetLimits(MEMBER, (OwnPolicy(SPACE, GENEROUS),), (0, 0)))
+fixed(PutGroup("new", "New", new=True))
+fixed(RemoveGroup("g1"))
+fixed(ShowTo("groups"), by=MEMBER)
+fixed(AddDevice(Device("new", "https://push.example/", "key", "auth", "en", "kid")), by=MEMBER)
+fixed(RemoveDevice("new"), by=MEMBER)
+fixed(EraseAccount(f"hash-{MEMBER}"), by=MEMBER)
+fixed(CountLogIns(tuple((f"l{number}", 1) for number in range(limits.MAX_KEYS_COUNTED))))
+fixed(NoteAct("member-added", "n4", ""))
 fixed(OpenCalendar("new", NEW_HASH), by=MEMBER)
 fixed(CloseCalendar("own"), by=MEMBER)
 fixed(ASK_RESET)
 
-fixed(registration.DeleteAccount(REGULAR))
+fixed(DeleteAccount(REGULAR))
 fixed(
     registration.SetRegistration(
         registration.RegistrationRule(
@@ -77,8 +112,8 @@ fixed(registration.AskToRegister("new", NEW_HASH, "new@example.com", "en", "netw
 fixed(access_tokens.MakeToken("new", "New", NEW_HASH, ("read",), DAY_MS), by=MEMBER)
 fixed(access_tokens.RevokeToken(f"t-{MEMBER}-0"), by=MEMBER)
 fixed(access_tokens.NoteTokenUse(f"t-{MEMBER}-0"))
-fixed(access_tokens.AddServiceAccount("new", "new", "new", "user", ""))
-fixed(access_tokens.RemoveServiceAccount("robot"))
+fixed(AddServiceAccount("new", "new", "new", "user", ""))
+fixed(RemoveServiceAccount("robot"))
 
 fixed(factors.AddFactor(factors.Factor("new", "App", b"seed", None), RECOVERY_HASHES), by=REGULAR)
 fixed(factors.RemoveFactor("app"), by=MEMBER)
@@ -94,48 +129,48 @@ fixed(
     )
 )
 
-fixed(sso.PutProvider(replace(PROVIDER, name="Renamed")))
-fixed(sso.RemoveProvider(PROVIDER.id))
-fixed(sso.SeedProviders((PROVIDER,) * limits.MAX_PROVIDERS))
-fixed(sso.ResealSecret(PROVIDER.id, sso.Sealed((), (), b""), sso.Sealed((), (), b"new")))
-fixed(sso.SetBreakGlass((ADMIN,)))
+fixed(PutProvider(replace(PROVIDER, name="Renamed")))
+fixed(RemoveProvider(PROVIDER.id))
+fixed(SeedProviders((PROVIDER,) * limits.MAX_PROVIDERS))
+fixed(ResealSecret(PROVIDER.id, Sealed((), (), b""), Sealed((), (), b"new")))
+fixed(SetBreakGlass((ADMIN,)))
 fixed(sso.ProviderLogIn("flow", replace(CLAIMS, subject="p2", groups=("admins",)), "new", "new", DAY_MS))
 fixed(sso.ProviderLogOut(PROVIDER.id, REGULAR, "", "token"))
 fixed(sso.LinkIdentity("flow", CLAIMS), by=MEMBER)
 fixed(sso.UnlinkIdentity(REGULAR, PROVIDER.id))
 
 
-@command(a.SetStaff)
+@command(SetStaff)
 def _set_staff(office: Office) -> Command:
-    return a.SetStaff(MEMBER, tuple(office.state.spaces.by_id))
+    return SetStaff(MEMBER, tuple(office.state.spaces.by_id))
 
 
-@command(a.ChangeGroup)
+@command(ChangeGroup)
 def _add_waiters_to_group(office: Office) -> Command:
     count = min(office.size.request(limits.MAX_GROUP_CHANGES), len(office.people) // 2)
-    return a.ChangeGroup("g0", (MEMBER, *office.people[1:count]), ())
+    return ChangeGroup("g0", (MEMBER, *office.people[1:count]), ())
 
 
-@command(a.SetFavourites, by=MEMBER)
+@command(SetFavourites, by=MEMBER)
 def _set_favourites(office: Office) -> Command:
-    return a.SetFavourites(favourites(office))
+    return SetFavourites(favourites(office))
 
 
-@command(a.SetDeputies, by=MEMBER)
+@command(SetDeputies, by=MEMBER)
 def _set_deputies(office: Office) -> Command:
-    return a.SetDeputies(tuple(office.people[: limits.MAX_DEPUTIES]))
+    return SetDeputies(tuple(office.people[: limits.MAX_DEPUTIES]))
 
 
-@command(a.Follow, by=MEMBER)
+@command(Follow, by=MEMBER)
 def _follow(office: Office) -> Command:
-    return a.Follow(tuple(office.people[: office.size.request(limits.MAX_COLLEAGUES)]))
+    return Follow(tuple(office.people[: office.size.request(limits.MAX_COLLEAGUES)]))
 
 
-@command(a.ImportPeople)
+@command(ImportPeople)
 def _import_people(office: Office) -> Command:
     names = (f"new{number}" for number in range(office.size.request(limits.MAX_IMPORTED)))
     groups = tuple(sorted(office.groups[2 : 2 + limits.MAX_GROUPS_PER_USER]))
-    return a.ImportPeople(tuple(a.NewPerson(name, name, name, groups) for name in names))
+    return ImportPeople(tuple(NewPerson(name, name, name, groups) for name in names))
 
 
 @command(FinishReset)

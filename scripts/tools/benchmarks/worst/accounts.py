@@ -7,26 +7,27 @@ from msgspec.structs import replace
 from deskraft.api.auth.feed_secrets import FeedSecrets, hash_of
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine import limits
-from deskraft.statemachine.accounts import audit, security_log
-from deskraft.statemachine.commands.delivery import CreateWebhook
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.choices.model import OwnChoices
+from deskraft.statemachine.accounts.factors.model import Factor, Passkey, UserFactors
+from deskraft.statemachine.accounts.groups.model import Group
+from deskraft.statemachine.accounts.login_throttle.model import LoginFailures
+from deskraft.statemachine.accounts.registration.model import Invitation
+from deskraft.statemachine.accounts.security_log import rules as security_log
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount
+from deskraft.statemachine.accounts.sessions.model import Session
+from deskraft.statemachine.accounts.sso.model import LinkedIdentity, ProviderSession
+from deskraft.statemachine.accounts.sso_settings.model import Provider, PutProvider
+from deskraft.statemachine.accounts.tokens.model import AccessToken
+from deskraft.statemachine.accounts.users.model import AccountStatus
+from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.context import ApplyContext
-from deskraft.statemachine.records import (
-    AccountStatus,
-    Group,
-    LoginFailures,
-    OpenRequest,
-    OwnChoices,
-    Session,
-)
-from deskraft.statemachine.records.access_tokens import AccessToken, AddServiceAccount
-from deskraft.statemachine.records.calendar_feed import OpenCalendar
-from deskraft.statemachine.records.delivery import DeadLetter, PendingRetry
-from deskraft.statemachine.records.factors import Factor, Passkey, UserFactors
-from deskraft.statemachine.records.kiosks import AddKiosk
-from deskraft.statemachine.records.notifications import Notifications
-from deskraft.statemachine.records.pictures import PutPicture
-from deskraft.statemachine.records.registration import Invitation
-from deskraft.statemachine.records.sso import LinkedIdentity, Provider, ProviderSession, PutProvider
+from deskraft.statemachine.delivery.calendars.model import OpenCalendar
+from deskraft.statemachine.delivery.notifications.model import Notifications
+from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
+from deskraft.statemachine.delivery.sinks.model import CreateWebhook
+from deskraft.statemachine.spaces.kiosks.model import AddKiosk
+from deskraft.statemachine.spaces.pictures.model import PutPicture
 from scripts.tools.benchmarks.worst.office import (
     ADMIN,
     MEMBER,

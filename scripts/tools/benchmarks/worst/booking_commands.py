@@ -4,18 +4,32 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.statemachine import commands as c
-from deskraft.statemachine import limits, spaces
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.records import CELL_MS, CELLS_PER_DAY, Booking
-from deskraft.statemachine.records.kiosks import AddKiosk, RemoveKiosk
-from deskraft.statemachine.records.pictures import RemovePicture
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine import limits
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking
+from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportSeats, SeatsOfSpace
+from deskraft.statemachine.spaces.kiosks.model import AddKiosk, RemoveKiosk
+from deskraft.statemachine.spaces.pictures.model import RemovePicture
+from deskraft.statemachine.spaces.spaces import rules as spaces
+from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
+    ChangeConsent,
+    CreateSpace,
     Hours,
-    OwnLimits,
-    OwnPolicy,
+    NewSpace,
     Policy,
+    PutSeat,
+    ReviseSpace,
     SeatDetails,
     SpaceRules,
     SpecialDays,
@@ -36,77 +50,75 @@ from scripts.tools.benchmarks.worst.office import (
 from scripts.tools.benchmarks.worst.registry import command, fixed
 from scripts.tools.model.builders import DAY_MS, HOUR
 
-KEEP = c.ChangeConsent("", "keep", "")
+KEEP = ChangeConsent("", "keep", "")
 HEAVY_BATCH = 100  # commands that arrive together
 
-fixed(c.SetCheckIn(SPACE, 15))
-fixed(c.CancelSeries(f"series-{MEMBER}", "", ""), by=MEMBER)
-fixed(c.LeaveWaitlist("w0"), by=MEMBER)
+fixed(SetCheckIn(SPACE, 15))
+fixed(CancelSeries(f"series-{MEMBER}", "", ""), by=MEMBER)
+fixed(LeaveWaitlist("w0"), by=MEMBER)
 fixed(AddKiosk("new", SPACE, "", "Door", initials=True, secret_hash=secret_hash("new")))
 fixed(RemoveKiosk(SPACE, "kiosk"))
 fixed(PICTURE)
 fixed(RemovePicture(SPACE, ""))
 
 
-@command(c.BirthCluster)
+@command(BirthCluster)
 def _birth(office: Office) -> Command:
     version, office.state = office.state.version, State()
     office.state.version = version
-    first = c.NewSpace("first", "First", "UTC", 0, 1440, 60, seats(office.size.seats))
-    return c.BirthCluster(
+    first = NewSpace("first", "First", "UTC", 0, 1440, 60, seats(office.size.seats))
+    return BirthCluster(
         "root", "root", "root", "hash", tuple(replace(first, id=f"space{number}") for number in range(10))
     )
 
 
-@command(c.BookSeat, by=REGULAR)
+@command(BookSeat, by=REGULAR)
 def _book(office: Office) -> Command:
     return office.want("new", office.size.seats - 4, cell(1), 24)
 
 
-@command(c.BookSeat, "on a full day", by=REGULAR, expect="seat-taken")
+@command(BookSeat, "on a full day", by=REGULAR, expect="seat-taken")
 def _book_taken(office: Office) -> Command:
     return office.want("new", 0, cell(0))
 
 
-@command(c.BookSeat, "with a gap of ten years", by=REGULAR, expect="too-close")
+@command(BookSeat, "with a gap of ten years", by=REGULAR, expect="too-close")
 def _book_with_gap(office: Office) -> Command:
     policy = Policy(gap_minutes=10 * 365 * 24 * 60)
     office.state.accounts.put_own_limits(OwnLimits(REGULAR, (OwnPolicy(SPACE, policy),)))
     return office.want("new", 0, cell(EMPTY_DAY))
 
 
-@command(c.BookFor)
+@command(BookFor)
 def _book_for(office: Office) -> Command:
-    return c.BookFor(
+    return BookFor(
         MEMBER, "", "n" * limits.MAX_NOTE_CHARS, office.want("new", office.size.seats - 4, cell(1), 24)
     )
 
 
-def _wants(
-    office: Office, limit: int, seat: int, first_day: int, name: str = "new"
-) -> tuple[c.BookSeat, ...]:
+def _wants(office: Office, limit: int, seat: int, first_day: int, name: str = "new") -> tuple[BookSeat, ...]:
     return tuple(
         office.want(f"{name}-{hour}", seat, cell(first_day, hour))
         for hour in range(office.size.request(limit))
     )
 
 
-@command(c.BookTogether, by=REGULAR)
+@command(BookTogether, by=REGULAR)
 def _basket(office: Office) -> Command:
-    return c.BookTogether(_wants(office, limits.MAX_BASKET_ITEMS, office.size.seats - 4, 1))
+    return BookTogether(_wants(office, limits.MAX_BASKET_ITEMS, office.size.seats - 4, 1))
 
 
-@command(c.BookSeries, by=REGULAR)
+@command(BookSeries, by=REGULAR)
 def _series(office: Office) -> Command:
-    return c.BookSeries(
+    return BookSeries(
         "new", "FREQ=DAILY", False, _wants(office, limits.MAX_SERIES_BOOKINGS, office.size.seats - 4, 1)
     )
 
 
-@command(c.BookSeries, "in a batch", by=REGULAR)
+@command(BookSeries, "in a batch", by=REGULAR)
 def _many_series(office: Office) -> list[Command]:
     return [
-        c.BookSeries(
+        BookSeries(
             f"new{number}",
             "FREQ=DAILY",
             False,
@@ -119,71 +131,71 @@ def _many_series(office: Office) -> list[Command]:
     ]
 
 
-@command(c.CancelBooking, by=MEMBER)
+@command(CancelBooking, by=MEMBER)
 def _cancel(office: Office) -> Command:
-    return c.CancelBooking(office.held[MEMBER][0].id)
+    return CancelBooking(office.held[MEMBER][0].id)
 
 
-@command(c.CancelBooking, "in a batch")
+@command(CancelBooking, "in a batch")
 def _cancel_many(office: Office) -> list[Command]:
-    return [c.CancelBooking(each.id) for each in office.held[MEMBER][: office.size.request(HEAVY_BATCH)]]
+    return [CancelBooking(each.id) for each in office.held[MEMBER][: office.size.request(HEAVY_BATCH)]]
 
 
-@command(c.GiveUpDays, by=MEMBER)
+@command(GiveUpDays, by=MEMBER)
 def _give_up(office: Office) -> Command:
     """As many bookings as one may give up at once, on days without the member's waits."""
     count = office.size.request(limits.MAX_GIVEN_UP)
     for hour in range(count):
         office.add_booking(MEMBER, 0, cell(EMPTY_DAY, hour))
-    return c.GiveUpDays(((SPACE, cell(EMPTY_DAY), cell(EMPTY_DAY, count)),), "")
+    return GiveUpDays(((SPACE, cell(EMPTY_DAY), cell(EMPTY_DAY, count)),), "")
 
 
-@command(c.GiveUpDays, "that others wait for", by=REGULAR)
+@command(GiveUpDays, "that others wait for", by=REGULAR)
 def _give_up_wanted(office: Office) -> Command:
-    return c.GiveUpDays(((SPACE, cell(1), cell(1, office.size.request(limits.MAX_GIVEN_UP))),), "")
+    return GiveUpDays(((SPACE, cell(1), cell(1, office.size.request(limits.MAX_GIVEN_UP))),), "")
 
 
-def _move(office: Office, booking: Booking) -> c.MoveBooking:
-    return c.MoveBooking(
+def _move(office: Office, booking: Booking) -> MoveBooking:
+    return MoveBooking(
         booking.revision, office.want(booking.id, office.size.seats - 4, booking.start_cell + HOUR)
     )
 
 
-@command(c.MoveBooking, by=REGULAR)
+@command(MoveBooking, by=REGULAR)
 def _move_one(office: Office) -> Command:
     return _move(office, office.held[REGULAR][0])
 
 
-@command(c.MoveSeries, by=REGULAR)
+@command(MoveSeries, by=REGULAR)
 def _move_series(office: Office) -> Command:
     held = office.held[REGULAR][: office.size.request(limits.MAX_SERIES_BOOKINGS)]
-    return c.MoveSeries(f"series-{REGULAR}", tuple(_move(office, each) for each in held))
+    return MoveSeries(f"series-{REGULAR}", tuple(_move(office, each) for each in held))
 
 
-@command(c.JoinWaitlist, by=REGULAR)
+@command(JoinWaitlist, by=REGULAR)
 def _join(office: Office) -> Command:
-    return c.JoinWaitlist("new", office.want("new", None, office.line_start(len(office.waiters)), 2))
+    return JoinWaitlist("new", office.want("new", None, office.line_start(len(office.waiters)), 2))
 
 
-@command(c.CheckIn, by=MEMBER)
+@command(CheckIn, by=MEMBER)
 def _check_in(office: Office) -> Command:
-    return c.CheckIn(office.add_booking(MEMBER, 0, office.now_ms // CELL_MS).id)
+    return CheckIn(office.add_booking(MEMBER, 0, office.now_ms // CELL_MS).id)
 
 
-@command(c.WriteNote, by=MEMBER)
+@command(WriteNote, by=MEMBER)
 def _write_note(office: Office) -> Command:
-    return c.WriteNote(office.held[MEMBER][0].id, "n" * limits.MAX_NOTE_CHARS)
+    return WriteNote(office.held[MEMBER][0].id, "n" * limits.MAX_NOTE_CHARS)
 
 
-@command(c.AnswerRequest)
+@command(AnswerRequest)
 def _decline(office: Office) -> Command:
     add_requests(office, office.now_ms + DAY_MS, 1)
-    return c.AnswerRequest(office.held_by_waiters[0].id, approved=False)
+    return AnswerRequest(office.held_by_waiters[0].id, approved=False)
 
 
-@command(c.CreateSpace)
+@command(CreateSpace)
 def _create_space(office: Office) -> Command:
-    return c.CreateSpace(c.NewSpace("new", "New", "UTC", 0, 1440, 60, seats(office.size.seats)))
+    return CreateSpace(NewSpace("new", "New", "UTC", 0, 1440, 60, seats(office.size.seats)))
 
 
 def _revision(office: Office, rules: SpaceRules, closing: tuple[tuple[int, int], ...] = ()) -> Command:
@@ -191,14 +203,14 @@ def _revision(office: Office, rules: SpaceRules, closing: tuple[tuple[int, int],
     space, closed = office.space, {start for start, end in closing if end - start >= CELLS_PER_DAY}
     hours = rules.week[0].closes_minutes // 60 if rules.week else 24
     windows = tuple((cell(day), hours) for day in range(office.line_days + 2) if cell(day) not in closed)
-    change = c.ReviseSpace(
+    change = ReviseSpace(
         SPACE, space.revision, space.name, "UTC", 60, rules, closing, limits.MAX_CELL, KEEP, windows
     )
     token = spaces.token_of(spaces.affected_by_revision(office.state, change, office.now_ms) or [])
-    return replace(change, consent=c.ChangeConsent(token, "cancel", "Closed"))
+    return replace(change, consent=ChangeConsent(token, "cancel", "Closed"))
 
 
-@command(c.ReviseSpace, "closes days")
+@command(ReviseSpace, "closes days")
 def _close_days(office: Office) -> Command:
     """A week in which waiters have bookings, or as much of it as one change may cancel."""
     days = min(7, limits.MAX_AFFECTED // (office.size.waiters // office.line_days + 48))
@@ -207,7 +219,7 @@ def _close_days(office: Office) -> Command:
     return _revision(office, rules, tuple((cell(day), cell(day + 1)) for day in range(1, days + 1)))
 
 
-@command(c.ReviseSpace, "shortens the hours")
+@command(ReviseSpace, "shortens the hours")
 def _shorten_hours(office: Office) -> Command:
     rules = replace(office.state.spaces.rules[SPACE], week=(Hours(0, 23 * 60),) * 7)
     return _revision(
@@ -215,36 +227,36 @@ def _shorten_hours(office: Office) -> Command:
     )
 
 
-@command(c.ReviseSpace, "frees all waiters")
+@command(ReviseSpace, "frees all waiters")
 def _lift_policy(office: Office) -> Command:
     return _revision(office, replace(office.state.spaces.rules[SPACE], policy=Policy()))
 
 
-@command(c.PutSeat)
+@command(PutSeat)
 def _put_seat(office: Office) -> Command:
     details = SeatDetails(SPACE, f"s{office.size.seats - 4}", "Desk", "open", ("monitor", "window"))
-    return c.PutSeat(office.space.revision, False, details, KEEP)
+    return PutSeat(office.space.revision, False, details, KEEP)
 
 
-@command(c.ImportSeats)
+@command(ImportSeats)
 def _import_seats(office: Office) -> Command:
     changed = tuple(
         SeatDetails(SPACE, seat.id, seat.label, "open", ("monitor", "window")) for seat in office.space.seats
     )
-    return c.ImportSeats((c.SeatsOfSpace(SPACE, office.space.revision, changed),))
+    return ImportSeats((SeatsOfSpace(SPACE, office.space.revision, changed),))
 
 
-@command(c.ImportSeats, "into many spaces")
+@command(ImportSeats, "into many spaces")
 def _import_everywhere(office: Office) -> Command:
-    return c.ImportSeats(
+    return ImportSeats(
         tuple(
-            c.SeatsOfSpace(space.id, space.revision, (SeatDetails(space.id, "s0", "Desk", "window"),))
+            SeatsOfSpace(space.id, space.revision, (SeatDetails(space.id, "s0", "Desk", "window"),))
             for space in office.state.spaces.by_id.values()
         )
     )
 
 
-@command(c.ImportBookings)
+@command(ImportBookings)
 def _import_bookings(office: Office) -> Command:
     wants = _wants(office, limits.MAX_IMPORTED, office.size.seats - 4, 1)
-    return c.ImportBookings(tuple(c.BookFor(MEMBER, "", "Imported", want) for want in wants))
+    return ImportBookings(tuple(BookFor(MEMBER, "", "Imported", want) for want in wants))

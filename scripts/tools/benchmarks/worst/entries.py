@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 from types import FrameType
 
-from deskraft.statemachine.commands import encode_batch
+from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.state import State
 from scripts.tools.benchmarks.worst.meters import Meter, Work
 from scripts.tools.benchmarks.worst.office import Office

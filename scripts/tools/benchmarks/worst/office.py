@@ -11,21 +11,25 @@ from hashlib import sha256
 
 from deskraft.api.core.local_time import grid_for
 from deskraft.statemachine import limits
-from deskraft.statemachine.accounts.security_log import UNATTRIBUTED
-from deskraft.statemachine.commands import BookSeat, Command, DayGrid, NewSpace
-from deskraft.statemachine.events import SeatBooked
-from deskraft.statemachine.records import CELL_SECONDS, CELLS_PER_DAY, Booking, Seat, Series, Space, User
-from deskraft.statemachine.records.security_log import Origin
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine.accounts.security_log.model import Origin
+from deskraft.statemachine.accounts.security_log.rules import UNATTRIBUTED
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid, SeatBooked
+from deskraft.statemachine.booking.series.model import Series
+from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import (
     GroupPolicy,
-    OwnLimits,
-    OwnPolicy,
+    NewSpace,
     Policy,
+    Seat,
     SeatDetails,
+    Space,
     SpaceRules,
     ZoneRules,
 )
-from deskraft.statemachine.records.waitlist import WaitlistEntry
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.benchmarks.worst.sizes import Size

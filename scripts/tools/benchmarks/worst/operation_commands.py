@@ -5,36 +5,54 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.accounts.address_consent import mailbox_of
-from deskraft.statemachine.commands import Command
-from deskraft.statemachine.commands import delivery as d
-from deskraft.statemachine.records import backups, key_ring
-from deskraft.statemachine.records.archive import GiveUpSegment, LostRows
-from deskraft.statemachine.records.cluster_flags import RequirePeerTls
-from deskraft.statemachine.records.mail_texts import MailText, PutMailText
-from deskraft.statemachine.records.sso import Sealed
-from deskraft.statemachine.versions import HoldUpgrades, RaiseVersion
+from deskraft.statemachine.accounts.sso_settings.model import Sealed
+from deskraft.statemachine.cluster.backups import model as backups
+from deskraft.statemachine.cluster.keys import model as key_ring
+from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment, LostRows
+from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
+from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades, RaiseVersion
+from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
+from deskraft.statemachine.delivery.address_consent.rules import mailbox_of
+from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailText
+from deskraft.statemachine.delivery.notifications.model import (
+    AnnounceReports,
+    ConfirmAddress,
+    SetNotifications,
+)
+from deskraft.statemachine.delivery.sinks.model import (
+    CreateWebhook,
+    DropLetters,
+    MoveToDeadLetter,
+    OpenSink,
+    RemoveSink,
+    ReplayLetters,
+    ReviseWebhook,
+    RotateWebhook,
+    SetSink,
+    Settle,
+)
+from deskraft.statemachine.protocol import Command
 from scripts.tools.benchmarks.worst.accounts import MONTH
 from scripts.tools.benchmarks.worst.office import MEMBER, SPACE, Office
 from scripts.tools.benchmarks.worst.registry import command, fixed
 
 SINK = "hook0"
 TYPES = tuple(f"type{number}" for number in range(limits.MAX_WEBHOOK_TYPES))
-NEW_ADDRESS = d.SetNotifications("new@example.com", "en", ("confirmed",), 60)
+NEW_ADDRESS = SetNotifications("new@example.com", "en", ("confirmed",), 60)
 DATA_KEY = key_ring.DataKey("new", Sealed((), (), b""))
 SIGNING_KEY = key_ring.SigningKey("new", "HS256", b"secret", 0)
 
-fixed(d.OpenSink("mail", "mail", from_beginning=True))
-fixed(d.CreateWebhook("new", "https://hooks.example/", "", TYPES, (SPACE,), "key"))
-fixed(d.ReviseWebhook(SINK, "https://hooks.example/", "", TYPES, (SPACE,)))
-fixed(d.RotateWebhook(SINK, "new", 1_000))
-fixed(d.SetSink(SINK, "paused"))
-fixed(d.RemoveSink(SINK))
-fixed(d.ReplayLetters(SINK, ()))
-fixed(d.DropLetters(SINK, ()))
+fixed(OpenSink("mail", "mail", from_beginning=True))
+fixed(CreateWebhook("new", "https://hooks.example/", "", TYPES, (SPACE,), "key"))
+fixed(ReviseWebhook(SINK, "https://hooks.example/", "", TYPES, (SPACE,)))
+fixed(RotateWebhook(SINK, "new", 1_000))
+fixed(SetSink(SINK, "paused"))
+fixed(RemoveSink(SINK))
+fixed(ReplayLetters(SINK, ()))
+fixed(DropLetters(SINK, ()))
 fixed(NEW_ADDRESS, by=MEMBER)
-fixed(d.DeclineAddress(MEMBER, mailbox_of(NEW_ADDRESS.address)))
-fixed(d.AnnounceReports(MONTH + 1))
+fixed(DeclineAddress(MEMBER, mailbox_of(NEW_ADDRESS.address)))
+fixed(AnnounceReports(MONTH + 1))
 fixed(PutMailText(MailText(SPACE, "en", "confirmed", "Booked", "o" * limits.MAX_MAIL_OPENING_CHARS)))
 
 fixed(key_ring.AddDataKey(DATA_KEY))
@@ -58,19 +76,19 @@ def _give_up_segment(office: Office) -> GiveUpSegment:
     return GiveUpSegment(0)
 
 
-@command(d.Settle)
+@command(Settle)
 def _bury(office: Office) -> Command:
     """The dead letters are full, so each new one evicts an old one."""
     sink = office.state.outbox.sinks[SINK]
     rows = office.state.feed.after(sink.cursor, office.size.request(limits.MAX_SETTLED_ROWS))
-    buried = tuple(d.MoveToDeadLetter(row[:2], 9, "refused") for row in rows)
-    return d.Settle(SINK, sink.turn, buried[-1].place, 0, (), (), buried, "", "")
+    buried = tuple(MoveToDeadLetter(row[:2], 9, "refused") for row in rows)
+    return Settle(SINK, sink.turn, buried[-1].place, 0, (), (), buried, "", "")
 
 
-@command(d.ConfirmAddress, by=MEMBER)
+@command(ConfirmAddress, by=MEMBER)
 def _confirm_address(office: Office) -> Command:
     office.prepare(NEW_ADDRESS, MEMBER)
-    return d.ConfirmAddress(NEW_ADDRESS.address)
+    return ConfirmAddress(NEW_ADDRESS.address)
 
 
 @command(key_ring.RenewSigningKey)

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from deskraft.statemachine.commands import Command
+from deskraft.statemachine.protocol import Command
 from scripts.tools.benchmarks.worst.office import ADMIN, Office
 
 Build = Callable[[Office], Command | list[Command] | None]

@@ -5,13 +5,16 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.booking.rechecks import BACK, FRONT
-from deskraft.statemachine.commands import SetCheckIn
-from deskraft.statemachine.records import CELL_MS, GUEST, BookingDetails, OwnChoices, PendingCheckIn
-from deskraft.statemachine.records.bursts import Burst
-from deskraft.statemachine.records.notifications import Reminder
-from deskraft.statemachine.records.registration import RegistrationRule, SetRegistration, UnusedAccount
-from deskraft.statemachine.records.waitlist import Postponed, Recheck
+from deskraft.statemachine.accounts.choices.model import OwnChoices
+from deskraft.statemachine.accounts.deletion.model import UnusedAccount
+from deskraft.statemachine.accounts.registration.model import RegistrationRule, SetRegistration
+from deskraft.statemachine.accounts.users.model import GUEST
+from deskraft.statemachine.booking.bookings.model import BookingDetails
+from deskraft.statemachine.booking.checkin.model import PendingCheckIn, SetCheckIn
+from deskraft.statemachine.booking.waitlist.model import Postponed, Recheck
+from deskraft.statemachine.booking.waitlist.rechecks import BACK, FRONT
+from deskraft.statemachine.delivery.notifications.model import Burst, Reminder
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store import timers as kinds
 from scripts.tools.benchmarks.worst.accounts import add_requests
 from scripts.tools.benchmarks.worst.office import MEMBER, SPACE, Office, cell

@@ -19,7 +19,7 @@ from typing import Any
 import aiohttp
 
 from deskraft.api.auth.login_throttle import UNCOUNTED
-from deskraft.statemachine.accounts.login_throttle import TERMS
+from deskraft.statemachine.accounts.login_throttle.rules import TERMS
 from scripts.tools.chaos.faults.field import Field
 from scripts.tools.cluster.cluster import NodeProcess
 from scripts.tools.cluster.raw import PASSWORD

@@ -16,24 +16,13 @@ from unittest.mock import patch
 from deskraft.node import upgrades
 from deskraft.node.raft.membership import Change
 from deskraft.node.raft.program import Program
-from deskraft.statemachine.commands import (
-    KEEP_NODE_KEY_MS,
-    Command,
-    Envelope,
-    OpenSession,
-    RegisterUser,
-    encode_envelope,
-)
-from deskraft.statemachine.commands.accounts import ResetPassword, SetStaff
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import ResetPassword, SetStaff
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.protocol import KEEP_NODE_KEY_MS, Command, Envelope, encode_envelope
 from deskraft.statemachine.released import RELEASED
-from deskraft.statemachine.versions import (
-    MIN_VERSION,
-    SINCE,
-    VERSION,
-    VERSIONS,
-    RaiseVersion,
-    since_changed,
-)
+from deskraft.statemachine.versions import MIN_VERSION, SINCE, VERSION, VERSIONS, since_changed
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.nemesis.last_release import LastRelease
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation

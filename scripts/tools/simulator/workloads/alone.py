@@ -10,7 +10,7 @@ from collections.abc import Callable
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, cast
 
-from deskraft.statemachine.commands import Envelope, encode_batch, encode_envelope
+from deskraft.statemachine.protocol import Envelope, encode_batch, encode_envelope
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.virtual import EPOCH_MS

@@ -11,22 +11,15 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from deskraft.statemachine.commands import (
-    BirthCluster,
-    BookSeat,
-    CancelBooking,
-    Command,
-    DayGrid,
-    Envelope,
-    NewSpace,
-    OpenSession,
-    RegisterUser,
-    attributed,
-    encode_envelope,
-)
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.security_log.model import Origin
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.records import CELLS_PER_DAY, Booking, Seat
-from deskraft.statemachine.records.security_log import Origin
+from deskraft.statemachine.protocol import Command, Envelope, attributed, encode_envelope
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import needed
 from scripts.tools.checkers.history import Ask, Book, Cancel, ReadSeat, ReadUser

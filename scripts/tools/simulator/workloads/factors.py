@@ -8,11 +8,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.commands import OpenSession
-from deskraft.statemachine.events.accounts import RoleChanged, StaffChanged
-from deskraft.statemachine.limits import RECOVERY_CODES
-from deskraft.statemachine.records import FactorProof
-from deskraft.statemachine.records.factors import (
+from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     Factor,
     FactorsChanged,
@@ -26,6 +22,9 @@ from deskraft.statemachine.records.factors import (
     StepUp,
     UserFactors,
 )
+from deskraft.statemachine.accounts.sessions.model import FactorProof, OpenSession
+from deskraft.statemachine.accounts.users.model import RoleChanged, StaffChanged
+from deskraft.statemachine.limits import RECOVERY_CODES
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.clients import Operation
 from scripts.tools.simulator.workloads.people import DEPUTY, HEAD, Chosen

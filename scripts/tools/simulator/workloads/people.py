@@ -12,57 +12,55 @@ from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.booking.moves import at_its_time
-from deskraft.statemachine.commands import (
-    AnswerRequest,
-    BookFor,
-    BookSeat,
-    BookSeries,
-    BookTogether,
-    CancelBooking,
-    CancelSeries,
-    ChangeConsent,
-    CheckIn,
-    Command,
-    DayGrid,
-    GiveUpDays,
-    JoinWaitlist,
-    LeaveWaitlist,
-    MoveBooking,
-    MoveSeries,
-    OpenSession,
-    PutSeat,
-    ReviseSpace,
-    WriteNote,
-)
-from deskraft.statemachine.commands.accounts import (
-    ChangeGroup,
+from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, ShownTo, ShowTo
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import (
     ChangePassword,
     EndSessions,
     EndSessionsOf,
     EraseAccount,
-    Follow,
-    PutGroup,
     ResetPassword,
     SetBlocked,
-    SetDeputies,
     SetRole,
-    ShowTo,
 )
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.booking.checkin.model import CheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.booking.series.model import (
+    BookSeries,
+    CancelSeries,
+    GiveUpDays,
+    MoveSeries,
+    Series,
+)
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
 from deskraft.statemachine.limits import MAX_CELL
-from deskraft.statemachine.records import LIVE, Booking, Series, ShownTo
-from deskraft.statemachine.records.seat_fields import Condition, FieldValue, SeatField
-from deskraft.statemachine.records.spaces import (
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
+    ChangeConsent,
     OnAffected,
     Outage,
     Policy,
+    PutSeat,
+    ReviseSpace,
     SeatDetails,
     SpaceRules,
     SpecialDays,
     ZoneRules,
 )
-from deskraft.statemachine.spaces import affected_by_revision, affected_by_seat, rules_of, token_of
+from deskraft.statemachine.spaces.spaces.rules import (
+    affected_by_revision,
+    affected_by_seat,
+    rules_of,
+    token_of,
+)
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue, SeatField
 from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.workloads.clients import FIRST_DAY

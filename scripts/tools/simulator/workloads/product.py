@@ -13,17 +13,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import SetRole, SetStaff
 from deskraft.statemachine.archive.rows import decode_facts
-from deskraft.statemachine.commands import (
-    Command,
-    CreateSpace,
-    NewSpace,
-    OpenSession,
-    RegisterUser,
-    SetCheckIn,
-)
-from deskraft.statemachine.commands.accounts import SetRole, SetStaff
-from deskraft.statemachine.records import Seat
+from deskraft.statemachine.booking.checkin.model import SetCheckIn
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import CreateSpace, NewSpace, Seat
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.workloads import factors

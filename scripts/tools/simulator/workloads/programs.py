@@ -7,16 +7,11 @@ from collections.abc import Iterator
 from hashlib import sha256
 from typing import TYPE_CHECKING
 
-from deskraft.statemachine.commands import DayGrid
-from deskraft.statemachine.records.access_tokens import (
-    AddServiceAccount,
-    MakeToken,
-    RemoveServiceAccount,
-    RevokeToken,
-    TokenActed,
-    TokenRevoked,
-)
-from deskraft.statemachine.records.key_ring import (
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
+from deskraft.statemachine.accounts.sso_settings.model import Sealed
+from deskraft.statemachine.accounts.tokens.model import MakeToken, RevokeToken, TokenActed, TokenRevoked
+from deskraft.statemachine.booking.bookings.model import DayGrid
+from deskraft.statemachine.cluster.keys.model import (
     AddDataKey,
     DataKey,
     RenewSigningKey,
@@ -24,8 +19,7 @@ from deskraft.statemachine.records.key_ring import (
     RotateSigningKey,
     SigningKey,
 )
-from deskraft.statemachine.records.sso import Sealed
-from deskraft.statemachine.spaces import rules_of
+from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.people import (
     ANNEX,

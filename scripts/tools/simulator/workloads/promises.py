@@ -9,59 +9,49 @@ from __future__ import annotations
 from collections.abc import Container, Iterable
 from typing import TYPE_CHECKING
 
-from deskraft.statemachine.commands import BookSeat, BookSeries, BookTogether, ImportBookings
-from deskraft.statemachine.commands.accounts import (
+from deskraft.statemachine.accounts.choices.model import ChoicesChanged, SetDeputies, ShowTo
+from deskraft.statemachine.accounts.groups.model import GroupsChanged
+from deskraft.statemachine.accounts.sessions.model import SessionEnded
+from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, SetLimits
+from deskraft.statemachine.accounts.users.model import (
+    ERASED,
+    GUEST,
+    NOBODY,
     ChangePassword,
     EndSessions,
     EraseAccount,
-    ImportPeople,
-    ResetPassword,
-    SetDeputies,
-    SetLimits,
-    ShowTo,
-)
-from deskraft.statemachine.events import (
-    BookingAffected,
-    BookingApproved,
-    BookingCancelled,
-    BookingCheckedIn,
-    BookingDeclined,
-    BookingMoved,
-    BookingNoted,
-    BookingReleased,
-    BookingRequested,
-    Event,
-    SeatBooked,
-    SeatRevised,
-    SessionEnded,
-    SpaceRevised,
-    WaiterPromoted,
-    WaitingBegun,
-    WaitingEnded,
-)
-from deskraft.statemachine.events.accounts import (
-    ChoicesChanged,
-    GroupsChanged,
-    LimitsChanged,
     PasswordChanged,
     PasswordReset,
+    ResetPassword,
     RoleChanged,
     StaffChanged,
     UserBlocked,
     UserUnblocked,
 )
-from deskraft.statemachine.records import (
-    CELL_MS,
-    ERASED,
-    GUEST,
-    NOBODY,
-    BasketResult,
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
+from deskraft.statemachine.booking.bookings.model import (
     Booking,
-    Imported,
-    SeriesResult,
+    BookingAffected,
+    BookingCancelled,
+    BookSeat,
+    SeatBooked,
 )
-from deskraft.statemachine.records.bursts import ColleagueBooked
-from deskraft.statemachine.records.waitlist import WaitlistEntry
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased
+from deskraft.statemachine.booking.front_desk.model import BookingNoted
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.series.model import BookSeries, SeriesResult
+from deskraft.statemachine.booking.waitlist.model import (
+    WaiterPromoted,
+    WaitingBegun,
+    WaitingEnded,
+    WaitlistEntry,
+)
+from deskraft.statemachine.delivery.notifications.model import ColleagueBooked
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.imports.model import ImportBookings, Imported, ImportPeople
+from deskraft.statemachine.spaces.spaces.model import SeatRevised, SpaceRevised
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.people import ANNEX, HEAD, HOURS, closed_days, opening_of
 from scripts.tools.simulator.workloads.quotas import Quotas, Range

@@ -11,21 +11,28 @@ from typing import TypeVar, cast
 from msgspec import Struct
 from msgspec.structs import astuple, replace
 
-from deskraft.statemachine.commands import (
-    BookFor,
-    BookSeat,
-    ChangeConsent,
-    DayGrid,
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
+from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MINUTES, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import (
     ImportBookings,
+    ImportPeople,
     ImportSeats,
-    ReviseSpace,
+    NewPerson,
     SeatsOfSpace,
 )
-from deskraft.statemachine.commands.accounts import ChangeGroup, ImportPeople, NewPerson, PutGroup, SetLimits
-from deskraft.statemachine.limits import MAX_CELL
-from deskraft.statemachine.records import CELL_MINUTES, CELLS_PER_DAY
-from deskraft.statemachine.records.spaces import GroupPolicy, OwnPolicy, Policy, SeatDetails, SpaceRules
-from deskraft.statemachine.spaces import rules_of
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    GroupPolicy,
+    Policy,
+    ReviseSpace,
+    SeatDetails,
+    SpaceRules,
+)
+from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.people import (
     ANNEX,

@@ -12,8 +12,8 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from deskraft.api.delivery.events.hub import first_message
+from deskraft.statemachine.accounts.users.model import AccountErased
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition, LoggedEvent
-from deskraft.statemachine.events.accounts import AccountErased
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode

@@ -15,10 +15,12 @@ import msgspec
 from deskraft.client.admin.security_log import verify
 from deskraft.node.delivery.cloudevents import instant
 from deskraft.node.delivery.security_stream import fields_of
-from deskraft.statemachine.commands import Command, OpenSession
-from deskraft.statemachine.records import Session, sso
-from deskraft.statemachine.records.registration import DeleteAccount
-from deskraft.statemachine.records.security_log import DisownRecord, Failure, NoteFailures, Origin
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.security_log.model import DisownRecord, Failure, NoteFailures, Origin
+from deskraft.statemachine.accounts.sessions.model import OpenSession, Session
+from deskraft.statemachine.accounts.sso import model as sso
+from deskraft.statemachine.accounts.sso_settings.model import Provider, PutProvider
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 from deskraft.wire.security_log import SecurityRecordView
 from scripts.tools.simulator.events import stream
@@ -31,7 +33,7 @@ if TYPE_CHECKING:
 SUBJECTS = ("v1", "v2", "v3")
 SESSION = "s-doorkeeper"
 ORIGIN = Origin("192.0.2.1", "Simulator", "salt")
-PROVIDER = sso.Provider(
+PROVIDER = Provider(
     "corp", "Corp", "https://id.example.org", "desks", None, ("openid",), "name", "email", "groups", "", "staff", (), "create", 24
 )  # fmt: skip
 
@@ -70,7 +72,7 @@ class Visitors:
         if admin is None:
             return OpenSession(SESSION, HEAD, "hash", "", FOR_EVER_MS), None
         if not state.sso.providers:
-            return sso.PutProvider(PROVIDER), admin
+            return PutProvider(PROVIDER), admin
         subject = dice.choice(SUBJECTS)
         groups = ("staff",) * (dice.random() < 0.85)
         claims = sso.Claims("corp", PROVIDER.issuer, subject, f"sid-{subject}", subject, subject, "", groups)

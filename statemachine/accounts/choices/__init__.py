@@ -1,0 +1,1 @@
+"""A user's preferences: favourites, deputies, visibility, colleagues and push devices."""

@@ -1,0 +1,148 @@
+"""User preferences: favourite seats, deputies, visibility and push devices.
+
+**Deputies** may book for the user who named them, and move, cancel and check in that person's bookings, within that person's limits and zones
+(`booking/policies.py`). Only the person can name them, and revoke it at any time. Whatever a deputy does is in the history of the booking.
+
+**Visibility.** Only staff sees where a user sits, unless the user shares it with their groups or with all users. A space can forbid it
+(`SpaceRules.anonymous`).
+
+**Colleagues.** A user who can see where another sits can follow their bookings (`statemachine/delivery/notifications/bursts.py`). Users see
+their followers.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.choices.model import (
+    AddDevice,
+    ChoicesChanged,
+    Follow,
+    OwnChoices,
+    RemoveDevice,
+    SetDeputies,
+    SetFavourites,
+    ShowTo,
+)
+from deskraft.statemachine.booking.bookings.placement import missing_place
+from deskraft.statemachine.limits import (
+    MAX_COLLEAGUES,
+    MAX_DEPUTIES,
+    MAX_DEVICE_CHARS,
+    MAX_DEVICES,
+    MAX_FAVOURITES,
+    MAX_FOLLOWERS,
+    MAX_ID_CHARS,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def set_favourites(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: SetFavourites
+) -> Outcome:
+    """Replace the list of seats that one likes."""
+    if len(command.seats) > MAX_FAVOURITES or len(set(command.seats)) < len(command.seats):
+        return context.refuse("malformed")
+    for space_id, seat_id in command.seats:
+        missing = missing_place(tables, space_id, seat_id) if seat_id else "unknown-seat"
+        if missing is not None:
+            return context.refuse(missing)
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    return _chosen(tables, context, before, replace(before, favourites=command.seats))
+
+
+def set_deputies(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetDeputies) -> Outcome:
+    """Replace the list of users who may book for the caller."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    named = command.user_ids
+    if len(named) > MAX_DEPUTIES or len(set(named)) < len(named) or user_id in named:
+        return context.refuse("malformed")
+    users = [tables.accounts.users.get(each) for each in named]
+    if not all(user is not None and user.login_key for user in users):  # unknown or erased
+        return context.refuse("user-not-found")
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    position = len(context.events)
+    outcome = _chosen(tables, context, before, replace(before, deputies=named))
+    if named != before.deputies:
+        audit.record(tables, context.index, position, user_id, "deputies-changed", user_id, " ".join(named))
+    return outcome
+
+
+def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: ShowTo) -> Outcome:
+    """Set who sees where the caller sits."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    position = len(context.events)
+    outcome = _chosen(tables, context, before, replace(before, shown_to=command.shown_to))
+    if command.shown_to != before.shown_to:
+        detail = command.shown_to or "nobody"
+        audit.record(tables, context.index, position, user_id, "visibility-changed", user_id, detail)
+    return outcome
+
+
+def follow(tables: Tables, context: ApplyContext, envelope: Envelope, command: Follow) -> Outcome:
+    """Set whom the user follows. Only visible users can be added; the existence of others is not revealed. A user who has since become
+    hidden may stay on the list, but causes no notifications.
+    """
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    named = command.user_ids
+    if len(named) > MAX_COLLEAGUES or len(set(named)) < len(named) or user_id in named:
+        return context.refuse("malformed")
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    added = [each for each in named if each not in before.colleagues]
+    if not all(each in tables.accounts.users and is_shown(tables, each, user_id) for each in added):
+        return context.refuse("user-not-found")
+    if any(len(tables.accounts.followers.get(each, ())) >= MAX_FOLLOWERS for each in added):
+        return context.refuse("too-many-notifications")
+    return _chosen(tables, context, before, replace(before, colleagues=named))
+
+
+def is_shown(tables: Tables, user_id: str, reader_id: str) -> bool:
+    """Whether a user's seats are visible to the reader."""
+    chosen = tables.accounts.choices.get(user_id)
+    if chosen is None or chosen.shown_to != "groups":
+        return chosen is not None and chosen.shown_to == "everybody"
+    theirs = tables.accounts.groups_of(reader_id)
+    return any(each in theirs for each in tables.accounts.groups_of(user_id))
+
+
+def add_device(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddDevice) -> Outcome:
+    """Register a browser for push notifications. At the limit, it replaces the oldest."""
+    device = command.device
+    texts = (device.endpoint, device.public_key, device.auth, device.kid)
+    if (
+        not 0 < len(device.id) <= MAX_ID_CHARS
+        or device.revision
+        or not all(0 < len(each) <= MAX_DEVICE_CHARS for each in texts)
+    ):
+        return context.refuse("malformed")
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    if any(replace(each, revision="") == device for each in before.devices):
+        return Outcome("ok", context.index, len(context.events))
+    others = [each for each in before.devices if each.id != device.id][1 - MAX_DEVICES :]
+    now = (*others, replace(device, revision=context.revision))
+    return _chosen(tables, context, before, replace(before, devices=now))
+
+
+def remove_device(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveDevice
+) -> Outcome:
+    """Unregister a browser. A no-op if it is not registered."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    others = tuple(each for each in before.devices if each.id != command.device_id)
+    return _chosen(tables, context, before, replace(before, devices=others))
+
+
+def _chosen(tables: Tables, context: ApplyContext, before: OwnChoices, after: OwnChoices) -> Outcome:
+    """Store the choices; without a change nothing is recorded."""
+    position = len(context.events)
+    if after != before:
+        tables.accounts.put_choices(after)
+        context.record(ChoicesChanged(after.user_id, context.now_ms))
+    return Outcome("ok", context.index, position)

@@ -1,0 +1,1 @@
+"""Accounts that an administrator deletes, or that lapse unused."""

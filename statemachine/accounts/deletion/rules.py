@@ -1,0 +1,100 @@
+"""Accounts that an administrator deletes, and those that lapse because nobody uses them. Both are erased as if their users had asked.
+
+While `lapse_days` is set, a daily sweep walks over all users, a few for each time that its timer fires. Time counts from the first sweep. An account
+is erased LAPSE_NOTICE_DAYS after its warning at the earliest, so no shorter policy, long outage or old backup erases one unwarned.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.deletion.model import (
+    AccountLapsing,
+    DeleteAccount,
+    LapseSweep,
+    UnusedAccount,
+)
+from deskraft.statemachine.accounts.security_log import rules as security_log
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+DAY_MS = 24 * 3600 * 1000
+SWEEP_STEP = 10  # users
+PAUSE_MS = 1_000  # after a warning, which is a mail, and after an erasure, which walks over the outbox
+
+
+def delete_account(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: DeleteAccount
+) -> Outcome:
+    """Not one's own: that takes the password."""
+    if not is_administrator(tables, envelope.scope) or command.user_id == envelope.scope:
+        return context.refuse("forbidden")
+    user = tables.accounts.users.get(command.user_id)
+    if user is None or administration.is_erased(user):
+        return context.refuse("user-not-found")
+    if administration.is_last_administrator(tables, user):
+        return context.refuse("last-administrator")
+    return administration.erase(tables, context, user, envelope.scope, "account-deleted")
+
+
+def sweep(tables: Tables, context: ApplyContext) -> None:
+    """Look at the next users."""
+    store, position = tables.registration, tables.registration.sweeps[0].position
+    user_ids = tables.accounts.user_ids.slice(position, SWEEP_STEP)
+    for seen, user_id in enumerate(user_ids, 1):
+        if _warn_or_erase(tables, context, tables.accounts.users[user_id]):
+            store.put_sweep(LapseSweep(context.now_ms + PAUSE_MS, position + seen))
+            return
+    store.put_sweep(
+        LapseSweep(context.now_ms, position + len(user_ids))
+        if user_ids
+        else LapseSweep(context.now_ms + DAY_MS, 0)
+    )
+
+
+def _warn_or_erase(tables: Tables, context: ApplyContext, user: User) -> bool:
+    """Whether it did either."""
+    store, now_ms, notice_ms = tables.registration, context.now_ms, LAPSE_NOTICE_DAYS * DAY_MS
+    if _is_kept(tables, user):
+        store.note_use(user.id)
+        return False
+    unused = store.unused.setdefault(user.id, UnusedAccount(user.id, now_ms, 0))
+    ends_ms = unused.since_ms + store.rule.lapse_days * DAY_MS
+    if now_ms < ends_ms - notice_ms:
+        store.unused[user.id] = UnusedAccount(user.id, unused.since_ms, 0)  # a longer policy voids a warning
+        return False
+    if not unused.warned_at_ms:
+        store.unused[user.id] = UnusedAccount(user.id, unused.since_ms, now_ms)
+        context.record(AccountLapsing(user.id, now_ms))
+        return True
+    if now_ms < max(ends_ms, unused.warned_at_ms + notice_ms):
+        return False
+    erased = administration.erase(tables, context, user, "", "account-lapsed")
+    security_log.record(
+        tables, context, security_log.Fact("account-lapsed", user.id), position=erased.position
+    )
+    return True
+
+
+def _is_kept(tables: Tables, user: User) -> bool:
+    """Erasing somebody who is blocked would let them in again by single sign-on."""
+    accounts, standing = tables.accounts, tables.accounts.standings.get(user.id)
+    return bool(
+        administration.is_erased(user)
+        or user.role == "admin"
+        or (standing is not None and (standing.staff_of or standing.blocked_at_ms))
+        or user.id in accounts.sessions_by_user
+        or user.id in accounts.tokens_by_user
+        or user.id in accounts.services
+        or tables.bookings.upcoming_of(user.id, tables.now_ms)
+        or _was_booked_for(tables, user.id)
+    )
+
+
+def _was_booked_for(tables: Tables, user_id: str) -> bool:
+    """Since the account counts as unused. What the front desk books for a walk-in can begin and end between two sweeps."""
+    unused, ids = tables.registration.unused.get(user_id), tables.bookings.by_user.get(user_id)
+    return bool(unused and ids and tables.bookings.by_id[ids[-1]].created_at_ms >= unused.since_ms)

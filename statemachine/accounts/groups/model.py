@@ -1,0 +1,64 @@
+"""Groups of users: records, commands and events."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.record import Record
+
+
+class Group(Record, frozen=True):
+    """Users with exclusive or early access to some seats. A user's memberships are stored in their `AccountStatus`."""
+
+    id: str
+    name: str
+    revision: str
+
+
+class PutGroup(Record, frozen=True, tag=44):
+    """A new group, or another name for a known one."""
+
+    group_id: str
+    name: str
+    new: bool
+
+
+class RemoveGroup(Record, frozen=True, tag=45):
+    """Delete a group and its memberships."""
+
+    group_id: str
+
+
+class ChangeGroup(Record, frozen=True, tag=46):
+    """Add users to a group, and take others out."""
+
+    group_id: str
+    add: tuple[str, ...]
+    remove: tuple[str, ...]
+
+
+class GroupSet(Record, frozen=True, tag="group-set"):
+    """There is a group of this name."""
+
+    group: Group
+    by_user_id: str
+    at_ms: int
+
+
+class GroupRemoved(Record, frozen=True, tag="group-removed"):
+    """A group and its memberships were deleted."""
+
+    group_id: str
+    by_user_id: str
+    at_ms: int
+
+
+class GroupsChanged(Record, frozen=True, tag="groups-changed"):
+    """A user is in these groups from now on, and in no others."""
+
+    user_id: str
+    groups: tuple[str, ...]
+    by_user_id: str
+    at_ms: int
+
+
+GroupCommand = PutGroup | RemoveGroup | ChangeGroup
+GroupEvent = GroupSet | GroupRemoved | GroupsChanged

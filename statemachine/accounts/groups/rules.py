@@ -1,0 +1,115 @@
+"""The rules of groups: administrators create them and manage their members.
+
+Zone access is enforced in `booking/policies.py`. A user's memberships are stored in `AccountStatus.groups`, so they end with the account.
+
+A group that a space's rules refer to cannot be removed: its reserved seats would open to everybody, or to nobody.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.groups.model import (
+    ChangeGroup,
+    Group,
+    GroupRemoved,
+    GroupsChanged,
+    GroupSet,
+    PutGroup,
+    RemoveGroup,
+)
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.booking.waitlist.rules import serve_again
+from deskraft.statemachine.limits import (
+    MAX_GROUP_CHANGES,
+    MAX_GROUP_MEMBERS,
+    MAX_GROUPS,
+    MAX_GROUPS_PER_USER,
+    MAX_ID_CHARS,
+    MAX_TEXT_CHARS,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.spaces.spaces.model import Limit, named_groups
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def put_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutGroup) -> Outcome:
+    """Make a group, or give a known one another name."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if not 0 < len(command.group_id) <= MAX_ID_CHARS or not 0 < len(command.name) <= MAX_TEXT_CHARS:
+        return context.refuse("malformed")
+    if command.new == (command.group_id in tables.accounts.groups):
+        return context.refuse("group-exists" if command.new else "unknown-group")
+    if command.new and len(tables.accounts.groups) >= MAX_GROUPS:
+        return context.refuse("too-many-groups", details=Limit(MAX_GROUPS))
+    group = Group(command.group_id, command.name, context.revision)
+    tables.accounts.put_group(group)
+    position = context.record(GroupSet(group, actor_id, context.now_ms))
+    what = "group-made" if command.new else "group-renamed"
+    audit.record(tables, context.index, position, actor_id, what, group.id, group.name)
+    return Outcome("ok", context.index, position)
+
+
+def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveGroup) -> Outcome:
+    """Take everybody out of a group, and forget it."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if command.group_id not in tables.accounts.groups:
+        return context.refuse("unknown-group")
+    if any(command.group_id in named_groups(rules) for rules in tables.spaces.rules.values()):
+        return context.refuse("group-in-use")
+    for user_id in tuple(tables.accounts.members.get(command.group_id, ())):
+        _leave(tables, context, user_id, command.group_id)
+    tables.accounts.drop_group(command.group_id)
+    position = context.record(GroupRemoved(command.group_id, actor_id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, "group-removed", command.group_id)
+    return Outcome("ok", context.index, position)
+
+
+def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangeGroup) -> Outcome:
+    """Add and remove members atomically. Users already in the requested state are skipped and not audited."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if command.group_id not in tables.accounts.groups:
+        return context.refuse("unknown-group")
+    named = (*command.add, *command.remove)
+    if len(named) > MAX_GROUP_CHANGES or len(set(named)) < len(named):
+        return context.refuse("malformed")
+    users = [tables.accounts.users.get(user_id) for user_id in named]
+    if any(user is None or administration.is_erased(user) for user in users):
+        return context.refuse("user-not-found")
+    members = tables.accounts.members.get(command.group_id, {})
+    fresh = [user_id for user_id in command.add if user_id not in members]
+    gone = [user_id for user_id in command.remove if user_id in members]
+    if any(len(tables.accounts.groups_of(user_id)) >= MAX_GROUPS_PER_USER for user_id in fresh):
+        return context.refuse("too-many-groups", details=Limit(MAX_GROUPS_PER_USER))
+    if fresh and len(members) + len(fresh) - len(gone) > MAX_GROUP_MEMBERS:
+        return context.refuse("group-full", details=Limit(MAX_GROUP_MEMBERS))
+    first = len(context.events)
+    for user_id in gone:
+        _leave(tables, context, user_id, command.group_id)
+        _emit(tables, context, actor_id, user_id)
+    for user_id in fresh:
+        groups = (*tables.accounts.groups_of(user_id), command.group_id)
+        administration.put_groups(tables, context, user_id, tuple(sorted(groups)))
+        _emit(tables, context, actor_id, user_id)
+    for user_id in (*gone, *fresh):
+        # the user's zones or limits may now allow a waitlisted seat
+        serve_again(tables, context, user_id)
+    return Outcome("ok", context.index, first)
+
+
+def _leave(tables: Tables, context: ApplyContext, user_id: str, group_id: str) -> None:
+    left = tuple(each for each in tables.accounts.groups_of(user_id) if each != group_id)
+    administration.put_groups(tables, context, user_id, left)
+
+
+def _emit(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
+    groups = tables.accounts.groups_of(user_id)
+    position = context.record(GroupsChanged(user_id, groups, actor_id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, "groups-changed", user_id, " ".join(groups))

@@ -1,0 +1,1 @@
+"""Backoff after failed log-ins."""

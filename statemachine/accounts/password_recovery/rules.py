@@ -1,0 +1,80 @@
+"""The rules of forgotten passwords: a link is mailed to the confirmed address of the user, is good once and for RESET_MS, and ends all sessions.
+
+**No account enumeration.** `AskReset` goes through the log, emits one event and returns the same outcome whether or not the login exists:
+response, timing and feed reveal nothing. Links are counted per user, separately from codes, or the counts would reveal who owns an address.
+
+**A stolen session does not give the account away.** Its holder can enter another address. So an address entered in a session receives reset
+links only ADDRESS_TRUSTED_AFTER_MS after its confirmation, and the previous address is notified at once.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.password_recovery.model import (
+    AskReset,
+    FinishReset,
+    PendingReset,
+    ResetAsked,
+)
+from deskraft.statemachine.accounts.sessions.rules import why_no_password
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK, MAX_ID_CHARS, MAX_RESETS_PER_USER
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_id, is_text
+
+SECRET_HASH_BYTES = 32
+
+
+def ask_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskReset) -> Outcome:
+    """Mail a reset link if the user exists and can receive one. The outcome does not reveal which."""
+    accounts, user_id = tables.accounts, command.user_id
+    if (
+        not is_id(command.reset_id)
+        or len(command.secret_hash) != SECRET_HASH_BYTES
+        or command.secret_hash in accounts.resets_by_hash
+        or max(len(user_id), len(command.network)) > MAX_ID_CHARS
+    ):
+        return context.refuse("malformed")
+    counted = f"reset {user_id}"[:MAX_ID_CHARS]
+    limits = ((command.network, MAX_CODES_PER_NETWORK), (counted, MAX_RESETS_PER_USER))
+    spent = any(address_consent.spent_until_ms(tables, *each, context.now_ms) for each in limits)
+    address_consent.count_key(tables, command.network, context.now_ms)
+    if not spent and _is_reached(tables, user_id, context.now_ms):
+        address_consent.count_key(tables, counted, context.now_ms)
+        accounts.put_reset(
+            PendingReset(user_id, command.reset_id, command.secret_hash, context.now_ms, context.revision)
+        )
+    return Outcome("ok", context.index, context.record(ResetAsked(user_id, context.now_ms)))
+
+
+def finish_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: FinishReset) -> Outcome:
+    """Set a new password with the mailed secret, and end all sessions."""
+    if not is_text(command.new_hash):
+        return context.refuse("malformed")
+    pending = tables.accounts.resets_by_hash.get(command.secret_hash)
+    if pending is None:
+        return context.refuse("reset-ended")
+    administration.recover(tables, context, pending.user_id, command.new_hash)
+    position = context.record(PasswordChanged(pending.user_id, context.now_ms))
+    return Outcome("ok", context.index, position)
+
+
+def _is_reached(tables: Tables, user_id: str, now_ms: int) -> bool:
+    settings = tables.notifications.settings.get(user_id)
+    return (
+        settings is not None
+        and settings.confirmed
+        and settings.trusted_from_ms <= now_ms
+        and not administration.is_blocked(tables, user_id)
+        and _may_have_password(tables, user_id)
+    )
+
+
+def _may_have_password(tables: Tables, user_id: str) -> bool:
+    """Single sign-on users get no password by mail: it would still work after the provider revoked their access."""
+    user = tables.accounts.users[user_id]
+    by_provider_only = user.password_hash == NO_PASSWORD and bool(tables.sso.settings)
+    return not by_provider_only and why_no_password(tables, user) is None

@@ -1,0 +1,311 @@
+"""The registration policy and invitations.
+
+Registration is open, by invitation, limited to some mail domains, or closed. An **invitation** has one of two origins. An administrator
+creates it, with a role and groups and possibly several uses. Or, where the setting requires an address, a visitor requests it: it is mailed
+there and valid for one account within an hour, so using it proves access to the mailbox.
+
+An invitation is worth nothing once its maker is no administrator any more, or is blocked; one that was asked for ends when the setting no longer
+welcomes its address.
+
+**No account enumeration.** `AskToRegister` always returns the same outcome and emits one event: it reveals no account, limit or opt-out.
+Permission to register is checked before whether the login is taken.
+"""
+
+from __future__ import annotations
+
+from msgspec import structs
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.accounts.deletion.model import LapseSweep
+from deskraft.statemachine.accounts.groups.model import GroupsChanged
+from deskraft.statemachine.accounts.registration.model import (
+    AskToRegister,
+    Invitation,
+    Invite,
+    Invited,
+    RegisterUser,
+    RegistrationRule,
+    SetRegistration,
+    UserRegistered,
+    WithdrawInvitation,
+)
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, Notifications
+from deskraft.statemachine.limits import (
+    ASKED_INVITATION_MS,
+    MAX_CODE_ROWS,
+    MAX_GROUP_MEMBERS,
+    MAX_GROUPS_PER_USER,
+    MAX_ID_CHARS,
+    MAX_INVITATION_MS,
+    MAX_INVITATION_USES,
+    MAX_INVITATIONS,
+    MAX_LAPSE_DAYS,
+    MAX_MAIL_DOMAINS,
+    MAX_NOTIFICATIONS,
+    MAX_PROOF_BITS,
+    MAX_USERS,
+    MIN_LAPSE_DAYS,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_id, is_text, is_user_sound
+
+SECRET_HASH_BYTES = 32
+
+
+def register_user(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: RegisterUser
+) -> Outcome:
+    """A new user; nobody becomes an administrator without an administrator."""
+    if not is_user_sound(command.user_id, command.login, command.login_key) or not is_text(
+        command.password_hash
+    ):
+        return context.refuse("malformed")
+    if command.role != "user" and not _acts_as_administrator(tables, envelope):
+        return context.refuse("unauthenticated")
+    if (obstacle := why_not(tables, command.invitation)) is not None:
+        return context.refuse(obstacle)
+    if command.login_key in tables.accounts.users_by_login:
+        return context.refuse("login-taken")
+    if command.user_id in tables.accounts.users:
+        return context.refuse("duplicate-id")
+    if len(tables.accounts.users) >= MAX_USERS:
+        return context.refuse("too-many-users")
+    if is_counted(tables, command.invitation):
+        network = command.network[:MAX_ID_CHARS]
+        if network_wait_ms(tables, network, context.now_ms):
+            return context.refuse("too-many-registrations")
+        address_consent.count_key(tables, network, context.now_ms)
+    invitation = tables.registration.find(command.invitation)
+    user = User(
+        command.user_id,
+        command.login,
+        command.login_key,
+        command.password_hash,
+        command.role if invitation is None else invitation.role,
+        context.now_ms,
+        context.revision,
+    )
+    tables.accounts.put_user(user)
+    position = context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
+    if invitation is not None:
+        _accept(tables, context, user.id, invitation, position)
+    return Outcome("ok", context.index, position, user)
+
+
+def why_not(tables: Tables, secret_hash: bytes) -> Code | None:
+    """Why registration with this invitation (empty: without one) is refused; None if it is allowed."""
+    rule = tables.registration.rule
+    if rule.registration == "closed" or tables.sso.break_glass:
+        return "registration-closed"
+    if not secret_hash:
+        return None if rule.registration == "open" and not rule.by_mail else "invitation-needed"
+    invitation = tables.registration.find(secret_hash)
+    return None if invitation is not None and is_good(tables, invitation) else "invitation-ended"
+
+
+def is_counted(tables: Tables, secret_hash: bytes) -> bool:
+    """Whether a registration with this invitation counts against its network. An administrator's invitation does not."""
+    invitation = tables.registration.find(secret_hash)
+    return bool(tables.registration.rule.per_network) and (invitation is None or not invitation.by_user_id)
+
+
+def network_wait_ms(tables: Tables, network: str, now_ms: int) -> int:
+    """How long until a network may register again; 0: it may. Nobody registers uncounted when the table of counts is full."""
+    if len(tables.notifications.codes_asked) >= MAX_CODE_ROWS + address_consent.ROWS_BESIDE:
+        return address_consent.DAY_MS
+    return max(
+        0,
+        address_consent.spent_until_ms(tables, network, tables.registration.rule.per_network, now_ms)
+        - now_ms,
+    )
+
+
+def is_good(tables: Tables, invitation: Invitation) -> bool:
+    """Whether an invitation is still backed by an active administrator or, if self-requested, by the registration rule."""
+    if not invitation.by_user_id:
+        return is_welcome(tables.registration.rule, invitation.address)
+    return administration.is_active_administrator(tables, invitation.by_user_id)
+
+
+def asks_for_address(rule: RegistrationRule) -> bool:
+    """Whether people show that they read mail somewhere before they register."""
+    return rule.registration == "domain" or (rule.registration == "open" and rule.by_mail)
+
+
+def is_welcome(rule: RegistrationRule, address: str) -> bool:
+    """Whether who reads mail there may register."""
+    domain = address.rpartition("@")[2].lower()
+    return asks_for_address(rule) and (rule.registration == "open" or domain in rule.domains)
+
+
+def set_registration(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: SetRegistration
+) -> Outcome:
+    """Set who may register. An unchanged rule is a no-op and leaves no record."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    rule = command.rule
+    if (
+        len(rule.domains) > MAX_MAIL_DOMAINS
+        or len(set(rule.domains)) < len(rule.domains)
+        or not all(address_consent.is_address(f"x@{each}") and each == each.lower() for each in rule.domains)
+        or (rule.registration == "domain" and not rule.domains)
+        or rule.per_network < 0
+        or not 0 <= rule.proof_bits <= MAX_PROOF_BITS
+        or (rule.lapse_days and not MIN_LAPSE_DAYS <= rule.lapse_days <= MAX_LAPSE_DAYS)
+    ):
+        return context.refuse("malformed")
+    if rule == tables.registration.rule:
+        return Outcome("ok", context.index, len(context.events))
+    tables.registration.rules = [] if rule == RegistrationRule() else [rule]
+    tables.registration.put_sweep(LapseSweep(context.now_ms, 0) if rule.lapse_days else None)
+    position = context.record(ActNoted("registration-changed", context.now_ms))
+    by_mail = ("by-mail",) if rule.by_mail else ()
+    numbers = [
+        f"{name}={value}"
+        for name in ("per_network", "proof_bits", "lapse_days")
+        if (value := getattr(rule, name))
+    ]
+    detail = " ".join((rule.registration, *by_mail, *numbers, *rule.domains))
+    audit.record(tables, context.index, position, actor_id, "registration-changed", "", detail)
+    return Outcome("ok", context.index, position)
+
+
+def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: Invite) -> Outcome:
+    """Create an invitation. Administrators only."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if (
+        not _is_new(tables, command.invitation_id, command.secret_hash)
+        or not 0 < command.uses <= MAX_INVITATION_USES
+        or (command.uses > 1 and (command.role == "admin" or command.address))
+        or not 0 < command.lifetime_ms <= MAX_INVITATION_MS
+        or len(command.groups) > MAX_GROUPS_PER_USER
+        or (command.address and not address_consent.is_address(command.address))
+    ):
+        return context.refuse("malformed")
+    if tables.registration.rule.registration == "closed":
+        return context.refuse("registration-closed")
+    if not tables.accounts.groups.keys() >= set(command.groups):
+        return context.refuse("unknown-group")
+    if len(tables.registration.invitations) >= MAX_INVITATIONS:
+        return context.refuse("too-many-invitations")
+    if command.address:
+        obstacle = address_consent.obstacle(tables, "", command.address, "", context.now_ms)
+        if obstacle is not None:
+            return context.refuse(obstacle.code)
+        address_consent.count(tables, command.address, "", context.now_ms)
+    invitation = Invitation(
+        command.invitation_id,
+        command.secret_hash,
+        actor_id,
+        command.role,
+        tuple(sorted(set(command.groups))),
+        command.uses,
+        command.address,
+        command.language,
+        context.now_ms,
+        context.now_ms + command.lifetime_ms,
+        context.revision,
+    )
+    tables.registration.put(invitation)
+    position = context.record(Invited(invitation.id, actor_id, context.now_ms))
+    detail = " ".join((invitation.role, f"×{invitation.uses_left}", *invitation.groups))
+    audit.record(tables, context.index, position, actor_id, "invited", invitation.id, detail)
+    return Outcome("ok", context.index, position, invitation)
+
+
+def withdraw_invitation(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: WithdrawInvitation
+) -> Outcome:
+    """Withdraw an invitation."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if command.invitation_id not in tables.registration.invitations:
+        return context.refuse("invitation-not-found")
+    tables.registration.drop(command.invitation_id)
+    position = context.record(ActNoted("invitation-withdrawn", context.now_ms))
+    audit.record(tables, context.index, position, actor_id, "invitation-withdrawn", command.invitation_id)
+    return Outcome("ok", context.index, position)
+
+
+def ask_to_register(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskToRegister
+) -> Outcome:
+    """Mail an invitation to an address, if it is welcome and nothing is in the way. Nobody learns whether it was."""
+    if (
+        not _is_new(tables, command.invitation_id, command.secret_hash)
+        or not address_consent.is_address(command.address)
+        or len(command.network) > MAX_ID_CHARS
+    ):
+        return context.refuse("malformed")
+    address, network, now_ms = command.address, command.network, context.now_ms
+    mailed = (
+        is_welcome(tables.registration.rule, address)
+        and address_consent.obstacle(tables, "", address, network, now_ms) is None
+        and len(tables.registration.invitations) < MAX_INVITATIONS // 2
+    )
+    address_consent.count_key(tables, network, now_ms)
+    if mailed:
+        address_consent.count_key(tables, address_consent.mailbox_of(address), now_ms)
+        tables.registration.put(
+            Invitation(
+                command.invitation_id, command.secret_hash, "", "user", (), 1, address, command.language,
+                now_ms, now_ms + ASKED_INVITATION_MS, context.revision,
+            )
+        )  # fmt: skip
+    return Outcome("ok", context.index, context.record(Invited(command.invitation_id, "", now_ms)))
+
+
+def _accept(
+    tables: Tables, context: ApplyContext, user_id: str, invitation: Invitation, position: int
+) -> None:
+    """Give a new user what the invitation promises, as far as there is room in the groups."""
+    accounts = tables.accounts
+    groups = tuple(
+        each
+        for each in invitation.groups
+        if each in accounts.groups and len(accounts.members.get(each, ())) < MAX_GROUP_MEMBERS
+    )
+    if groups:
+        administration.put_groups(tables, context, user_id, groups)
+        context.record(GroupsChanged(user_id, groups, invitation.by_user_id, context.now_ms))
+    if invitation.address and len(tables.notifications.settings) < MAX_NOTIFICATIONS:
+        settings = Notifications(
+            user_id, invitation.address, invitation.language, (), 0, True, 0, 0, context.revision
+        )  # fmt: skip
+        tables.notifications.put_settings(settings)
+        context.record(AddressConfirmed(user_id, context.now_ms))
+    if invitation.uses_left > 1:
+        tables.registration.put(structs.replace(invitation, uses_left=invitation.uses_left - 1))
+    else:
+        tables.registration.drop(invitation.id)
+    if invitation.by_user_id:
+        audit.record(
+            tables, context.index, position, invitation.by_user_id, "invitation-used", user_id, invitation.id
+        )
+
+
+def _is_new(tables: Tables, invitation_id: str, secret_hash: bytes) -> bool:
+    known = tables.registration
+    return (
+        is_id(invitation_id)
+        and len(secret_hash) == SECRET_HASH_BYTES
+        and invitation_id not in known.invitations
+        and secret_hash not in known.by_hash
+    )
+
+
+def _acts_as_administrator(tables: Tables, envelope: Envelope) -> bool:
+    session = tables.accounts.login(envelope.session_id)
+    return session is not None and is_administrator(tables, session.user_id)

@@ -1,0 +1,239 @@
+"""The security log: who did what to which account, from where. For operators: docs/operating/security.md.
+
+**Rules need not know of it.** When a command has come with an origin, `observe` makes records of the audit records and the events that its rule
+has left, in the same entry. To have a new event recorded, name it in `_EVENTS`; an audit record needs nothing. What no request has caused calls
+`record`. What a node refuses by itself: `RequestContext.note_failure`.
+
+**Nothing is pushed out of `admin` and `account`.** These chains take so many records a day and keep them for SECURITY_LOG_DAYS. The rest of a day
+goes to `overflow`, and what unauthenticated clients can cause to `anonymous`; these two drop their oldest when they are full.
+
+**Hash chains.** A record's hash covers the hash and time of the one before it in its chain, and a salted hash of its origin.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from hashlib import sha256
+from typing import Any, NamedTuple
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.choices.model import AddDevice, ChoicesChanged, RemoveDevice
+from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorChecked, FactorsChanged
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, FinishReset, ResetAsked
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.security_log.model import (
+    Chain,
+    ChainHead,
+    DisownRecord,
+    NoteFailures,
+    Origin,
+    SecurityNoted,
+    SecurityRecord,
+)
+from deskraft.statemachine.accounts.sessions.model import SessionEnded, SessionOpened
+from deskraft.statemachine.accounts.tokens.model import TokenMade, TokenRevoked
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import PasswordChanged
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
+from deskraft.statemachine.booking.checkin.model import CheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
+from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
+from deskraft.statemachine.delivery.calendars.model import CalendarClosed, CalendarOpened
+from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, NotificationsSet
+from deskraft.statemachine.limits import (
+    ACCOUNT_RECORDS_PER_DAY,
+    ADMIN_RECORDS_PER_DAY,
+    MAX_EXPENDABLE_RECORDS,
+    RECORDS_PER_USER_AND_DAY,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import AttributedEnvelope, Envelope
+from deskraft.statemachine.store.security_log import DAY_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+# These come without an origin, and cost nothing here. A booking has its own history.
+UNATTRIBUTED: frozenset[type] = frozenset(
+    (
+        BookSeat, BookFor, BookTogether, BookSeries, CancelBooking, CancelSeries,
+        MoveBooking, MoveSeries, GiveUpDays, JoinWaitlist, LeaveWaitlist, CheckIn,
+        WriteNote, AnswerRequest,
+    )
+)  # fmt: skip
+
+
+class Fact(NamedTuple):
+    """A record's content; no text of it may name a person. `actor` counts where the command has no session."""
+
+    what: str
+    subject: str
+    detail: str = ""
+    actor: str = ""
+    provider: str = ""
+    token: str = ""
+    times: int = 1
+    session_id: str = ""
+    anonymous: bool = False  # anybody can cause it
+
+
+def _session_ended(event: SessionEnded, _command: object) -> Fact | None:
+    if event.reason == "refresh-reused":
+        return Fact("refresh-token-reused", event.user_id)
+    if event.reason in ("logged-out", "logged-out-everywhere", "ended-by-user", "ended-by-provider"):
+        return Fact("logged-out", event.user_id, "" if event.reason == "logged-out" else event.reason)
+    return None  # what has ended it has a record
+
+
+def _choices_changed(event: ChoicesChanged, command: object) -> Fact | None:
+    if not isinstance(command, AddDevice | RemoveDevice):
+        return None  # visibility and deputies are in the audit
+    return Fact("push-allowed" if isinstance(command, AddDevice) else "push-withdrawn", event.user_id)
+
+
+def _factors_changed(event: FactorsChanged, _command: object) -> Fact | None:
+    if event.what == "reset":
+        return None  # it is in the audit
+    what = f"factor-{event.what}" if event.what in ("added", "removed") else event.what
+    return Fact(what, event.user_id, actor=event.user_id)
+
+
+# By the kind of event; each gets the event and the command.
+_EVENTS: dict[type, Callable[[Any, Any], Fact | None]] = {
+    UserRegistered: lambda it, _: Fact("registered", it.user_id, actor=it.user_id),
+    SessionOpened: lambda it, _: Fact(
+        "logged-in", it.session.user_id, actor=it.session.user_id, session_id=it.session.id
+    ),
+    SessionEnded: _session_ended,
+    PasswordChanged: lambda it, command: Fact(
+        "password-recovered" if isinstance(command, FinishReset) else "password-changed",
+        it.user_id,
+        actor=it.user_id,
+    ),
+    ResetAsked: lambda it, _: Fact("reset-asked", it.user_id, anonymous=True),
+    TokenMade: lambda it, _: Fact("token-made", it.user_id, it.token_id),
+    TokenRevoked: lambda it, _: Fact("token-revoked", it.user_id, it.token_id),
+    CalendarOpened: lambda it, _: Fact("calendar-opened", it.user_id),
+    CalendarClosed: lambda it, _: Fact("calendar-closed", it.user_id),
+    AddressConfirmed: lambda it, _: Fact("address-confirmed", it.user_id, actor=it.user_id),
+    AddressReplaced: lambda it, _: Fact("address-replaced", it.user_id),
+    NotificationsSet: lambda it, command: Fact(
+        "address-declined" if isinstance(command, DeclineAddress) else "mail-consent-changed", it.user_id
+    ),
+    ChoicesChanged: _choices_changed,
+    FactorsChanged: _factors_changed,
+    FactorChecked: lambda it, _: Fact(
+        "factor-accepted" if it.accepted else "factor-refused", it.user_id, it.method, it.user_id
+    ),
+    CodesThrottled: lambda it, _: Fact("codes-throttled", it.user_id, actor=it.user_id),
+}
+
+
+def observe(
+    tables: Tables,
+    context: ApplyContext,
+    envelope: AttributedEnvelope,
+    actor: str,
+    events_before: int,
+    acts_before: int,
+) -> None:
+    """Record what a command has just done. `actor` is the user of its session, or empty."""
+    command = envelope.command
+    facts = [
+        (position, fact)
+        for position, event in context.events[events_before:]
+        if type(event) in _EVENTS and (fact := _EVENTS[type(event)](event, command)) is not None
+    ]
+    if actor:  # an import has one record, that of the audit
+        facts = [each for each in facts if each[1].what != "registered"]
+    facts += [
+        (act.position, Fact(act.what, act.subject, act.detail)) for act in tables.audit.newer(acts_before)
+    ]
+    provider = tables.sso.providers.get(getattr(getattr(command, "claims", command), "provider_id", ""))
+    # A recipient who declines a mail is a third party: the user who typed their address must not learn where they are.
+    origin = None if isinstance(command, DeclineAddress) else envelope.origin
+    for position, fact in sorted(facts, key=lambda each: each[0]):
+        whole = fact._replace(
+            actor=actor or fact.actor, provider=provider.id if provider else "", token=tables.audit.token
+        )
+        record(tables, context, whole, origin, position)
+
+
+def record(
+    tables: Tables,
+    context: ApplyContext,
+    fact: Fact,
+    origin: Origin | None = None,
+    position: int | None = None,
+) -> int:
+    """Add a record; the position of its event. Sinks find records by their events, so one is made unless `position` names a free one."""
+    log = tables.security
+    if position is None or position >= len(context.events) or (context.index, position) in log.by_place:
+        position = context.record(SecurityNoted(fact.what, context.now_ms))
+    owner = tables.accounts.users.get(fact.actor or fact.subject)
+    if owner is not None and administration.is_erased(owner):
+        origin = None
+    chain = _chain_of(tables, fact)
+    head = log.heads.get(chain) or ChainHead(chain)
+    origin_hash = b"" if origin is None else _hash(origin.salt, origin.address, origin.device)
+    new = SecurityRecord(
+        log.count + 1, chain, context.index, position, context.now_ms, fact.what, fact.actor, fact.subject, fact.detail, fact.provider,
+        fact.token, fact.times, fact.session_id, origin, origin_hash, head.hash, head.at_ms,
+    )  # fmt: skip
+    digest = _hash(
+        new.number, chain, f"{new.index}.{position}", new.at_ms, new.what, new.actor, new.subject, new.detail, new.provider, new.token,
+        new.count, origin_hash.hex(), head.hash.hex(), head.at_ms,
+    )  # fmt: skip
+    log.add(replace(new, hash=digest))
+    log.heads[chain] = ChainHead(chain, new.number, new.at_ms, digest)
+    if chain in ("overflow", "anonymous") and len(log.chains[chain]) > MAX_EXPENDABLE_RECORDS:
+        log.drop_oldest(chain)
+    return position
+
+
+def _chain_of(tables: Tables, fact: Fact) -> Chain:
+    if fact.anonymous:
+        return "anonymous"
+    made, day = tables.security.of_day, tables.now_ms // DAY_MS
+    if fact.actor in tables.accounts.administrators and made[day, "admin", None] < ADMIN_RECORDS_PER_DAY:
+        return "admin"
+    has_share = made[day, "account", fact.actor or fact.subject] < RECORDS_PER_USER_AND_DAY
+    return "account" if has_share and made[day, "account", None] < ACCOUNT_RECORDS_PER_DAY else "overflow"
+
+
+def _hash(*fields: str | int) -> bytes:
+    """SHA-256 of netstrings."""
+    texts = (str(field).encode() for field in fields)
+    return sha256(b"".join(b"%d:%s," % (len(text), text) for text in texts)).digest()
+
+
+def note_failures(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: NoteFailures
+) -> Outcome:
+    """Record what a node has refused."""
+    position = len(context.events)
+    for each in command.failures:
+        fact = Fact(
+            each.what, each.user_id, each.detail, provider=each.provider, times=each.count, anonymous=True
+        )
+        record(tables, context, fact, each.origin)
+    return Outcome("ok", context.index, position)
+
+
+def disown_record(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: DisownRecord
+) -> Outcome:
+    """End what an intruder may hold, and notify the administrators."""
+    user_id = envelope.scope
+    if envelope.session_id in tables.accounts.tokens or command.number not in tables.security.by_party.get(
+        user_id, ()
+    ):
+        return context.refuse("forbidden")
+    administration.shut_out_others(tables, context, user_id, envelope.session_id)
+    origin = envelope.origin if isinstance(envelope, AttributedEnvelope) else None
+    position = record(tables, context, Fact("not-me", user_id, str(command.number), user_id), origin)
+    return Outcome("ok", context.index, position)

@@ -1,0 +1,32 @@
+"""Service accounts: records and commands."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.users.model import Role
+from deskraft.statemachine.record import Record
+
+
+class ServiceAccount(Record, frozen=True):
+    """Marks a user as a program."""
+
+    user_id: str
+    description: str
+
+
+class AddServiceAccount(Record, frozen=True, tag=184):
+    """Make a user that only tokens can act as."""
+
+    user_id: str
+    login: str
+    login_key: str
+    role: Role
+    description: str
+
+
+class RemoveServiceAccount(Record, frozen=True, tag=185):
+    """Erase one."""
+
+    user_id: str
+
+
+ServiceAccountCommand = AddServiceAccount | RemoveServiceAccount

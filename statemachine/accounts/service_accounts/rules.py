@@ -1,0 +1,72 @@
+"""Service accounts: users that are programs. Administrators make them and their access tokens, and nobody can log in as one.
+
+In all else they are users: roles, groups, limits, the front desk and blocking work as they do for people.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine import validation
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.service_accounts.model import (
+    AddServiceAccount,
+    RemoveServiceAccount,
+    ServiceAccount,
+)
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD, NOBODY, User
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.limits import MAX_SERVICE_ACCOUNTS, MAX_TEXT_CHARS, MAX_USERS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddServiceAccount) -> Outcome:
+    """An administrator may create one regardless of the registration policy."""
+    accounts = tables.accounts
+    actor_id = accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if (
+        not validation.is_user_sound(command.user_id, command.login, command.login_key)
+        or len(command.description) > MAX_TEXT_CHARS
+    ):
+        return context.refuse("malformed")
+    if command.login_key in accounts.users_by_login:
+        return context.refuse("login-taken")
+    if command.user_id in accounts.users or command.user_id in NOBODY:
+        return context.refuse("duplicate-id")
+    if len(accounts.services) >= MAX_SERVICE_ACCOUNTS or len(accounts.users) >= MAX_USERS:
+        return context.refuse("too-many-users")
+    user = User(
+        command.user_id,
+        command.login,
+        command.login_key,
+        NO_PASSWORD,
+        command.role,
+        context.now_ms,
+        context.revision,
+    )
+    accounts.put_user(user)
+    accounts.services[user.id] = ServiceAccount(user.id, command.description)
+    position = context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
+    # The login is not a personal name, and explains the id after the account is deleted.
+    audit.record(
+        tables, context.index, position, actor_id, "service-added", user.id, f"{user.login} ({user.role})"
+    )
+    return Outcome("ok", context.index, position, user)
+
+
+def remove(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveServiceAccount
+) -> Outcome:
+    """It is erased as a person's account is."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if command.user_id not in tables.accounts.services:
+        return context.refuse("user-not-found")
+    return administration.erase(
+        tables, context, tables.accounts.users[command.user_id], actor_id, "service-removed"
+    )

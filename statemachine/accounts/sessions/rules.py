@@ -1,0 +1,167 @@
+"""The rules of sessions and of cluster bootstrap.
+
+Each rule looks first and changes afterwards; a refusal leaves the tables as they were. The one exception is
+meant: an old refresh token that comes back ends its session, because one of its two holders is a thief.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.factors import checks as factor_checks
+from deskraft.statemachine.accounts.sessions.model import (
+    CloseSession,
+    OpenSession,
+    PasswordRehashed,
+    RotateSession,
+    Session,
+    SessionEnd,
+    SessionEnded,
+    SessionOpened,
+    SessionRotated,
+)
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.limits import (
+    ADMINISTRATOR_SESSION_MS,
+    MAX_SESSION_LIFETIME_MS,
+    MAX_SESSIONS_PER_USER,
+    MAX_TEXT_CHARS,
+    ONE_TIME_PASSWORD_MS,
+    REFRESH_GRACE_MS,
+    SESSION_MS,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_id
+
+MAX_FORGOTTEN_KEYS = 8  # throttle keys of one log-in; a node gives no more than there are classes
+
+
+def open_session(tables: Tables, context: ApplyContext, _envelope: Envelope, command: OpenSession) -> Outcome:
+    """Log in, if the password that was verified outside is still the user's."""
+    if not is_id(command.session_id) or not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
+        return context.refuse("malformed")
+    if len(command.new_hash) > MAX_TEXT_CHARS or len(command.forget) > MAX_FORGOTTEN_KEYS:
+        return context.refuse("malformed")
+    user = tables.accounts.users.get(command.user_id)
+    if user is None or not command.verified_hash or user.password_hash != command.verified_hash:
+        return context.refuse("credentials-changed")
+    standing = tables.accounts.standings.get(user.id)
+    if standing is not None and standing.blocked_at_ms:
+        return context.refuse("user-blocked")
+    if (obstacle := why_no_password(tables, user)) is not None:
+        return context.refuse(obstacle)
+    if (
+        standing is not None
+        and standing.must_change
+        and standing.reset_at_ms + ONE_TIME_PASSWORD_MS <= context.now_ms
+    ):
+        return context.refuse("one-time-password-ended")
+    if command.session_id in tables.accounts.sessions:
+        return context.refuse("duplicate-id")
+    if obstacle := factor_checks.admit(tables, context, user.id, command.session_id, command.proof):
+        return context.refuse(obstacle)
+    make_room_for_session(tables, context, user.id)
+    if command.new_hash and command.new_hash != user.password_hash:
+        tables.accounts.put_user(
+            User(
+                user.id,
+                user.login,
+                user.login_key,
+                command.new_hash,
+                user.role,
+                user.created_at_ms,
+                context.revision,
+            )
+        )
+        context.record(PasswordRehashed(user.id, context.now_ms))
+    for key in command.forget:
+        tables.accounts.drop_login_failures(key)
+    return begin_session(tables, context, user, command.session_id, command.lifetime_ms)
+
+
+def why_no_password(tables: Tables, user: User) -> Code | None:
+    """Why a user cannot log in by password: single sign-on, or being a service account. None when they can."""
+    named = tables.sso.break_glass
+    if user.id in tables.accounts.services or (named and (user.id not in named or user.role != "admin")):
+        return "passwords-off"
+    return "sso-not-allowed" if is_deactivated(tables, user.id) else None
+
+
+def is_deactivated(tables: Tables, user_id: str) -> bool:
+    """Whether a provider has said that the user lacks its required group."""
+    return any(each.deactivated for each in tables.sso.identities_of(user_id))
+
+
+def make_room_for_session(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """End the oldest sessions of a user at the session limit."""
+    open_ids = tables.accounts.sessions_by_user.get(user_id, [])
+    while len(open_ids) >= MAX_SESSIONS_PER_USER:  # each takes itself off the list
+        end_session(tables, context, tables.accounts.sessions[open_ids[0]], "displaced")
+
+
+def begin_session(
+    tables: Tables, context: ApplyContext, user: User, session_id: str, lifetime_ms: int
+) -> Outcome:
+    """The session of an authenticated user."""
+    now_ms = context.now_ms
+    expires_at_ms = min(now_ms + lifetime_ms, session_end_ms(user, now_ms))
+    session = Session(session_id, user.id, 0, now_ms, now_ms, expires_at_ms, context.revision)
+    tables.accounts.add_session(session)
+    tables.registration.note_use(user.id)
+    position = context.record(SessionOpened(session, now_ms))
+    return Outcome("ok", context.index, position, session)
+
+
+def session_end_ms(user: User, created_at_ms: int) -> int:
+    """When a session ends at the latest."""
+    return created_at_ms + (ADMINISTRATOR_SESSION_MS if user.role == "admin" else SESSION_MS)
+
+
+def rotate_session(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: RotateSession
+) -> Outcome:
+    """Exchange a refresh token for the next generation."""
+    if not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
+        return context.refuse("malformed")
+    before = tables.accounts.login(command.target_session_id)
+    if before is None or command.generation > before.generation or command.generation < 0:
+        return context.refuse("unauthenticated")
+    if (
+        command.generation == before.generation - 1
+        and context.now_ms - before.rotated_at_ms <= REFRESH_GRACE_MS
+    ):
+        # Concurrent requests of one client, or a retry after a lost response: both get the same tokens.
+        return Outcome("ok", context.index, len(context.events), before)
+    if command.generation < before.generation:
+        position = end_session(tables, context, before, "refresh-reused")
+        return Outcome("refresh-reused", context.index, position)
+    end_ms = session_end_ms(tables.accounts.users[before.user_id], before.created_at_ms)
+    if (origin := tables.sso.sessions.get(before.id)) is not None:
+        end_ms = min(end_ms, origin.ends_at_ms)
+    session = Session(
+        before.id,
+        before.user_id,
+        before.generation + 1,
+        before.created_at_ms,
+        context.now_ms,
+        min(context.now_ms + command.lifetime_ms, end_ms),
+        context.revision,
+    )
+    tables.accounts.replace_session(session)
+    position = context.record(SessionRotated(session, context.now_ms))
+    return Outcome("ok", context.index, position, session)
+
+
+def close_session(
+    tables: Tables, context: ApplyContext, envelope: Envelope, _command: CloseSession
+) -> Outcome:
+    """Log out. `State` has validated the session."""
+    session = tables.accounts.sessions[envelope.session_id]
+    position = end_session(tables, context, session, "logged-out")
+    return Outcome("ok", context.index, position, session)
+
+
+def end_session(tables: Tables, context: ApplyContext, session: Session, reason: SessionEnd) -> int:
+    """End a session before its time; the position of that change."""
+    tables.accounts.drop_session(session)
+    return context.record(SessionEnded(session.id, session.user_id, reason, context.now_ms))

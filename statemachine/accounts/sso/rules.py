@@ -1,0 +1,324 @@
+"""The rules of logging in by an identity provider. A node has verified the ID token; whose account it opens is decided here.
+
+**Only provider and subject name an account.** No login or address in a claim ever leads to one that exists: its user links it, or an administrator.
+
+**Two refusals change the state**, on purpose: a first log-in that has to wait leaves an applicant, and one without the required group ends the
+sessions and tokens of that user.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine import validation
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.accounts.factors import checks as factor_checks
+from deskraft.statemachine.accounts.groups.model import GroupsChanged
+from deskraft.statemachine.accounts.registration import rules as registration
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sso.model import (
+    AnswerApplicant,
+    Applicant,
+    Claims,
+    LinkedIdentity,
+    LinkIdentity,
+    ProviderLogIn,
+    ProviderLogOut,
+    ProviderSession,
+    UnlinkIdentity,
+    UsedFlow,
+)
+from deskraft.statemachine.accounts.sso_settings.model import Provider
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD, User
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.booking.waitlist.rules import serve_again
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, Notifications
+from deskraft.statemachine.limits import (
+    MAX_GROUP_MEMBERS,
+    MAX_GROUPS,
+    MAX_GROUPS_PER_USER,
+    MAX_ID_CHARS,
+    MAX_IDENTITIES,
+    MAX_NOTIFICATIONS,
+    MAX_TEXT_CHARS,
+    MAX_USERS,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+HOUR_MS = 3_600_000
+
+
+def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: ProviderLogIn) -> Outcome:
+    """Open a session, with the role and the groups that the provider gives now."""
+    claims, accounts, sso = command.claims, tables.accounts, tables.sso
+    if (
+        not validation.is_id(command.new_id)
+        or not validation.is_id(command.session_id)
+        or command.lifetime_ms <= 0
+    ):
+        return context.refuse("malformed")
+    if (obstacle := _why_not(tables, command.flow_id, claims)) is not None:
+        return context.refuse(obstacle)
+    if command.session_id in accounts.sessions or command.new_id in accounts.users:
+        return context.refuse("duplicate-id")
+    provider, identity = (
+        sso.providers[claims.provider_id],
+        sso.identities.get((claims.provider_id, claims.subject)),
+    )
+    if identity is None and _is_full(tables):
+        return context.refuse("too-many-users")
+    if identity is not None and administration.is_blocked(tables, identity.user_id):
+        return context.refuse("user-blocked")
+    allowed, user_id = _is_allowed(provider, claims), identity.user_id if identity else ""
+    if allowed and (
+        obstacle := factor_checks.admit(tables, context, user_id, command.session_id, command.proof)
+    ):
+        return context.refuse(obstacle)
+    sso.use(UsedFlow(command.flow_id, context.now_ms))
+    if identity is not None and identity.deactivated == allowed:
+        _set_active(tables, context, identity, active=allowed)
+    if not allowed or (identity is not None and users.is_deactivated(tables, identity.user_id)):
+        return context.refuse("sso-not-allowed")
+    if identity is None:
+        if not _gets_account(tables, provider, claims):
+            sso.add_applicant(Applicant(command.new_id, replace(claims, sid="", groups=()), context.now_ms))
+            return context.refuse("sso-approval-needed")
+        _make_account(tables, context, command.new_id, claims)
+        identity = LinkedIdentity(provider.id, claims.subject, command.new_id, context.now_ms)
+        sso.put_identity(identity)
+    _follow_role(tables, context, accounts.users[identity.user_id], provider, claims)
+    _follow_groups(tables, context, identity.user_id, provider, claims)
+    longest_ms = provider.session_hours * HOUR_MS
+    users.make_room_for_session(tables, context, identity.user_id)
+    sso.add_session(
+        ProviderSession(
+            command.session_id,
+            provider.id,
+            claims.sid,
+            context.now_ms + longest_ms,
+            claims.authenticated_at_ms,
+        )
+    )
+    user = accounts.users[identity.user_id]
+    return users.begin_session(
+        tables, context, user, command.session_id, min(command.lifetime_ms, longest_ms)
+    )
+
+
+def log_out(tables: Tables, context: ApplyContext, _envelope: Envelope, command: ProviderLogOut) -> Outcome:
+    """End what came from a session at the provider. A token that comes again ends nothing that was opened since."""
+    sso, position = tables.sso, len(context.events)
+    if len(command.token_id) > MAX_ID_CHARS:
+        return context.refuse("malformed")
+    if command.token_id in sso.used:
+        return Outcome("ok", context.index, position)
+    if command.token_id:
+        sso.use(UsedFlow(command.token_id, context.now_ms))
+    if command.sid:
+        for session_id in tuple(sso.by_sid.get((command.provider_id, command.sid), ())):
+            users.end_session(tables, context, tables.accounts.sessions[session_id], "ended-by-provider")
+    elif (identity := sso.identities.get((command.provider_id, command.subject))) is not None:
+        end_sessions_by(tables, context, identity)
+    return Outcome("ok", context.index, position)
+
+
+def link(tables: Tables, context: ApplyContext, envelope: Envelope, command: LinkIdentity) -> Outcome:
+    """Link a subject to the account of the session."""
+    claims, sso, user_id = command.claims, tables.sso, tables.accounts.sessions[envelope.session_id].user_id
+    if (obstacle := _why_not(tables, command.flow_id, claims)) is not None:
+        return context.refuse(obstacle)
+    if not _is_allowed(sso.providers[claims.provider_id], claims):
+        return context.refuse("sso-not-allowed")
+    if (claims.provider_id, claims.subject) in sso.identities or claims.provider_id in sso.by_user.get(
+        user_id, ()
+    ):
+        return context.refuse("identity-taken")
+    if _is_full(tables):
+        return context.refuse("too-many-users")
+    sso.use(UsedFlow(command.flow_id, context.now_ms))
+    sso.put_identity(
+        LinkedIdentity(claims.provider_id, claims.subject, user_id, context.now_ms, by_user=True)
+    )
+    return noted(tables, context, user_id, "account-linked", user_id, claims.provider_id)
+
+
+def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: UnlinkIdentity) -> Outcome:
+    """Undo a link and end its sessions. Users undo only what they linked themselves, and not their last way in."""
+    actor_id, user_id = tables.accounts.sessions[envelope.session_id].user_id, command.user_id
+    identity = tables.sso.by_user.get(user_id, {}).get(command.provider_id)
+    is_own = actor_id == user_id and (identity is None or identity.by_user)
+    if not is_own and not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if identity is None:
+        return Outcome("ok", context.index, len(context.events))
+    user = tables.accounts.users[user_id]
+    has_password = user.password_hash != NO_PASSWORD and users.why_no_password(tables, user) is None
+    if actor_id == user_id and len(tables.sso.identities_of(user_id)) == 1 and not has_password:
+        return context.refuse("last-way-in")
+    end_sessions_by(tables, context, identity)
+    tables.sso.drop_identity(identity)
+    return noted(tables, context, actor_id, "account-unlinked", user_id, command.provider_id)
+
+
+def answer_applicant(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerApplicant
+) -> Outcome:
+    """Give an applicant a new account, or one that exists, or none."""
+    accounts, sso = tables.accounts, tables.sso
+    actor_id = accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    applicant = next((each for each in sso.applicants.values() if each.id == command.applicant_id), None)
+    if applicant is None:
+        return context.refuse("user-not-found")
+    claims = applicant.claims
+    if not command.approved:
+        sso.drop_applicant(applicant)
+        return noted(tables, context, actor_id, "account-refused", "", claims.provider_id)
+    if (
+        not validation.is_user_sound(applicant.id, command.login, command.login_key)
+        or applicant.id in accounts.users
+    ):
+        return context.refuse("malformed")
+    if command.existing != (command.login_key in accounts.users_by_login):
+        return context.refuse("user-not-found" if command.existing else "login-taken")
+    user_id = accounts.users_by_login.get(command.login_key, applicant.id)
+    if user_id in accounts.services:
+        return context.refuse("forbidden")
+    if claims.provider_id in sso.by_user.get(user_id, ()):
+        return context.refuse("identity-taken")
+    if _is_full(tables):
+        return context.refuse("too-many-users")
+    if not command.existing:
+        _make_account(
+            tables, context, user_id, replace(claims, login=command.login, login_key=command.login_key)
+        )
+    sso.put_identity(LinkedIdentity(claims.provider_id, claims.subject, user_id, context.now_ms))
+    return noted(tables, context, actor_id, "account-linked", user_id, claims.provider_id)
+
+
+def end_sessions_by(tables: Tables, context: ApplyContext, identity: LinkedIdentity) -> None:
+    """End the sessions that were opened by a link."""
+    for session_id in tuple(tables.accounts.sessions_by_user.get(identity.user_id, ())):
+        origin = tables.sso.sessions.get(session_id)
+        if origin is not None and origin.provider_id == identity.provider_id:
+            users.end_session(tables, context, tables.accounts.sessions[session_id], "ended-by-provider")
+
+
+def noted(
+    tables: Tables, context: ApplyContext, actor_id: str, what: str, subject: str, detail: str
+) -> Outcome:
+    """The outcome of an audited action."""
+    position = context.record(ActNoted(what, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, what, subject, detail)
+    return Outcome("ok", context.index, position)
+
+
+def _why_not(tables: Tables, flow_id: str, claims: Claims) -> Code | None:
+    if (
+        not validation.is_user_sound(flow_id, claims.login, claims.login_key)
+        or not validation.is_text(claims.subject)
+        or len(claims.sid) > MAX_TEXT_CHARS
+        or len(claims.groups) > MAX_GROUPS + 2
+        or (claims.address and not address_consent.is_address(claims.address))
+    ):
+        return "malformed"
+    provider = tables.sso.providers.get(claims.provider_id)
+    return (
+        "sso-failed"
+        if provider is None or provider.issuer != claims.issuer or flow_id in tables.sso.used
+        else None
+    )
+
+
+def _is_allowed(provider: Provider, claims: Claims) -> bool:
+    return not provider.required_group or provider.required_group in claims.groups
+
+
+def _is_full(tables: Tables) -> bool:
+    return len(tables.sso.identities) >= MAX_IDENTITIES or len(tables.accounts.users) >= MAX_USERS
+
+
+def _gets_account(tables: Tables, provider: Provider, claims: Claims) -> bool:
+    if provider.first_login == "approve" or claims.login_key in tables.accounts.users_by_login:
+        return False
+    rule = tables.registration.rule
+    return (
+        provider.first_login == "create"
+        or (rule.registration == "open" and not rule.by_mail)
+        or (bool(claims.address) and registration.is_welcome(rule, claims.address))
+    )
+
+
+def _make_account(tables: Tables, context: ApplyContext, user_id: str, claims: Claims) -> None:
+    user = User(
+        user_id, claims.login, claims.login_key, NO_PASSWORD, "user", context.now_ms, context.revision
+    )
+    tables.accounts.put_user(user)
+    context.record(UserRegistered(user_id, user.login, user.role, context.now_ms))
+    if claims.address and len(tables.notifications.settings) < MAX_NOTIFICATIONS:
+        tables.notifications.put_settings(
+            Notifications(user_id, claims.address, "en", (), 0, True, 0, 0, context.revision)
+        )
+        context.record(AddressConfirmed(user_id, context.now_ms))
+
+
+def _is_protected(tables: Tables, user: User) -> bool:
+    """Whether providers may not demote or deactivate this user, who is needed to repair their settings."""
+    return (
+        user.role == "admin" and user.id in tables.sso.break_glass
+    ) or administration.is_last_administrator(tables, user)
+
+
+def _set_active(tables: Tables, context: ApplyContext, identity: LinkedIdentity, *, active: bool) -> None:
+    if not active:
+        if _is_protected(tables, tables.accounts.users[identity.user_id]):
+            end_sessions_by(tables, context, identity)
+            return
+        administration.end_all_sessions(tables, context, identity.user_id, "ended-by-provider")
+    tables.sso.put_identity(replace(identity, deactivated=not active))
+    noted(
+        tables,
+        context,
+        "",
+        "user-reactivated" if active else "user-deactivated",
+        identity.user_id,
+        identity.provider_id,
+    )
+
+
+def _follow_role(
+    tables: Tables, context: ApplyContext, user: User, provider: Provider, claims: Claims
+) -> None:
+    wanted = provider.admin_group in claims.groups
+    if provider.admin_group and wanted != (user.role == "admin") and not _is_protected(tables, user):
+        administration.change_role(tables, context, "", user, "admin" if wanted else "user")
+
+
+def _follow_groups(
+    tables: Tables, context: ApplyContext, user_id: str, provider: Provider, claims: Claims
+) -> None:
+    """Sync the user's membership of the mapped groups, within their size limits. Other groups are unchanged."""
+    accounts, mapped = tables.accounts, dict(provider.groups)
+    before = accounts.groups_of(user_id)
+    kept = [each for each in before if each not in mapped or mapped[each] in claims.groups]
+    gained = [
+        each
+        for each, name in mapped.items()
+        if name in claims.groups
+        and each in accounts.groups
+        and each not in before
+        and len(accounts.members.get(each, ())) < MAX_GROUP_MEMBERS
+    ]
+    groups = tuple(sorted((kept + gained)[:MAX_GROUPS_PER_USER]))
+    if groups != before:
+        administration.put_groups(tables, context, user_id, groups)
+        position = context.record(GroupsChanged(user_id, groups, "", context.now_ms))
+        audit.record(tables, context.index, position, "", "groups-changed", user_id, " ".join(groups))
+        serve_again(tables, context, user_id)

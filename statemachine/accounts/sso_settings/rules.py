@@ -1,0 +1,155 @@
+"""The rules by which identity providers are set, and passwords switched off.
+
+A subject means something only with its issuer, so a provider's issuer never changes. Passwords are off only while there is a provider, and an
+administrator who can do without it.
+"""
+
+from __future__ import annotations
+
+from itertools import islice
+
+from msgspec.structs import replace
+
+from deskraft.statemachine import validation
+from deskraft.statemachine.accounts.sso.rules import HOUR_MS, end_sessions_by, noted
+from deskraft.statemachine.accounts.sso_settings.model import (
+    Provider,
+    PutProvider,
+    RemoveProvider,
+    ResealSecret,
+    SeedProviders,
+    SetBreakGlass,
+    SsoSettings,
+)
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS, MAX_PROVIDERS, SESSION_MS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+LINK_WORK = 5  # deleting one
+LINKS_LISTED = 1_000  # at a time
+
+
+def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutProvider) -> Outcome:
+    """Add a provider, or change it."""
+    actor_id, provider = tables.accounts.sessions[envelope.session_id].user_id, command.provider
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if not _is_sound(provider):
+        return context.refuse("malformed")
+    if tables.sso.is_removed(provider.id):  # its old links must not come back
+        return context.refuse("busy")
+    before = tables.sso.providers.get(provider.id)
+    if before is None and len(tables.sso.providers) >= MAX_PROVIDERS:
+        return context.refuse("too-many-providers")
+    if before is not None and before.issuer != provider.issuer:
+        return context.refuse("issuer-changed")
+    if any(group_id not in tables.accounts.groups for group_id, _ in provider.groups):
+        return context.refuse("unknown-group")
+    return _put(tables, context, actor_id, provider)
+
+
+def seed_providers(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: SeedProviders
+) -> Outcome:
+    """The first node that says so counts; what administrators have changed or removed stays so."""
+    if len(command.providers) > MAX_PROVIDERS or not all(map(_is_sound, command.providers)):
+        return context.refuse("malformed")
+    position = len(context.events)
+    for provider in () if tables.sso.settings else command.providers:
+        _put(tables, context, "", provider)
+    return Outcome("ok", context.index, position)
+
+
+def remove_provider(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveProvider
+) -> Outcome:
+    """Accounts stay; their links to it, and the sessions that came by it, end."""
+    actor_id, sso = tables.accounts.sessions[envelope.session_id].user_id, tables.sso
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if command.provider_id not in sso.providers:
+        return context.refuse("provider-not-found")
+    somebody_gets_in = any(_can_break_glass(tables, each) for each in tables.accounts.administrators) or any(
+        each.provider_id != command.provider_id for each in sso.identities_of(actor_id)
+    )
+    if not somebody_gets_in or (sso.break_glass and len(sso.providers) == 1):
+        return context.refuse("last-way-in")
+    delete_links(tables, context, command.provider_id)
+    for applicant in [
+        each for each in sso.applicants.values() if each.claims.provider_id == command.provider_id
+    ]:
+        sso.drop_applicant(applicant)
+    del sso.providers[command.provider_id]
+    return noted(tables, context, actor_id, "provider-removed", command.provider_id, "")
+
+
+def delete_links(tables: Tables, context: ApplyContext, provider_id: str) -> None:
+    """Delete a provider's links and end their sessions until the budget is spent. Later entries go on with the rest, which are void
+    meanwhile (`SsoStore.is_removed`).
+    """
+    while links := list(islice(tables.sso.by_provider.get(provider_id, {}).values(), LINKS_LISTED)):
+        for identity in links:
+            end_sessions_by(tables, context, identity)
+            tables.sso.drop_identity(identity)
+            context.work += LINK_WORK
+            if context.exhausted:
+                return
+
+
+def reseal_secret(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: ResealSecret
+) -> Outcome:
+    """Store a re-encrypted client secret. Emits no event: the secret is the same."""
+    provider = tables.sso.providers.get(command.provider_id)
+    if provider is not None and provider.secret == command.before:
+        tables.sso.put_provider(replace(provider, secret=command.after))
+    return Outcome("ok", context.index, len(context.events))
+
+
+def set_break_glass(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: SetBreakGlass
+) -> Outcome:
+    """Sessions stay valid, so that people can still link their accounts. Without a change nothing is recorded."""
+    actor_id, named = (
+        tables.accounts.sessions[envelope.session_id].user_id,
+        tuple(sorted(set(command.user_ids))),
+    )
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if len(named) > MAX_BREAK_GLASS:
+        return context.refuse("malformed")
+    if named and not (tables.sso.providers and all(_can_break_glass(tables, each) for each in named)):
+        return context.refuse("last-way-in")
+    if named == tables.sso.break_glass:
+        return Outcome("ok", context.index, len(context.events))
+    tables.sso.settings = [SsoSettings(named)]
+    return noted(
+        tables, context, actor_id, "password-login-off" if named else "password-login-on", "", " ".join(named)
+    )
+
+
+def _put(tables: Tables, context: ApplyContext, actor_id: str, provider: Provider) -> Outcome:
+    tables.sso.put_provider(provider)
+    detail = f"{provider.issuer} first_login={provider.first_login} admin_group={provider.admin_group} required_group={provider.required_group}"
+    return noted(tables, context, actor_id, "provider-set", provider.id, detail)
+
+
+def _can_break_glass(tables: Tables, user_id: str) -> bool:
+    return (
+        administration.is_active_administrator(tables, user_id)
+        and tables.accounts.users[user_id].password_hash != NO_PASSWORD
+        and not administration.must_change_password(tables, user_id)
+    )
+
+
+def _is_sound(provider: Provider) -> bool:
+    return (
+        validation.is_id(provider.id)
+        and all(map(validation.is_text, (provider.name, provider.issuer, provider.client_id)))
+        and len(provider.groups) <= MAX_GROUPS
+        and 0 < provider.session_hours * HOUR_MS <= SESSION_MS
+    )

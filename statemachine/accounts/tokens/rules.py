@@ -1,0 +1,186 @@
+"""The rules of access tokens: users create them for programs, set their scopes and revoke them.
+
+**A token is not a log-in.** It cannot be refreshed, does not count as a session, and cannot run session-only commands (NOT_BY_TOKEN):
+a leaked token cannot create tokens or change the password or address. Scopes are checked by the node, as they depend on the call.
+
+**Revocation is immediate on all nodes**, as for sessions: tokens are validated against the state. A token ends when it expires, when
+it is revoked, and with all that logs a user out everywhere: a block, a change or reset of the password, "log out everywhere", account
+erasure.
+
+**The audit** names the token used for an action (`AuditRecord.token`), and so does the feed (`TokenActed`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import get_args
+
+from msgspec import structs
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.factors.model import FactorCommand
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
+from deskraft.statemachine.accounts.sessions.model import CloseSession
+from deskraft.statemachine.accounts.sso.model import SsoCommand
+from deskraft.statemachine.accounts.sso_settings.model import SsoSettingsCommand
+from deskraft.statemachine.accounts.tokens.model import (
+    AccessToken,
+    MakeToken,
+    NoteTokenUse,
+    RevokeToken,
+    TokenActed,
+    TokenMade,
+    TokenRevoked,
+)
+from deskraft.statemachine.accounts.users.model import (
+    ChangePassword,
+    EndAllSessions,
+    EndSessions,
+    EraseAccount,
+)
+from deskraft.statemachine.delivery.calendars.model import OpenCalendar
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.limits import (
+    MAX_ID_CHARS,
+    MAX_TOKEN_MS,
+    MAX_TOKEN_SCOPES,
+    MAX_TOKEN_SPACES,
+    MAX_TOKENS,
+    MAX_TOKENS_PER_USER,
+    TOKEN_USE_NOTED_MS,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Command, Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_id, is_text
+
+SECRET_HASH_BYTES = 32
+NOT_BY_TOKEN = frozenset(
+    {
+        ChangePassword,
+        CloseSession,
+        ConfirmAddress,
+        EndAllSessions,
+        EndSessions,
+        EraseAccount,
+        MakeToken,
+        OpenCalendar,  # its address would outlive the token
+        RevokeToken,
+        AddServiceAccount,
+        RemoveServiceAccount,
+        SetNotifications,
+        *get_args(FactorCommand),
+        *get_args(SsoCommand | SsoSettingsCommand),
+    }
+)
+
+
+def by_token(
+    rule: Callable[[Tables, ApplyContext, Envelope, Command], Outcome],
+    tables: Tables,
+    context: ApplyContext,
+    envelope: Envelope,
+    command: Command,
+) -> Outcome:
+    """Carry out the command of a token, and name the token behind the events that came of it."""
+    first = len(context.events)
+    outcome = rule(tables, context, envelope, command)
+    if (last := len(context.events) - 1) >= first:
+        context.record(
+            TokenActed(envelope.scope, envelope.session_id, context.index, first, last, context.now_ms)
+        )
+    return outcome
+
+
+def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: MakeToken) -> Outcome:
+    """A new token of the session's user, or of a service account."""
+    accounts = tables.accounts
+    actor_id = accounts.sessions[envelope.session_id].user_id
+    user_id = command.service_id or actor_id
+    if (obstacle := _why_not(tables, actor_id, command.service_id)) is not None:
+        return context.refuse(obstacle)
+    if (
+        not is_id(command.token_id)
+        or command.token_id in accounts.tokens
+        or not is_text(command.name)
+        or len(command.secret_hash) != SECRET_HASH_BYTES
+        or command.secret_hash in accounts.tokens_by_hash
+        or not 0 < len(command.scopes) <= MAX_TOKEN_SCOPES
+        or not all(0 < len(each) <= MAX_ID_CHARS for each in command.scopes)
+        or not 0 < command.lifetime_ms <= MAX_TOKEN_MS
+        or len(command.space_ids) > MAX_TOKEN_SPACES
+    ):
+        return context.refuse("malformed")
+    if any(each not in tables.spaces.by_id for each in command.space_ids):
+        return context.refuse("unknown-space")
+    if (standing := accounts.standings.get(user_id)) is not None and standing.blocked_at_ms:
+        return context.refuse("person-blocked")
+    if (
+        len(accounts.tokens_by_user.get(user_id, ())) >= MAX_TOKENS_PER_USER
+        or len(accounts.tokens) >= MAX_TOKENS
+    ):
+        return context.refuse("too-many-tokens")
+    token = AccessToken(
+        command.token_id,
+        user_id,
+        command.name,
+        command.secret_hash,
+        command.scopes,
+        context.now_ms,
+        context.now_ms + command.lifetime_ms,
+        0,
+        context.revision,
+        command.space_ids,
+    )
+    accounts.put_token(token)
+    position = context.record(TokenMade(user_id, token.id, context.now_ms))
+    if command.service_id:
+        detail = " ".join((token.id, *token.scopes, *token.space_ids))
+        audit.record(tables, context.index, position, actor_id, "service-token-made", user_id, detail)
+    return Outcome("ok", context.index, position, token)
+
+
+def revoke_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: RevokeToken) -> Outcome:
+    """End one of one's own, or one of a service account."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if (obstacle := _why_not(tables, actor_id, command.service_id)) is not None:
+        return context.refuse(obstacle)
+    token = tables.accounts.tokens.get(command.token_id)
+    if token is None or token.user_id != (command.service_id or actor_id):
+        return context.refuse("token-not-found")
+    position = _revoke(tables, context, token)
+    if command.service_id:
+        audit.record(
+            tables, context.index, position, actor_id, "service-token-revoked", token.user_id, token.id
+        )
+    return Outcome("ok", context.index, position)
+
+
+def _why_not(tables: Tables, actor_id: str, service_id: str) -> Code | None:
+    """Administrators manage the tokens of service accounts, and nobody those of another person."""
+    if not service_id:
+        return None
+    if actor_id not in tables.accounts.administrators:
+        return "forbidden"
+    return None if service_id in tables.accounts.services else "user-not-found"
+
+
+def revoke_all(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """End all tokens of a user."""
+    for token_id in tuple(tables.accounts.tokens_by_user.get(user_id, ())):
+        _revoke(tables, context, tables.accounts.tokens[token_id])
+
+
+def note_token_use(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: NoteTokenUse
+) -> Outcome:
+    """Record that a token was used. Emits no event."""
+    token = tables.accounts.tokens.get(command.token_id)
+    if token is not None and context.now_ms - token.used_at_ms >= TOKEN_USE_NOTED_MS:
+        tables.accounts.put_token(structs.replace(token, used_at_ms=context.now_ms))
+    return Outcome("ok", context.index, len(context.events))
+
+
+def _revoke(tables: Tables, context: ApplyContext, token: AccessToken) -> int:
+    tables.accounts.drop_token(token.id)
+    return context.record(TokenRevoked(token.user_id, token.id, context.now_ms))

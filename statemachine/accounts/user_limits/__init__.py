@@ -1,0 +1,1 @@
+"""Booking limits of single users."""

@@ -1,0 +1,49 @@
+"""Per-user overrides of a space's limits, and periods in which a user is barred from having a seat.
+
+An administrator sets all of them at once. They are enforced in `booking/policies.py`. They end with the account.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnLimits, SetLimits
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.booking.policies import is_administrator, is_policy_sound
+from deskraft.statemachine.booking.waitlist.rules import serve_again
+from deskraft.statemachine.limits import MAX_CELL, MAX_OWN_POLICIES
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def set_limits(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLimits) -> Outcome:
+    """Replace all of a user's own limits. An unchanged value is a no-op and leaves no record."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    user = tables.accounts.users.get(command.user_id)
+    if user is None or administration.is_erased(user):
+        return context.refuse("user-not-found")
+    spaces = [each.space_id for each in command.policies]
+    if not set(spaces) <= tables.spaces.by_id.keys():
+        return context.refuse("unknown-space")
+    first, last = command.barred
+    if (
+        len(spaces) > MAX_OWN_POLICIES
+        or len(set(spaces)) < len(spaces)
+        or not all(
+            is_policy_sound(each.policy) and not each.policy.one_seat_everywhere for each in command.policies
+        )
+        or not 0 <= first <= last <= MAX_CELL
+    ):
+        return context.refuse("malformed")
+    position = len(context.events)
+    before = tables.accounts.own_limits.get(user.id)
+    limits = OwnLimits(user.id, command.policies, command.barred)
+    if limits == (before or OwnLimits(user.id)):
+        return Outcome("ok", context.index, position)
+    tables.accounts.put_own_limits(limits)
+    context.record(LimitsChanged(user.id, actor_id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, "limits-changed", user.id, " ".join(spaces))
+    serve_again(tables, context, user.id)
+    return Outcome("ok", context.index, position)

@@ -1,0 +1,1 @@
+"""User accounts: passwords, roles, blocks and erasure."""

@@ -1,0 +1,446 @@
+"""The rules of account self-service and user administration.
+
+**Immediate revocation.** A token names a session, which is validated against the state. Blocking, and resetting or changing a
+password, end sessions on apply, so they take effect on every member from that entry on.
+
+**Status.** Exceptional state (blocked, one-time password) is in a separate record. Ordinary users have none, and cost nothing.
+
+**Never without an administrator.** The last one who is not blocked can be neither demoted nor blocked, and cannot
+erase the account (`last-administrator`).
+
+**Erasing** leaves no personal data: the record of the user becomes an empty one (its id stays, so that it is never reused), the login
+is free for anybody, sessions and cached outcomes are deleted, and bookings stay as statistics that belong to `ERASED`. Live ones are
+cancelled first, with events. Work on bookings is bounded for each entry (ERASE_STEP): a user with more is erased as a person at once,
+and the rest of the bookings follow with the next entries, newest first. The audit has ids and no names, and stays as it is.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from msgspec import structs
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.accounts.factors.model import UserFactors
+from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions.model import CloseSession, SessionEnd
+from deskraft.statemachine.accounts.tokens import rules as access_tokens
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits
+from deskraft.statemachine.accounts.users.model import (
+    ERASED,
+    AccountErased,
+    AccountStatus,
+    BookingsErased,
+    ChangePassword,
+    EndAllSessions,
+    EndSessions,
+    EndSessionsOf,
+    EraseAccount,
+    PasswordChanged,
+    PasswordReset,
+    ResetPassword,
+    Role,
+    RoleChanged,
+    SetBlocked,
+    SetRole,
+    SetStaff,
+    StaffChanged,
+    User,
+    UserBlocked,
+    UserUnblocked,
+)
+from deskraft.statemachine.archive.settling import erase_archived
+from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.waitlist.rules import forget_user, serve_again
+from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.delivery.calendars.model import CalendarClosed
+from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHARS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.notifications import burst_name
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+ERASE_STEP = 500  # bookings that are cancelled or made anonymous in one entry
+# Commands allowed with a one-time password.
+WITH_ONE_TIME_PASSWORD = frozenset({ChangePassword, CloseSession, EndSessions, EraseAccount})
+
+
+def change_password(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangePassword
+) -> Outcome:
+    """Change the password and end the user's other sessions."""
+    user = tables.accounts.users[tables.accounts.sessions[envelope.session_id].user_id]
+    if not 0 < len(command.new_hash) <= MAX_TEXT_CHARS:
+        return context.refuse("malformed")
+    if user.password_hash != command.verified_hash:
+        return context.refuse("credentials-changed")
+    end_all_sessions(tables, context, user.id, "password-changed", but=envelope.session_id)
+    _put(tables, context, user, password_hash=command.new_hash)
+    _stand(tables, context, user.id, must_change=False, strange_before_ms=context.now_ms)
+    position = context.record(PasswordChanged(user.id, context.now_ms))
+    return Outcome("ok", context.index, position)
+
+
+def recover(tables: Tables, context: ApplyContext, user_id: str, new_hash: str) -> None:
+    """Set a new password in place of a forgotten one."""
+    end_all_sessions(tables, context, user_id, "password-reset")
+    _drop_own_links(tables, user_id)
+    _put(tables, context, tables.accounts.users[user_id], password_hash=new_hash)
+    _stand(tables, context, user_id, must_change=False, strange_before_ms=context.now_ms)
+
+
+def end_sessions(tables: Tables, context: ApplyContext, envelope: Envelope, command: EndSessions) -> Outcome:
+    """Log out elsewhere, or everywhere."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not command.target_session_id:
+        _stand(tables, context, user_id, strange_before_ms=context.now_ms)
+        return Outcome(
+            "ok", context.index, end_all_sessions(tables, context, user_id, "logged-out-everywhere")
+        )
+    session = tables.accounts.sessions.get(command.target_session_id)
+    if session is None or session.user_id != user_id:
+        return context.refuse("session-not-found")
+    return Outcome("ok", context.index, users.end_session(tables, context, session, "ended-by-user"))
+
+
+def shut_out_others(tables: Tables, context: ApplyContext, user_id: str, session_id: str) -> None:
+    """End a user's other sessions, access tokens and calendar feeds, and forget known devices."""
+    _stand(tables, context, user_id, strange_before_ms=context.now_ms)
+    end_all_sessions(tables, context, user_id, "ended-by-user", but=session_id)
+    if user_id in tables.accounts.calendars:
+        tables.accounts.drop_calendars(user_id)
+        context.record(CalendarClosed(user_id, context.now_ms))
+
+
+def end_sessions_of(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: EndSessionsOf
+) -> Outcome:
+    """Log a user out everywhere. Without sessions this is a no-op and is not audited."""
+    user, refusal = _subject(tables, context, envelope, command.user_id)
+    if user is None:
+        return context.refuse(refusal)
+    if not tables.accounts.sessions_by_user.get(user.id) and not tables.accounts.tokens_by_user.get(user.id):
+        return Outcome("ok", context.index, len(context.events))
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    _stand(tables, context, user.id, strange_before_ms=context.now_ms)
+    position = end_all_sessions(tables, context, user.id, "ended-by-administrator")
+    audit.record(tables, context.index, position, actor_id, "sessions-ended", user.id)
+    return Outcome("ok", context.index, position)
+
+
+def log_everybody_out(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: EndAllSessions
+) -> Outcome:
+    """All in one entry, so that no session is left to make a token meanwhile. One event: one for each would flush the feed."""
+    accounts = tables.accounts
+    if envelope.scope not in accounts.administrators:
+        return context.refuse("forbidden")
+    sessions = len(accounts.sessions) - (envelope.session_id in accounts.sessions)
+    tokens = len(accounts.tokens) if command.tokens else 0
+    detail = f"sessions={sessions} tokens={tokens}"
+    accounts.drop_sessions_except(envelope.session_id)
+    if command.tokens:
+        accounts.drop_all_tokens()
+    position = context.record(ActNoted("all-sessions-ended", context.now_ms))
+    audit.record(tables, context.index, position, envelope.scope, "all-sessions-ended", "", detail)
+    return Outcome("ok", context.index, position)
+
+
+def set_blocked(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetBlocked) -> Outcome:
+    """Keep a user out, or let one in again. What is so already stays so, and leaves no record."""
+    user, refusal = _subject(tables, context, envelope, command.user_id)
+    if user is None:
+        return context.refuse(refusal)
+    if is_blocked(tables, user.id) == command.blocked:
+        return Outcome("ok", context.index, len(context.events))
+    if command.blocked and is_last_administrator(tables, user):
+        return context.refuse("last-administrator")
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    blocked_at_ms = context.now_ms if command.blocked else 0
+    if command.blocked:
+        _put_staff(tables, context, actor_id, user.id, ())
+        end_all_sessions(tables, context, user.id, "blocked")
+        tables.idempotency.forget([user.id])  # these keys are never retried, and may be very many
+        _stand(tables, context, user.id, blocked_at_ms=blocked_at_ms)
+        position = context.record(UserBlocked(user.id, actor_id, context.now_ms))
+    else:
+        _stand(tables, context, user.id, blocked_at_ms=blocked_at_ms)
+        position = context.record(UserUnblocked(user.id, actor_id, context.now_ms))
+        serve_again(tables, context, user.id)
+    what = "user-blocked" if command.blocked else "user-unblocked"
+    audit.record(tables, context.index, position, actor_id, what, user.id)
+    return Outcome("ok", context.index, position)
+
+
+def reset_password(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ResetPassword
+) -> Outcome:
+    """A one-time password instead of the one that was forgotten or stolen."""
+    if not 0 < len(command.new_hash) <= MAX_TEXT_CHARS:
+        return context.refuse("malformed")
+    user, refusal = _subject(tables, context, envelope, command.user_id)
+    if user is None:
+        return context.refuse(refusal)
+    if user.id in tables.accounts.services:
+        return context.refuse("forbidden")
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    end_all_sessions(tables, context, user.id, "password-reset")
+    _drop_own_links(tables, user.id)
+    _put(tables, context, user, password_hash=command.new_hash)
+    _stand(
+        tables,
+        context,
+        user.id,
+        must_change=True,
+        reset_at_ms=context.now_ms,
+        strange_before_ms=context.now_ms,
+    )
+    position = context.record(PasswordReset(user.id, actor_id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, "password-reset", user.id)
+    return Outcome("ok", context.index, position)
+
+
+def set_role(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetRole) -> Outcome:
+    """Promote or demote. What is so already stays so, and leaves no record."""
+    user, refusal = _subject(tables, context, envelope, command.user_id)
+    if user is None:
+        return context.refuse(refusal)
+    if user.role == command.role:
+        return Outcome("ok", context.index, len(context.events))
+    if command.role != "admin" and is_last_administrator(tables, user):
+        return context.refuse("last-administrator")
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    return change_role(tables, context, actor_id, user, command.role)
+
+
+def change_role(tables: Tables, context: ApplyContext, actor_id: str, user: User, role: Role) -> Outcome:
+    """Give a user the other role. Without an actor, an identity provider has."""
+    _put(tables, context, user, role=role)
+    _shorten_sessions(tables, context, tables.accounts.users[user.id])
+    position = context.record(RoleChanged(user.id, role, actor_id, context.now_ms))
+    if role == "admin":
+        serve_again(tables, context, user.id)  # policies no longer apply to them
+    what = "user-promoted" if role == "admin" else "user-demoted"
+    audit.record(tables, context.index, position, actor_id, what, user.id)
+    return Outcome("ok", context.index, position)
+
+
+def set_staff(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetStaff) -> Outcome:
+    """Name the spaces whose front desk a user tends. What is so already stays so, and leaves no record."""
+    user, refusal = _subject(tables, context, envelope, command.user_id)
+    if user is None:
+        return context.refuse(refusal)
+    for space_id in command.space_ids:
+        rules = tables.spaces.rules.get(space_id)
+        if space_id not in tables.spaces.by_id or (rules is not None and rules.retired):
+            return context.refuse("unknown-space")
+    if command.space_ids and is_blocked(tables, user.id):
+        return context.refuse("person-blocked")
+    position = len(context.events)
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    _put_staff(tables, context, actor_id, user.id, tuple(sorted(set(command.space_ids))))
+    return Outcome("ok", context.index, position)
+
+
+def dismiss_staff(tables: Tables, context: ApplyContext, actor_id: str, space_id: str) -> None:
+    """Remove all staff from a retired space."""
+    staff = [each for each in tables.accounts.standings.values() if space_id in each.staff_of]
+    for standing in staff:
+        left = tuple(each for each in standing.staff_of if each != space_id)
+        _put_staff(tables, context, actor_id, standing.user_id, left)
+
+
+def _put_staff(
+    tables: Tables, context: ApplyContext, actor_id: str, user_id: str, staff_of: tuple[str, ...]
+) -> None:
+    standing = tables.accounts.standings.get(user_id)
+    if staff_of == (() if standing is None else standing.staff_of):
+        return
+    _stand(tables, context, user_id, staff_of=staff_of)
+    position = context.record(StaffChanged(user_id, staff_of, actor_id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, "staff-changed", user_id, " ".join(staff_of))
+
+
+def put_groups(tables: Tables, context: ApplyContext, user_id: str, groups: tuple[str, ...]) -> None:
+    """Set whose member a user is."""
+    _stand(tables, context, user_id, groups=groups)
+
+
+def erase_account(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: EraseAccount
+) -> Outcome:
+    """Forget who the user was."""
+    user = tables.accounts.users[tables.accounts.sessions[envelope.session_id].user_id]
+    if user.password_hash != command.verified_hash:
+        return context.refuse("credentials-changed")
+    if is_last_administrator(tables, user):
+        return context.refuse("last-administrator")
+    return erase(tables, context, user, ERASED, "account-erased")
+
+
+def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what: str) -> Outcome:
+    """Erase an account that may go; `what` is the act in the audit."""
+    scopes = [user.id, f"login:{user.login_key}"]
+    scopes += [f"session:{session_id}" for session_id in tables.accounts.sessions_by_user.get(user.id, ())]
+    end_all_sessions(tables, context, user.id, "erased")
+    tables.accounts.drop_standing(user.id)
+    tables.accounts.put_own_limits(OwnLimits(user.id))
+    tables.accounts.drop_choices(user.id, 0 if tables.version >= BOUNDED_VERSION else None)
+    tables.accounts.services.pop(user.id, None)
+    tables.accounts.put_factors(UserFactors(user.id, (), ()))
+    tables.accounts.drop_calendars(user.id)
+    for identity in list(tables.sso.by_user.get(user.id, {}).values()):
+        tables.sso.drop_identity(identity)
+    tables.notifications.drop_settings(user.id)
+    tables.notifications.end_burst(burst_name("bookings", user.id))
+    tables.idempotency.forget(scopes)
+    erase_archived(tables, user.id)
+    tables.bookings.forget_series(user.id)
+    forget_user(tables, context, user.id)
+    tables.erase_from_events(context, user.id)
+    tables.security.forget_origins(user.id)
+    tables.registration.note_use(user.id)
+    _put(
+        tables,
+        context,
+        user,
+        login="",
+        login_key="",
+        password_hash="",
+        role="user",
+        created_at_ms=context.now_ms,
+    )
+    if user.id in tables.bookings.by_user or user.id in tables.accounts.represents:
+        tables.accounts.erasing[user.id] = None
+    position = context.record(AccountErased(user.id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, what, user.id)
+    erase_bookings(tables, context)
+    return Outcome("ok", context.index, position)
+
+
+def erase_bookings(tables: Tables, context: ApplyContext) -> None:
+    """Process the next bookings of erased accounts: cancel live ones, anonymise past ones. Lists of deputies come first."""
+    left = ERASE_STEP
+    while left and tables.accounts.erasing:
+        user_id = next(iter(tables.accounts.erasing))
+        if user_id in tables.accounts.represents:
+            tables.accounts.drop_choices(user_id, ERASED_DEPUTIES_PER_ENTRY)
+            if user_id in tables.accounts.represents:
+                return
+        ids = tables.bookings.take(user_id, left) if user_id in tables.bookings.by_user else []
+        left -= len(ids)
+        over = []
+        for booking_id in ids:
+            booking = tables.bookings.by_id[booking_id]
+            if booking.status in LIVE and booking.end_cell * CELL_MS > context.now_ms:
+                tables.bookings.erase(_belonging_to_nobody(booking, context.revision))
+                cancel_and_free(tables, context, tables.bookings.by_id[booking_id], ERASED, "")
+            else:
+                over.append(booking)
+        for booking in over:
+            tables.bookings.erase(_belonging_to_nobody(booking, context.revision))
+        if over:
+            context.record(BookingsErased(tuple(booking.id for booking in over), context.now_ms))
+        if user_id not in tables.bookings.by_user:
+            del tables.accounts.erasing[user_id]
+            if tables.accounts.users[user_id].revision.split(".")[0] != str(context.index):
+                tables.erase_from_events(context, user_id)  # events emitted for the bookings meanwhile
+
+
+def is_blocked(tables: Tables, user_id: str) -> bool:
+    """Whether an administrator keeps the user out."""
+    standing = tables.accounts.standings.get(user_id)
+    return standing is not None and standing.blocked_at_ms > 0
+
+
+def must_change_password(tables: Tables, user_id: str) -> bool:
+    """Whether the user has a one-time password and can only change it."""
+    standing = tables.accounts.standings.get(user_id)
+    return standing is not None and standing.must_change
+
+
+def is_erased(user: User) -> bool:
+    """Whether the record is what an erased account leaves."""
+    return not user.login_key
+
+
+def _subject(
+    tables: Tables, context: ApplyContext, envelope: Envelope, user_id: str
+) -> tuple[User | None, Literal["forbidden", "user-not-found", "ok"]]:
+    """The user whom an administrator means, or why not."""
+    actor = tables.accounts.users[tables.accounts.sessions[envelope.session_id].user_id]
+    if actor.role != "admin":
+        return None, "forbidden"
+    user = tables.accounts.users.get(user_id)
+    if user is None or is_erased(user):
+        return None, "user-not-found"
+    return user, "ok"
+
+
+def is_active_administrator(tables: Tables, user_id: str) -> bool:
+    """Whether a user is an administrator who is neither blocked nor deactivated."""
+    return (
+        user_id in tables.accounts.administrators
+        and not is_blocked(tables, user_id)
+        and not users.is_deactivated(tables, user_id)
+    )
+
+
+def is_last_administrator(tables: Tables, user: User) -> bool:
+    """Whether no other one is active; while passwords are off, no other one who keeps a password. Service accounts do not count."""
+    counted = tables.sso.break_glass or tables.accounts.administrators
+    return is_active_administrator(tables, user.id) and not any(
+        other != user.id and other not in tables.accounts.services and is_active_administrator(tables, other)
+        for other in counted
+    )
+
+
+def _drop_own_links(tables: Tables, user_id: str) -> None:
+    """An attacker who knew the old password may have linked an identity of their own."""
+    for identity in tables.sso.identities_of(user_id):
+        if identity.by_user:
+            tables.sso.drop_identity(identity)
+
+
+def end_all_sessions(
+    tables: Tables, context: ApplyContext, user_id: str, reason: SessionEnd, *, but: str = ""
+) -> int:
+    """End the sessions and access tokens of a user; the position of the last end, or of the next change when there was none to end."""
+    position = len(context.events)
+    tables.accounts.drop_reset(user_id)  # invalidate any reset link already mailed
+    access_tokens.revoke_all(tables, context, user_id)
+    for session_id in list(tables.accounts.sessions_by_user.get(user_id, ())):
+        if session_id != but:
+            position = users.end_session(tables, context, tables.accounts.sessions[session_id], reason)
+    return position
+
+
+def _shorten_sessions(tables: Tables, context: ApplyContext, user: User) -> None:
+    """Apply the administrators' session lifetime to sessions that were opened earlier."""
+    for session_id in tables.accounts.sessions_by_user.get(user.id, ()):
+        session = tables.accounts.sessions[session_id]
+        end_ms = max(context.now_ms + 1, users.session_end_ms(user, session.created_at_ms))
+        if end_ms < session.expires_at_ms:
+            tables.accounts.replace_session(
+                structs.replace(session, expires_at_ms=end_ms, revision=context.revision)
+            )
+
+
+def _put(tables: Tables, context: ApplyContext, user: User, **changes: object) -> None:
+    tables.accounts.put_user(structs.replace(user, revision=context.revision, **changes))
+
+
+def _stand(tables: Tables, context: ApplyContext, user_id: str, **changes: object) -> None:
+    before = tables.accounts.standings.get(user_id) or AccountStatus(user_id)
+    standing = structs.replace(before, revision=context.revision, **changes)
+    if standing != AccountStatus(user_id, revision=standing.revision, reset_at_ms=standing.reset_at_ms):
+        tables.accounts.put_standing(standing)
+    else:
+        tables.accounts.drop_standing(user_id)
+
+
+def _belonging_to_nobody(booking: Booking, revision: str) -> Booking:
+    return structs.replace(booking, user_id=ERASED, revision=revision)

@@ -1,0 +1,1 @@
+"""Bookings that staff has to approve."""

@@ -1,0 +1,50 @@
+"""Bookings that staff has to approve: records, command and events."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import Record
+
+
+class OpenRequest(Record, frozen=True):
+    """A booking that staff has to approve before `due_ms`."""
+
+    booking_id: str
+    due_ms: int
+
+
+class AnswerRequest(Record, frozen=True, tag=76):
+    """Approve a booking that waits for it, or decline it; the history keeps the reason. For the staff of its space."""
+
+    booking_id: str
+    approved: bool
+    reason: str = ""
+
+
+class BookingRequested(Record, frozen=True, tag="booking-requested"):
+    """A seat is held for somebody until staff has approved it. `by_user_id` is empty when the booking's user asked for it."""
+
+    booking: Booking
+    at_ms: int
+    by_user_id: str = ""
+
+
+class BookingApproved(Record, frozen=True, tag="booking-approved"):
+    """Staff has approved what was asked for."""
+
+    booking: Booking
+    by_user_id: str
+    at_ms: int
+
+
+class BookingDeclined(Record, frozen=True, tag="booking-declined"):
+    """Staff has declined what was asked for, or, without `by_user_id`, has not answered in time: the seat is free again."""
+
+    booking: Booking
+    by_user_id: str
+    at_ms: int
+    reason: str = ""
+
+
+ApprovalCommand = AnswerRequest
+ApprovalEvent = BookingRequested | BookingApproved | BookingDeclined

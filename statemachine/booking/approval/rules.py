@@ -1,0 +1,68 @@
+"""Bookings that staff has to approve.
+
+An administrator requires approval for a space, for a group or user there, or for a zone (`policies.answer_due_ms`). Booking then
+creates a **request**: a live booking of status `requested`. Like any booking it holds its seat, counts against limits, and can be
+waited for. Bookings that staff makes or moves are approved implicitly.
+
+**Decision.** The staff of the space approves or declines it, once: a later, contrary answer is refused. Without an answer it lapses by
+log time (`statemachine/upkeep.py`), at its start at the latest, and is `declined` without an actor. A declined seat is offered to the waitlist in
+the same entry; the resulting booking is a request again.
+
+No check-in is expected and no reminder sent before approval. A user who requested the seat while at it is checked in on approval.
+"""
+
+from __future__ import annotations
+
+from msgspec import structs
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.model import AnswerRequest, BookingApproved
+from deskraft.statemachine.booking.bookings import history
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, decline, why_not_found
+from deskraft.statemachine.booking.bookings.placement import schedule_follow_ups
+from deskraft.statemachine.booking.checkin import rules as checkin
+from deskraft.statemachine.limits import MAX_REASON_CHARS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def answer_request(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerRequest
+) -> Outcome:
+    """Approve or decline a request, as staff. The same answer again changes nothing."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = booking_for(tables, actor_id, command.booking_id)
+    if before is None:
+        return context.refuse(why_not_found(tables, command.booking_id))
+    if not policies.is_staff(tables, actor_id, before.space_id):
+        return context.refuse("forbidden")
+    if len(command.reason) > MAX_REASON_CHARS:
+        return context.refuse("malformed")
+    if before.status == ("confirmed" if command.approved else "declined"):
+        return Outcome("ok", context.index, len(context.events), before)
+    if before.status != "requested":
+        return context.refuse("not-requested")
+    if not command.approved:
+        booking, position = decline(tables, context, before, actor_id, command.reason)
+        audit.record_for_another(tables, context, position, actor_id, "request-declined", booking)
+        return Outcome("ok", context.index, position, booking)
+    booking = structs.replace(before, status="confirmed", revision=context.revision)
+    tables.requests.drop(booking.id)
+    tables.bookings.move(booking)
+    schedule_follow_ups(tables, context, booking)
+    if history.is_checked_in(tables, booking):  # before it was changed and became a request
+        tables.check_ins.drop_expected(booking.id)
+    history.note(tables, context, before, booking, "confirmed", actor_id, command.reason)
+    position = context.record(BookingApproved(booking, actor_id, context.now_ms))
+    audit.record_for_another(tables, context, position, actor_id, "request-approved", booking)
+    if booking.start_cell * CELL_MS <= context.now_ms:
+        checkin.arrive(tables, context, booking, actor_id)
+    return Outcome("ok", context.index, position, booking)
+
+
+def lapse(tables: Tables, context: ApplyContext, booking_id: str) -> None:
+    """Nobody has answered a request in time."""
+    decline(tables, context, tables.bookings.by_id[booking_id], "", "")

@@ -1,0 +1,109 @@
+"""Books several places atomically in one request.
+
+Each place is validated on its own; then they are claimed in order, so that two in one basket cannot overlap either. Each failure is
+reported with free alternatives that the rest of the basket does not use, or with the limit that it exceeds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import cast
+
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether, ItemResult
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.placement import (
+    claim,
+    confirm,
+    conflict_reason,
+    end_of,
+    free_places,
+    validate_placement,
+)
+from deskraft.statemachine.limits import MAX_BASKET_ITEMS
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+ITEMS_SAY_WHAT_IS_LEFT = 2  # the version since when a refused item has all of its `Limit`
+
+# say nothing about the place
+RESOLVE_AGAIN: tuple[Code, ...] = (
+    "malformed",
+    "rules-changed",
+    "duplicate-id",
+)
+
+
+def book_together(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: BookTogether
+) -> Outcome:
+    """Book all places for the session's user. `State` has validated the session."""
+    items = command.items
+    if not 0 < len(items) <= MAX_BASKET_ITEMS or len({item.booking_id for item in items}) != len(items):
+        return context.refuse("malformed")
+    return book_all(tables, context, tables.accounts.sessions[envelope.session_id].user_id, items)
+
+
+def book_all(tables: Tables, context: ApplyContext, user_id: str, items: tuple[BookSeat, ...]) -> Outcome:
+    """Take all places, or none and say why."""
+    faults = [validate_placement(tables, context, item) for item in items]
+    for code in RESOLVE_AGAIN:
+        if code in faults:
+            return context.refuse(code)
+    for fault in faults:
+        if fault is not None:
+            return _refusal(context, fault, [ItemResult(each or "ok") for each in faults])
+    breaches = [
+        policies.check_booking_policy(tables, context, user_id, item, beside=items[:place])
+        for place, item in enumerate(items)
+    ]
+    for breach in breaches:
+        if breach is not None:
+            return _refusal(
+                context,
+                breach[0],
+                [ItemResult("ok") if each is None else beyond(tables, each) for each in breaches],
+            )
+    claimed = [claim(tables, item) for item in items]
+    if not all(claimed):
+        results = [
+            ItemResult("ok")
+            if has
+            else ItemResult(conflict_reason(tables, item), None, free_places(tables, user_id, item))
+            for item, has in zip(items, claimed, strict=True)
+        ]
+        for item, has in zip(items, claimed, strict=True):
+            if has:
+                unclaim(tables, item)
+        out = any(each.code == "out-of-service" for each in results)
+        return _refusal(context, "out-of-service" if out else "seat-taken", results)
+    results = [ItemResult("ok", confirm(tables, context, user_id, item)) for item in items]
+    return Outcome("ok", context.index, len(context.events) - 1, BasketResult(tuple(results)))
+
+
+def unclaim(tables: Tables, want: BookSeat) -> None:
+    """Free the cells that `claim` has just taken."""
+    days = tables.occupancy.seat(want.space_id, want.seat_id)
+    assert days is not None, "it was claimed"
+    tables.occupancy.release(days, want.start_cell, end_of(want))
+
+
+def beyond(tables: Tables, breach: policies.Breach, booking: Booking | None = None) -> ItemResult:
+    """The result of a request that exceeds a policy limit; `booking` is the one that stays as it is."""
+    code, limit = breach
+    if tables.version < ITEMS_SAY_WHAT_IS_LEFT:
+        return ItemResult(code, booking, (), limit.value)
+    return ItemResult(
+        code, booking, (), limit.value, limit.until_ms, limit.next_cell, limit.left, limit.groups
+    )
+
+
+def refusal_of_several(context: ApplyContext, results: list[ItemResult]) -> Outcome:
+    """The refusal when no item could be booked. A code that a retry may resolve takes precedence."""
+    taken = any(each.code == "seat-taken" for each in results)
+    return _refusal(context, "seat-taken" if taken else cast("Code", results[0].code), results)
+
+
+def _refusal(context: ApplyContext, code: Code, results: Iterable[ItemResult]) -> Outcome:
+    return Outcome(code, context.index, len(context.events), BasketResult(tuple(results)))

@@ -1,0 +1,106 @@
+"""Cancellation of a booking and its consequences.
+
+Whatever ends a booking goes through `cancel_and_free`: the cells become free, the history gets its line, the event is recorded, and
+those who wait are served, all in one place.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from deskraft.statemachine.accounts.users.model import GUEST
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.model import BookingDeclined
+from deskraft.statemachine.booking.bookings import history
+from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled
+from deskraft.statemachine.booking.checkin.model import BookingReleased
+from deskraft.statemachine.booking.waitlist.rules import drop_promoted, offer, serve_again
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def booking_for(tables: Tables, user_id: str, booking_id: str) -> Booking | None:
+    """A booking that a user may see and change: as its owner, as the owner's deputy, or as staff of its space."""
+    booking = tables.bookings.by_id.get(booking_id)
+    if booking is None or (
+        booking.user_id != user_id
+        and not policies.may_act_for(tables, user_id, booking.user_id, booking.space_id)
+    ):
+        return None
+    return booking
+
+
+def why_not_found(tables: Tables, booking_id: str) -> Code:
+    """The refusal when `booking_for` finds nothing."""
+    return (
+        "not-live"
+        if tables.archive.mark.rows and booking_id not in tables.bookings.by_id
+        else "booking-not-found"
+    )
+
+
+def cancel_and_free(
+    tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
+) -> Booking:
+    """Cancel a live booking and free its cells. For a guest, the reason is stored only in the history, which is erased with the guest."""
+    booking = _end(tables, context, before, "cancelled", by_user_id, reason)
+    if before.user_id == GUEST:
+        reason = ""
+    context.record(BookingCancelled(booking, by_user_id, context.now_ms, reason))
+    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
+    serve_again(tables, context, before.user_id)
+    return booking
+
+
+def release(tables: Tables, context: ApplyContext, before: Booking) -> None:
+    """Release a no-show's live booking and free its cells."""
+    booking = _end(tables, context, before, "released", "", "")
+    context.record(BookingReleased(booking, context.now_ms))
+    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
+    serve_again(tables, context, before.user_id)
+
+
+def decline(
+    tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
+) -> tuple[Booking, int]:
+    """Decline a request and free its cells; an empty `by_user_id` means that it expired. Returns the booking and the event's position."""
+    booking = _end(tables, context, before, "declined", by_user_id, reason)
+    position = context.record(BookingDeclined(booking, by_user_id, context.now_ms, reason))
+    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
+    serve_again(tables, context, before.user_id)
+    return booking, position
+
+
+def _end(
+    tables: Tables,
+    context: ApplyContext,
+    before: Booking,
+    status: Literal["cancelled", "released", "declined"],
+    by_user_id: str,
+    reason: str,
+) -> Booking:
+    days = tables.occupancy.seat(before.space_id, before.seat_id)
+    assert days is not None, "a booking's seat does not go away"
+    booking = Booking(
+        before.id,
+        before.space_id,
+        before.seat_id,
+        before.user_id,
+        before.start_cell,
+        before.end_cell,
+        status,
+        before.created_at_ms,
+        context.now_ms,
+        context.revision,
+    )
+    tables.bookings.end(booking)
+    context.verdicts.pop(booking.user_id, None)
+    tables.occupancy.release(days, before.start_cell, before.end_cell)
+    tables.requests.drop(booking.id)
+    tables.check_ins.drop_expected(booking.id)
+    tables.notifications.drop_reminder(booking.id)
+    if before.user_id == GUEST:
+        tables.bookings.keep_guest(booking.id, context.now_ms)
+    drop_promoted(tables, booking)
+    history.note(tables, context, before, booking, status, by_user_id, reason)
+    return booking

@@ -1,0 +1,238 @@
+"""The placement rules that all ways of booking share.
+
+Whether a request fits the opening hours is checked against the grid that came with it, whose revision proves that it was made from the
+present rules. Whether the seat is free is decided by occupancy alone.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.model import BookingRequested, OpenRequest
+from deskraft.statemachine.booking.bookings.alternatives import find_alternatives
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid, SeatBooked
+from deskraft.statemachine.booking.waitlist.model import WaitingEnded, WaitlistEntry
+from deskraft.statemachine.limits import (
+    MAX_BOOKING_CELLS,
+    MAX_BOOKING_SLOTS,
+    MAX_CELL,
+    MAX_GRID_WINDOWS,
+    MAX_ID_CHARS,
+    MAX_WINDOW_SLOTS,
+)
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
+from deskraft.statemachine.spaces.spaces.seat_fields import meets
+from deskraft.statemachine.store.occupancy import cells_between
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def validate_placement(
+    tables: Tables, context: ApplyContext, want: BookSeat, *, new: bool = True, begun: bool = False
+) -> Code | None:
+    """Why nobody may have a place, taken or not; None when it is a place. `new`: for a booking that is still to be made; `begun`: it may
+    have begun, if only it is not over.
+    """
+    space = tables.spaces.by_id.get(want.space_id)
+    rules = tables.spaces.rules.get(want.space_id)  # None: nobody has changed the space since it was made
+    if space is None or (rules is not None and rules.retired):
+        return "unknown-space"
+    grid = want.grid
+    if grid.rules_revision != space.revision:
+        return "rules-changed"
+    if tables.occupancy.seat(want.space_id, want.seat_id) is None or (
+        rules is not None and is_retired(tables, want.space_id, want.seat_id)
+    ):
+        return "unknown-seat"
+    booking_id = want.booking_id
+    if not 0 < len(booking_id) <= MAX_ID_CHARS:
+        return "malformed"
+    misfit = validate_slots(grid, space.slot_minutes, want.start_cell, want.slots)
+    if misfit is not None:
+        return misfit
+    if (end_of(want) if begun else want.start_cell) * CELL_MS <= context.now_ms:
+        return "past"
+    return "duplicate-id" if new and booking_id in tables.bookings.by_id else None
+
+
+def claim(tables: Tables, want: BookSeat) -> bool:
+    """Mark the cells of a valid request taken; False, and nothing changes, when any of them is, or out of service."""
+    days = tables.occupancy.seat(want.space_id, want.seat_id)
+    assert days is not None, "a faultless wish has a seat"
+    end_cell = end_of(want)
+    if tables.occupancy.out_of_service(want.space_id, want.seat_id, want.start_cell, end_cell):
+        return False
+    return tables.occupancy.claim(days, want.start_cell, end_cell)
+
+
+def is_free(tables: Tables, want: BookSeat) -> bool:
+    """Whether a valid request could be claimed."""
+    days = tables.occupancy.seat(want.space_id, want.seat_id)
+    assert days is not None, "a faultless wish has a seat"
+    start_cell, end_cell = want.start_cell, end_of(want)
+    return not cells_between(days, start_cell, end_cell) and not tables.occupancy.out_of_service(
+        want.space_id, want.seat_id, start_cell, end_cell
+    )
+
+
+def conflict_reason(tables: Tables, want: BookSeat) -> Literal["out-of-service", "seat-taken"]:
+    """Why a valid request cannot be claimed."""
+    end_cell = end_of(want)
+    out = tables.occupancy.out_of_service(want.space_id, want.seat_id, want.start_cell, end_cell)
+    return "out-of-service" if out else "seat-taken"
+
+
+def missing_place(
+    tables: Tables, space_id: str, seat_id: str
+) -> Literal["unknown-space", "unknown-seat"] | None:
+    """The code for a missing or retired space or seat; None when both exist. An empty `seat_id` is any seat."""
+    rules = tables.spaces.rules.get(space_id)
+    if space_id not in tables.spaces.by_id or (rules is not None and rules.retired):
+        return "unknown-space"
+    gone = tables.occupancy.seat(space_id, seat_id) is None or is_retired(tables, space_id, seat_id)
+    return "unknown-seat" if seat_id and gone else None
+
+
+def free_places(tables: Tables, actor_id: str, want: BookSeat) -> tuple[Alternative, ...]:
+    """Alternatives to a valid request that cannot be claimed."""
+    closed = policies.closed_zones(tables, actor_id, want.space_id)
+    if not closed:
+        return tables.alternatives.find(want, tables.now_ms)
+
+    def may(seat_id: str, start_cell: int) -> bool:
+        return policies.reserving(tables, closed, want.space_id, seat_id, start_cell) is None
+
+    return find_alternatives(tables.occupancy, want, tables.now_ms, may)
+
+
+def is_retired(tables: Tables, space_id: str, seat_id: str) -> bool:
+    """Whether a seat that once was there has been retired."""
+    details = tables.spaces.details_of(space_id, seat_id)
+    return details is not None and details.retired
+
+
+def end_of(want: BookSeat) -> int:
+    """The cell at which a request ends."""
+    return want.start_cell + want.slots * want.grid.slot_cells
+
+
+def confirm(
+    tables: Tables, context: ApplyContext, user_id: str, want: BookSeat, by_user_id: str = ""
+) -> Booking:
+    """Enter the booking whose cells have been claimed; `by_user_id` is who made it for the user. It is a request where staff has to
+    approve it.
+    """
+    now_ms = context.now_ms
+    context.verdicts.pop(user_id, None)
+    due_ms = policies.answer_due_ms(tables, by_user_id or user_id, user_id, want)
+    if tables.waitlist.by_id:
+        end_waits(tables, context, user_id, want)
+    booking = Booking(
+        want.booking_id,
+        want.space_id,
+        want.seat_id,
+        user_id,
+        want.start_cell,
+        end_of(want),
+        "requested" if due_ms else "confirmed",
+        now_ms,
+        0,
+        context.revision,
+    )
+    tables.bookings.add(booking)
+    if due_ms:
+        ask_staff(tables, context, booking, due_ms)
+        context.record(BookingRequested(booking, now_ms, by_user_id))
+        return booking
+    schedule_follow_ups(tables, context, booking)
+    context.record(SeatBooked(booking, now_ms, by_user_id))
+    return booking
+
+
+def ask_staff(tables: Tables, context: ApplyContext, booking: Booking, due_ms: int) -> None:
+    """Staff has to approve a booking from now on, and will hear of it where that is wanted."""
+    tables.requests.put(OpenRequest(booking.id, due_ms))
+    if tables.notifications.approvers:
+        tables.notifications.gather("requests", booking.space_id, context.index, context.now_ms)
+
+
+def schedule_follow_ups(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """From now on the user of a confirmed booking is expected and reminded, and colleagues will hear of it, where that is wanted."""
+    if tables.check_ins.rules:
+        tables.check_ins.expect(booking)
+    if tables.notifications.settings:
+        tables.notifications.remind(booking, context.now_ms)
+    notify_colleagues(tables, context, booking)
+
+
+def notify_colleagues(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """Schedule notifications for the followers of the booking's user."""
+    if booking.user_id in tables.accounts.followers:
+        tables.notifications.gather("bookings", booking.user_id, context.index, context.now_ms)
+
+
+def end_waits(tables: Tables, context: ApplyContext, user_id: str, got: BookSeat) -> None:
+    """End the user's places on waitlists that this booking satisfies; else they would be served again with what they give back."""
+    for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
+        waiter = tables.waitlist.by_id[waiter_id]
+        is_it = waiter.want.booking_id == got.booking_id  # and becomes a promoted one
+        if waiter.status == "waiting" and not is_it and _covers(tables, got, waiter):
+            tables.waitlist.drop(waiter)
+            context.record(WaitingEnded(waiter, "booked", context.now_ms))
+
+
+def would_take(tables: Tables, waiter: WaitlistEntry, seat_id: str) -> bool:
+    """Whether a seat of the space matches a waitlist entry."""
+    if waiter.want.seat_id or not (waiter.attributes or waiter.conditions):
+        return waiter.want.seat_id in ("", seat_id)
+    details = tables.spaces.details_of(waiter.want.space_id, seat_id)
+    return (
+        details is not None
+        and set(waiter.attributes) <= set(details.attributes)
+        and meets(details.values, waiter.conditions)
+    )
+
+
+def _covers(tables: Tables, got: BookSeat, waiter: WaitlistEntry) -> bool:
+    want = waiter.want
+    return (
+        want.space_id == got.space_id
+        and would_take(tables, waiter, got.seat_id)
+        and got.start_cell <= want.start_cell
+        and waiter.end_cell <= end_of(got)
+    )
+
+
+def validate_slots(
+    grid: DayGrid, slot_minutes: int, start_cell: int, slots: int
+) -> Literal["malformed", "off-grid", "closed"] | None:
+    """Why a request is not a run of slots within open windows, or None when it is one.
+
+    `malformed`: the grid cannot have been made from the space's rules (slot length, order and bounds of the windows).
+    """
+    step = grid.slot_cells
+    windows = grid.windows
+    if step * CELL_MINUTES != slot_minutes or len(windows) > MAX_GRID_WINDOWS:
+        return "malformed"
+    end_cell = start_cell + slots * step
+    on_grid = True
+    # the end of the open time around the start, as far as it is known; joining windows prolong it
+    open_until = -1
+    free_from = 0
+    for first, count in windows:
+        if first < free_from or not 0 < count <= MAX_WINDOW_SLOTS:
+            return "malformed"
+        free_from = first + count * step
+        if first <= start_cell < free_from:
+            on_grid = (start_cell - first) % step == 0
+            open_until = free_from
+        elif first == open_until:
+            open_until = free_from
+    if free_from > MAX_CELL:
+        return "malformed"
+    if not 0 < slots <= MAX_BOOKING_SLOTS or end_cell - start_cell > MAX_BOOKING_CELLS or not on_grid:
+        return "off-grid"
+    if open_until >= end_cell:
+        return None
+    return "closed" if open_until < 0 else "off-grid"

@@ -1,0 +1,74 @@
+"""The rules of booking one seat, and of cancelling one booking."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, cancel_and_free, why_not_found
+from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking
+from deskraft.statemachine.booking.bookings.placement import (
+    claim,
+    confirm,
+    conflict_reason,
+    free_places,
+    validate_placement,
+)
+from deskraft.statemachine.limits import MAX_REASON_CHARS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def book_seat(
+    tables: Tables,
+    context: ApplyContext,
+    envelope: Envelope,
+    command: BookSeat,
+    for_user_id: str = "",
+    *,
+    begun: bool = False,
+) -> Outcome:
+    """Book a seat for the session's user or another; `begun` allows a slot that has begun. `State` has validated the session."""
+    fault = validate_placement(tables, context, command, begun=begun)
+    if fault is not None:
+        return context.refuse(fault)
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    breach = policies.check_booking_policy(tables, context, user_id, command, for_user_id=for_user_id)
+    if breach is not None:
+        return context.refuse(breach[0], details=breach[1])
+    if not claim(tables, command):
+        asks = policies.whose_zones(tables, user_id, for_user_id or user_id, command.space_id)
+        return context.refuse(conflict_reason(tables, command), free_places(tables, asks, command))
+    booking = confirm(tables, context, for_user_id or user_id, command, user_id if for_user_id else "")
+    return Outcome("ok", context.index, len(context.events) - 1, booking)
+
+
+def cancel_booking(
+    tables: Tables,
+    context: ApplyContext,
+    envelope: Envelope,
+    command: CancelBooking,
+) -> Outcome:
+    """Cancel a booking. `State` has validated the session."""
+    if len(command.reason) > MAX_REASON_CHARS:
+        return context.refuse("malformed")
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = booking_for(tables, user_id, command.booking_id)
+    if before is None:
+        return context.refuse(why_not_found(tables, command.booking_id))
+    if before.status == "cancelled":
+        return Outcome("ok", context.index, len(context.events), before)  # nothing changes the second time
+    if command.revision not in ("", before.revision):
+        return context.refuse("booking-changed")
+    if before.end_cell * CELL_MS <= context.now_ms:
+        return context.refuse("booking-completed")
+    if before.status not in LIVE:
+        return context.refuse("booking-cancelled")
+    breach = policies.check_cancel_policy(tables, context, user_id, before)
+    if breach is not None:
+        return context.refuse(breach[0], details=breach[1])
+    position = len(context.events)
+    booking = cancel_and_free(tables, context, before, user_id, command.reason)
+    audit.record_for_another(tables, context, position, user_id, "booking-cancelled", booking)
+    return Outcome("ok", context.index, position, booking)

@@ -1,0 +1,61 @@
+"""Check-in and no-shows: records, commands and events."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import Record
+
+
+class CheckInRule(Record, frozen=True, tag="check-in"):
+    """How long after a booking's start its seat is held without a check-in; 0: no limit."""
+
+    space_id: str
+    grace_minutes: int
+    revision: str
+
+
+class PendingCheckIn(Record, frozen=True):
+    """A booking whose user has to check in before `due_ms`."""
+
+    booking_id: str
+    due_ms: int
+
+
+class SetCheckIn(Record, frozen=True, tag=37):
+    """Whether those who book in a space have to check in, and how long their seats are kept; 0: they have not."""
+
+    space_id: str
+    grace_minutes: int
+
+
+class CheckIn(Record, frozen=True, tag=38):
+    """Check in to a booking."""
+
+    booking_id: str
+
+
+class BookingCheckedIn(Record, frozen=True, tag="booking-checked-in"):
+    """The booking's holder checked in."""
+
+    booking: Booking
+    by_user_id: str
+    at_ms: int
+
+
+class BookingReleased(Record, frozen=True, tag="booking-released"):
+    """Nobody came in time: the seat is free again."""
+
+    booking: Booking
+    at_ms: int
+
+
+class CheckInSet(Record, frozen=True, tag="check-in-set"):
+    """Those who book in a space from now on have to check in, or have not."""
+
+    rule: CheckInRule
+    by_user_id: str
+    at_ms: int
+
+
+CheckinCommand = SetCheckIn | CheckIn
+CheckinEvent = BookingCheckedIn | BookingReleased | CheckInSet

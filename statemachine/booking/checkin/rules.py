@@ -1,0 +1,82 @@
+"""Check-in, and the release of no-shows' seats.
+
+Users can check in from EARLY_MS before the start, in every space, and its staff sees it.
+
+Check-in is optional until an administrator sets a grace period. A booking made (or moved) while one is set is *expected*: without a
+check-in by the end of the grace period it is released by log time (`statemachine/upkeep.py`), and its seat is offered to the waitlist in the same
+entry. Earlier bookings keep the rules they were made under; clearing the grace period stops all releases.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.bookings import history
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, release, why_not_found
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.checkin.model import (
+    BookingCheckedIn,
+    CheckIn,
+    CheckInRule,
+    CheckInSet,
+    SetCheckIn,
+)
+from deskraft.statemachine.limits import MAX_GRACE_MINUTES
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+EARLY_MS = 15 * 60_000  # before the start, from when on one can check in
+
+
+def set_check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetCheckIn) -> Outcome:
+    """Set the grace of a space; 0: nobody has to check in."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not policies.is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if command.space_id not in tables.spaces.by_id:
+        return context.refuse("unknown-space")
+    if not 0 <= command.grace_minutes <= MAX_GRACE_MINUTES:
+        return context.refuse("malformed")
+    rule = CheckInRule(command.space_id, command.grace_minutes, context.revision)
+    tables.check_ins.put_rule(rule)
+    position = context.record(CheckInSet(rule, actor_id, context.now_ms))
+    detail = f"{rule.grace_minutes} minutes"
+    audit.record(tables, context.index, position, actor_id, "check-in-set", rule.space_id, detail)
+    return Outcome("ok", context.index, position, rule)
+
+
+def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command: CheckIn) -> Outcome:
+    """Check in to a booking. Idempotent."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    booking = booking_for(tables, user_id, command.booking_id)
+    if booking is None:
+        return context.refuse(why_not_found(tables, command.booking_id))
+    if booking.status != "confirmed":
+        return context.refuse("booking-requested" if booking.status == "requested" else "booking-cancelled")
+    if booking.end_cell * CELL_MS <= context.now_ms:
+        return context.refuse("booking-completed")
+    if booking.start_cell * CELL_MS - EARLY_MS > context.now_ms:
+        return context.refuse("too-early-to-check-in")
+    if history.is_checked_in(tables, booking):
+        return Outcome("ok", context.index, len(context.events), booking)
+    position = arrive(tables, context, booking, user_id)
+    audit.record_for_another(tables, context, position, user_id, "booking-checked-in", booking)
+    return Outcome("ok", context.index, position, booking)
+
+
+def arrive(tables: Tables, context: ApplyContext, booking: Booking, by_user_id: str) -> int:
+    """Note that the user of a booking is there; the position of that change."""
+    tables.check_ins.drop_expected(booking.id)
+    history.note(tables, context, booking, booking, "checked-in", by_user_id)
+    return context.record(BookingCheckedIn(booking, by_user_id, context.now_ms))
+
+
+def nobody_came(tables: Tables, context: ApplyContext, booking_id: str) -> None:
+    """The grace of a booking is over, and nobody has checked in."""
+    tables.check_ins.drop_expected(booking_id)
+    booking = tables.bookings.by_id[booking_id]
+    rule = tables.check_ins.rules.get(booking.space_id)
+    if rule is not None and rule.grace_minutes and booking.end_cell * CELL_MS > context.now_ms:
+        release(tables, context, booking)

@@ -1,0 +1,1 @@
+"""Bookings for others, and notes."""

@@ -1,0 +1,114 @@
+"""The front desk: actions of a space's staff on behalf of others.
+
+**Who.** An administrator assigns staff to spaces (`AccountStatus.staff_of`). The role is checked when each command is applied, so revoking
+it takes effect at once. It ends when the space is retired or the user is blocked or erased.
+
+**Deputies** of a person (`statemachine/accounts/choices/rules.py`) book for them in the same way, in every space; not for guests, and nothing
+that has begun.
+
+**For whom.** The booking belongs to that person: it counts against their limits, is in their history, and they may cancel it. Its creator
+is recorded in its history and in the audit. Staff may book a slot that has begun (the 10:00 slot for a walk-in at 10:20), which checks the
+person in. Others may do so only at the seat (`here`), because a seat booked remotely after the start may be occupied.
+
+**Guests** have no account. Nothing counts for them but how far ahead and how long one may book. Their name is forgotten GUEST_KEPT_MS after
+the booking: it is then one of nobody, as those of erased accounts, and disks forget the name as they forget those.
+"""
+
+from __future__ import annotations
+
+from msgspec import structs
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.users.model import ERASED, GUEST, BookingsErased
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.bookings import history
+from deskraft.statemachine.booking.bookings import rules as bookings
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
+from deskraft.statemachine.booking.checkin import rules as checkin
+from deskraft.statemachine.booking.front_desk.model import BookFor, BookingNoted, WriteNote
+from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def book_for(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookFor) -> Outcome:
+    """Book a seat for a user or guest, with the booking's details. `State` has validated the session."""
+    want, guest, note = command.want, command.guest, command.note
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    for_user_id = GUEST if guest else "" if command.user_id == actor_id else command.user_id
+    is_staff = policies.is_staff(tables, actor_id, want.space_id)
+    if (
+        for_user_id
+        and not is_staff
+        and not policies.may_act_for(tables, actor_id, for_user_id, want.space_id)
+    ):
+        return context.refuse("forbidden")
+    texts = note, command.subject
+    if (guest and command.user_id) or len(guest) > MAX_GUEST_CHARS or _are_too_long(*texts):
+        return context.refuse("malformed")
+    if for_user_id and command.subject:
+        return context.refuse("forbidden")
+    if for_user_id and not guest:
+        user = tables.accounts.users.get(for_user_id)
+        if user is None or not user.login_key:  # erased
+            return context.refuse("user-not-found")
+        standing = tables.accounts.standings.get(user.id)
+        if standing is not None and standing.blocked_at_ms:
+            return context.refuse("person-blocked")
+    begun = is_staff if for_user_id else command.here
+    outcome = bookings.book_seat(tables, context, envelope, want, for_user_id, begun=begun)
+    booking = outcome.result
+    if not isinstance(booking, Booking):
+        return outcome
+    if guest or any(texts):
+        tables.bookings.put_details(BookingDetails(booking.id, note, guest, subject=command.subject))
+        tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)
+    if for_user_id:
+        history.note_made(tables, booking, actor_id)
+        audit.record_for_another(tables, context, outcome.position, actor_id, "booked-for", booking)
+    if begun and booking.start_cell * CELL_MS <= context.now_ms and booking.status == "confirmed":
+        checkin.arrive(tables, context, booking, actor_id)
+    return outcome
+
+
+def write_note(tables: Tables, context: ApplyContext, envelope: Envelope, command: WriteNote) -> Outcome:
+    """Set a booking's note (owner or staff) or subject (owner only). Idempotent."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    booking = booking_for(tables, user_id, command.booking_id)
+    if booking is None:
+        return context.refuse(why_not_found(tables, command.booking_id))
+    if _are_too_long(command.note or "", command.subject or ""):
+        return context.refuse("malformed")
+    if command.subject is not None and booking.user_id != user_id:
+        return context.refuse("forbidden")
+    if booking.status not in LIVE:
+        return context.refuse("booking-cancelled")
+    before = tables.bookings.details.get(booking.id) or BookingDetails(booking.id, "")
+    after = structs.replace(
+        before,
+        note=before.note if command.note is None else command.note,
+        subject=before.subject if command.subject is None else command.subject,
+    )
+    position = len(context.events)
+    if after != before:
+        booking = structs.replace(booking, revision=context.revision)
+        tables.bookings.move(booking)
+        tables.bookings.put_details(after)
+        position = context.record(BookingNoted(booking, user_id, context.now_ms))
+        audit.record_for_another(tables, context, position, user_id, "booking-noted", booking)
+    return Outcome("ok", context.index, position, booking)
+
+
+def _are_too_long(*texts: str) -> bool:
+    return any(len(text) > MAX_NOTE_CHARS for text in texts)
+
+
+def forget_guest(tables: Tables, context: ApplyContext, booking_id: str) -> None:
+    """The time for which the name of a guest is kept is over."""
+    booking = tables.bookings.by_id[booking_id]
+    tables.bookings.erase(structs.replace(booking, user_id=ERASED, revision=context.revision))
+    tables.accounts.note_forgotten_guests(context.now_ms)
+    context.record(BookingsErased((booking_id,), context.now_ms))

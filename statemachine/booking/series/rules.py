@@ -1,0 +1,234 @@
+"""Recurring bookings: created in one log entry, and cancellable together.
+
+The rule was expanded into days outside (`api/booking/series/recurrence.py`), with the grid of each; here each day is a request like any
+other. The caller chooses between all of them or none, and whatever is free, with an answer for each. The bookings are ordinary ones:
+each can be moved or cancelled individually, and the series only remembers which they were.
+
+**Bulk changes.** A series can be moved: each booking gets its new place if available and otherwise keeps the old one, with a result
+for each. All of a user's bookings on given days, in a series or not, can be cancelled at once.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
+from deskraft.statemachine.booking.baskets.rules import RESOLVE_AGAIN, beyond, book_all, refusal_of_several
+from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
+from deskraft.statemachine.booking.bookings.placement import (
+    claim,
+    confirm,
+    conflict_reason,
+    end_of,
+    free_places,
+    validate_placement,
+)
+from deskraft.statemachine.booking.moves import rules as moves
+from deskraft.statemachine.booking.series.model import (
+    BookSeries,
+    CancelSeries,
+    GiveUpDays,
+    MoveSeries,
+    Series,
+    SeriesResult,
+)
+from deskraft.statemachine.booking.waitlist import rechecks
+from deskraft.statemachine.booking.waitlist.model import WaitingEnded
+from deskraft.statemachine.limits import (
+    MAX_CELL,
+    MAX_GIVEN_UP,
+    MAX_ID_CHARS,
+    MAX_REASON_CHARS,
+    MAX_SERIES_BOOKINGS,
+    MAX_SPACES,
+    MAX_TEXT_CHARS,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Limit
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookSeries) -> Outcome:
+    """Book the places of a series for the session's user. `State` has validated the session."""
+    items = command.items
+    if (
+        not 0 < len(items) <= MAX_SERIES_BOOKINGS
+        or len({item.booking_id for item in items}) != len(items)
+        or not 0 < len(command.series_id) <= MAX_ID_CHARS
+        or len(command.rule) > MAX_TEXT_CHARS
+    ):
+        return context.refuse("malformed")
+    if command.series_id in tables.bookings.series:
+        return context.refuse("duplicate-id")
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    if command.whole:
+        outcome = book_all(tables, context, user_id, items)
+        if not outcome.ok:
+            return outcome
+        assert isinstance(outcome.result, BasketResult)
+        results = list(outcome.result.items)
+    else:
+        faults = [validate_placement(tables, context, item) for item in items]
+        for code in RESOLVE_AGAIN:
+            if code in faults:
+                return context.refuse(code)
+        results = [_book_item(tables, context, user_id, item) for item in items]
+        if not any(each.booking for each in results):
+            return refusal_of_several(context, results)
+    made = tuple(each.booking.id for each in results if each.booking is not None)
+    revision = f"{context.index}.{len(context.events) - 1}"
+    tables.bookings.add_series(
+        Series(command.series_id, user_id, command.rule, made, context.now_ms, revision)
+    )
+    starts = tuple(item.start_cell for item in items)
+    return Outcome(
+        "ok", context.index, len(context.events) - 1, SeriesResult(command.series_id, starts, tuple(results))
+    )
+
+
+def _book_item(tables: Tables, context: ApplyContext, user_id: str, item: BookSeat) -> ItemResult:
+    """Take one place if it is to be had; what became of it."""
+    fault = validate_placement(tables, context, item)
+    if fault is not None:
+        return ItemResult(fault)
+    breach = policies.check_booking_policy(tables, context, user_id, item)
+    if breach is not None:
+        return beyond(tables, breach)
+    if not claim(tables, item):
+        return ItemResult(conflict_reason(tables, item), None, free_places(tables, user_id, item))
+    return ItemResult("ok", confirm(tables, context, user_id, item))
+
+
+def cancel_series(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: CancelSeries
+) -> Outcome:
+    """Cancel the bookings of a series that have not begun, or those from a given booking on."""
+    if len(command.reason) > MAX_REASON_CHARS:
+        return context.refuse("malformed")
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    series = tables.bookings.series.get(command.series_id)
+    if series is None and tables.archive.mark.rows:
+        return context.refuse("not-live")
+    if series is None or (series.user_id != user_id and not policies.is_administrator(tables, user_id)):
+        return context.refuse("series-not-found")
+    first_cell = context.now_ms // CELL_MS + 1
+    if command.from_booking_id:
+        if command.from_booking_id not in series.booking_ids:
+            return context.refuse("booking-not-found")
+        if first := tables.bookings.by_id.get(command.from_booking_id):  # an archived one has begun
+            first_cell = max(first_cell, first.start_cell)
+    bookings = filter(None, map(tables.bookings.by_id.get, series.booking_ids))
+    left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
+    return _given_up(tables, context, user_id, left, command.reason)
+
+
+def _given_up(
+    tables: Tables, context: ApplyContext, user_id: str, bookings: list[Booking], reason: str
+) -> Outcome:
+    """Cancel the bookings that policy still allows to be cancelled; the outcome lists all of them."""
+    results: list[ItemResult] = []
+    for before in bookings:
+        breach = policies.check_cancel_policy(tables, context, user_id, before)
+        if breach is not None:
+            results.append(ItemResult(breach[0], before))
+        else:
+            position = len(context.events)
+            results.append(ItemResult("ok", cancel_and_free(tables, context, before, user_id, reason)))
+            if tables.version >= 2:
+                audit.record_for_another(tables, context, position, user_id, "booking-cancelled", before)
+    position = len(context.events) - any(each.code == "ok" for each in results)
+    return Outcome("ok", context.index, position, BasketResult(tuple(results)))
+
+
+def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, command: MoveSeries) -> Outcome:
+    """Give bookings of a series other places; whichever cannot be had, its booking keeps the old one. Refused when none can."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    series = tables.bookings.series.get(command.series_id)
+    if series is None or series.user_id != user_id:
+        return context.refuse("series-not-found")
+    ids = [each.want.booking_id for each in command.moves]
+    if not ids or len(set(ids)) < len(ids) or not set(ids) <= set(series.booking_ids):
+        return context.refuse("malformed")
+    for move in command.moves:  # nothing is done before everything is known to rest on how things are now
+        before = tables.bookings.by_id.get(move.want.booking_id)
+        if before is None or before.revision != move.from_revision:
+            return context.refuse("booking-changed")
+        space = tables.spaces.by_id.get(move.want.space_id)
+        if space is not None and space.revision != move.want.grid.rules_revision:
+            return context.refuse("rules-changed")
+    first = len(context.events)
+    results = []
+    vacated: list[Booking] = []
+    for move in command.moves:
+        before = tables.bookings.by_id[move.want.booking_id]
+        if _is_owed_to_waitlist(tables, context, move.want, vacated):
+            results.append(ItemResult("seat-taken", before))
+            continue
+        outcome = moves.move_booking(tables, context, envelope, move)
+        booking = tables.bookings.by_id[move.want.booking_id]
+        if outcome.ok:
+            vacated.append(before)
+        if isinstance(outcome.result, Limit):
+            results.append(beyond(tables, (outcome.code, outcome.result), booking))
+        else:
+            results.append(ItemResult(outcome.code, booking, outcome.alternatives))
+    if not any(each.code == "ok" for each in results):
+        return refusal_of_several(context, results)
+    position = len(context.events) - (len(context.events) > first)
+    return Outcome("ok", context.index, position, BasketResult(tuple(results)))
+
+
+def _is_owed_to_waitlist(
+    tables: Tables, context: ApplyContext, want: BookSeat, vacated: list[Booking]
+) -> bool:
+    """Whether an earlier move of the same command has freed some of a place that others wait for, and their turn is deferred."""
+    if want.space_id not in tables.waitlist.rechecks:
+        return False
+    for each in vacated:
+        start_cell, end_cell = max(each.start_cell, want.start_cell), min(each.end_cell, end_of(want))
+        if (
+            (each.space_id, each.seat_id) == (want.space_id, want.seat_id)
+            and start_cell < end_cell
+            and rechecks.rivals_of(tables, context, want.space_id, want.seat_id, start_cell, end_cell)
+        ):
+            return not rechecks.catch_up(tables, context, (want,))
+    return False
+
+
+def give_up_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: GiveUpDays) -> Outcome:
+    """Cancel the user's future bookings that start on the given days.
+
+    Their waitlist entries for those days end first, so that the freed seats are not offered back to them.
+    """
+    days = {space_id: (first, last) for space_id, first, last in command.ranges}
+    if (
+        len(command.reason) > MAX_REASON_CHARS
+        or len(command.ranges) > MAX_SPACES
+        or len(days) < len(command.ranges)
+        or not all(0 <= first < last <= MAX_CELL for first, last in days.values())
+    ):
+        return context.refuse("malformed")
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+
+    def is_then(space_id: str, start_cell: int) -> bool:
+        first, last = days.get(space_id, (0, 0))
+        return first <= start_cell < last
+
+    ahead = [tables.bookings.by_id[each] for each in tables.bookings.upcoming_of(user_id, context.now_ms)]
+    bookings = [
+        each
+        for each in ahead
+        if is_then(each.space_id, each.start_cell) and each.start_cell * CELL_MS > context.now_ms
+    ]
+    bookings.sort(key=lambda each: (each.start_cell, each.id))
+    if len(bookings) > MAX_GIVEN_UP:
+        return context.refuse("too-many-affected", details=Limit(MAX_GIVEN_UP))
+    for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
+        waiter = tables.waitlist.by_id[waiter_id]
+        if waiter.status == "waiting" and is_then(waiter.want.space_id, waiter.want.start_cell):
+            tables.waitlist.drop(waiter)
+            context.record(WaitingEnded(waiter, "left", context.now_ms))
+    return _given_up(tables, context, user_id, bookings, command.reason)

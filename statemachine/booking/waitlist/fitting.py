@@ -1,0 +1,56 @@
+"""Fits the request of one waitlist entry to the present slots of its space. `refit.py` says when."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Sequence
+from operator import itemgetter
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking.bookings.model import DayGrid
+from deskraft.statemachine.booking.bookings.placement import validate_slots
+from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
+from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.statemachine.store.tables import Tables
+
+Windows = Sequence[tuple[int, int]]  # (start cell, slots), in order
+
+
+def is_fit(waiter: WaitlistEntry, space: Space) -> bool:
+    """Whether an entry was fitted to the present rules of its space."""
+    return waiter.want.grid.rules_revision == space.revision
+
+
+def fitted(tables: Tables, waiter: WaitlistEntry) -> WaitlistEntry:
+    """The entry as it will be when the pending refit of its space, if there is one, has reached it."""
+    refit = tables.waitlist.refits.get(waiter.want.space_id)
+    if refit is None or waiter.status != "waiting":
+        return waiter
+    space = tables.spaces.by_id[refit.space_id]
+    if _place_of(waiter.want.grid.rules_revision) >= _place_of(refit.same_slots_since):
+        return restamped(waiter, space)
+    return on_new_slots(waiter, space, refit.windows) or waiter
+
+
+def restamped(waiter: WaitlistEntry, space: Space) -> WaitlistEntry:
+    """The entry after a change of its space that left the slots alone."""
+    grid = replace(waiter.want.grid, rules_revision=space.revision)
+    return replace(waiter, want=replace(waiter.want, grid=grid))
+
+
+def on_new_slots(waiter: WaitlistEntry, space: Space, windows: Windows) -> WaitlistEntry | None:
+    """The entry for the same time on the new grid; None when that time does not match consecutive slots."""
+    want, step = waiter.want, space.slot_cells
+    slots, rest = divmod(waiter.end_cell - want.start_cell, step)
+    first = max(0, bisect_right(windows, want.start_cell, key=itemgetter(0)) - 1)
+    last = bisect_right(windows, waiter.end_cell - 1, key=itemgetter(0))
+    # In another zone a week begins some hours earlier or later: a request keeps the one in which it was made.
+    grid = DayGrid(space.revision, step, tuple(windows[first:last]), want.grid.week, want.grid.month)
+    if rest or validate_slots(grid, space.slot_minutes, want.start_cell, slots) is not None:
+        return None
+    return replace(waiter, want=replace(want, slots=slots, grid=grid))
+
+
+def _place_of(revision: str) -> list[int]:
+    return [int(part) for part in revision.split(".")]

@@ -1,0 +1,133 @@
+"""Gives one waitlist entry a seat. Who is tried, and when, is decided in `rules.py`.
+
+All that does not depend on the seat is judged once for an entry, and the verdict is reused until the command ends or the user's
+bookings change. Only a seat's zone is checked for each seat.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.bookings.model import BookingChange, BookSeat
+from deskraft.statemachine.booking.bookings.placement import claim, confirm, missing_place, validate_placement
+from deskraft.statemachine.booking.waitlist.model import Postponed, WaiterPromoted, WaitlistEntry
+from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.context import Verdict
+from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
+from deskraft.statemachine.store.occupancy import cells_between
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+ATTEMPT_WORK = 10  # of trying an entry, before any seat
+VERDICT_WORK = 20  # without the bookings that the policies look at
+SEAT_WORK = 2  # of a seat that is not booked
+
+
+def matching_seats(tables: Tables, waiter: WaitlistEntry) -> int:
+    """The listed seats that an entry for any seat would take, as a bitmap over the space's list."""
+    space = tables.spaces.by_id[waiter.want.space_id]
+    if not waiter.attributes and not waiter.conditions:
+        return (1 << len(space.seats)) - 1
+    return tables.spaces.seat_index(space).matching(waiter.attributes, waiter.conditions)
+
+
+def give_any_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
+    """Book the first seat that the waiter would take and may have. Before BOUNDED_VERSION only the first MAX_SEATS_EXAMINED count."""
+    want = waiter.want
+    context.work += ATTEMPT_WORK
+    space = tables.spaces.by_id[want.space_id]
+    if want.grid.rules_revision != space.revision:
+        return False
+    if want.seat_id:
+        days = tables.occupancy.seat(want.space_id, want.seat_id)
+        if days is None or cells_between(days, want.start_cell, waiter.end_cell):
+            return False
+        return missing_place(tables, space.id, want.seat_id) is None and give_seat(
+            tables, context, waiter, (want.seat_id,)
+        )
+    context.work += len(space.seats) * (1 + len(waiter.conditions)) // 8
+    most = None if tables.version >= BOUNDED_VERSION else MAX_SEATS_EXAMINED
+    seats = tables.occupancy.unbooked_seats(
+        space.id, matching_seats(tables, waiter), most, want.start_cell, waiter.end_cell
+    )
+    return give_seat(tables, context, waiter, seats)
+
+
+def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat_ids: Iterable[str]) -> bool:
+    """Book the first of these seats that the waiter may have. They are listed seats that nobody has booked for the entry's time."""
+    want = waiter.want
+    current = tables.waitlist.by_id.get(waiter.id)
+    if current is None or current.status != "waiting":
+        return False  # served or ended in this very entry
+    standing = tables.accounts.standings.get(waiter.user_id)
+    if (standing is not None and standing.blocked_at_ms > 0) or want.booking_id in tables.bookings.by_id:
+        return False
+    end_cell = waiter.end_cell
+    verdict = None
+    for seat_id in seat_ids:
+        context.work += SEAT_WORK
+        if tables.occupancy.out_of_service(want.space_id, seat_id, want.start_cell, end_cell):
+            continue
+        verdict = verdict or _verdict(tables, context, waiter, seat_id)
+        if not verdict.valid:
+            return False
+        zone = policies.reserving(tables, verdict.closed_zones, want.space_id, seat_id, want.start_cell)
+        if zone is not None:
+            _postpone(tables, waiter, policies.release_ms(zone, want.start_cell))
+        elif verdict.breach is None:
+            _book(tables, context, waiter, with_seat(want, seat_id))
+            return True
+        else:
+            _postpone(tables, waiter, verdict.breach.until_ms)
+            if not verdict.closed_zones:
+                return False  # every other seat would end here too
+    return False
+
+
+def with_seat(want: BookSeat, seat_id: str) -> BookSeat:
+    """The same request for another seat."""
+    return BookSeat(want.booking_id, want.space_id, seat_id, want.start_cell, want.slots, want.grid)
+
+
+def _verdict(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, listed_seat_id: str) -> Verdict:
+    known = context.verdicts.setdefault(waiter.user_id, {})
+    verdict = known.get(waiter.id)
+    if verdict is None:
+        want = waiter.want
+        context.work += VERDICT_WORK + len(want.grid.windows) // 4
+        if validate_placement(tables, context, with_seat(want, listed_seat_id)) is None:
+            # No seat is in no zone, so this checks all policies but those of zones.
+            breach = policies.check_booking_policy(tables, context, waiter.user_id, with_seat(want, ""))
+            closed = policies.closed_zones(tables, waiter.user_id, want.space_id)
+            verdict = Verdict(True, closed, None if breach is None else breach[1])
+        else:
+            verdict = Verdict(False, {}, None)
+        known[waiter.id] = verdict
+    return verdict
+
+
+def _postpone(tables: Tables, waiter: WaitlistEntry, due_ms: int) -> None:
+    """Try the entry again when an obstacle expires, unless that is too late, or another obstacle expires earlier."""
+    if 0 < due_ms < waiter.begins_ms:
+        known = tables.waitlist.postponed.get(waiter.id)
+        if known is None or due_ms < known.due_ms:
+            tables.waitlist.put_postponed(Postponed(waiter.id, due_ms))
+
+
+def _book(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, want: BookSeat) -> None:
+    claimed = claim(tables, want)
+    assert claimed, "it was free"
+    booking = confirm(tables, context, waiter.user_id, want)
+    place = (booking.space_id, booking.seat_id, booking.start_cell, booking.end_cell)
+    reason = f"waited as {waiter.id}"
+    tables.bookings.add_step(
+        BookingChange(
+            booking.id, "promoted", context.now_ms, waiter.user_id, reason, *place, booking.revision
+        )
+    )
+    promoted = WaitlistEntry(
+        waiter.id, waiter.user_id, want, "promoted", waiter.created_at_ms, *waiter.place_in_line, context.revision, waiter.attributes,
+        waiter.conditions,
+    )  # fmt: skip
+    tables.waitlist.put(promoted)
+    context.record(WaiterPromoted(promoted, booking, context.now_ms))

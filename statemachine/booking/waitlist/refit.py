@@ -1,0 +1,122 @@
+"""Refits waitlist entries to a changed space.
+
+**Fit.** A request is checked against its own grid, whose revision proves that it was built from the current rules. A change that
+leaves the slots alone (a name, a policy, a seat) restamps the grids with the new revision. A change of time zone, hours, slot length
+or exceptions carries the new slots of the days with waitlist entries (`ReviseSpace.windows`: the state machine has no time zones); an
+entry that matches consecutive new slots gets them as its grid. The others are outdated: they keep their position and are skipped until
+they leave, their time begins, or another change makes them fit again.
+
+**Promotion.** Capacity that a change frees (a new seat, one that is no longer retired or out of service, time that is open again, a
+restored space, a relaxed policy) is offered to the waitlist here, before anything else can be decided.
+
+**Long waitlists.** From version 3 on, one of more than MAX_REFITTED_AT_ONCE entries is left to later log entries: the change stores a
+`PendingRefit`, and the rechecks of the space's days (`rechecks.py`) fit each entry just before they try it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from deskraft.statemachine.booking.waitlist import rechecks
+from deskraft.statemachine.booking.waitlist.fitting import Windows, is_fit, on_new_slots, restamped
+from deskraft.statemachine.booking.waitlist.model import PendingRefit, WaitlistEntry
+from deskraft.statemachine.booking.waitlist.rules import serve
+from deskraft.statemachine.booking.waitlist.seat_offers import Freed, SeatOffers
+from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.limits import MAX_CELL, MAX_LINE_WINDOWS, MAX_REFITTED_AT_ONCE, MAX_WINDOW_SLOTS
+from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+REFIT_WORK = 4  # of one entry
+
+
+def line_of(tables: Tables, space_id: str) -> list[WaitlistEntry]:
+    """Those who wait for something in a space, in the order in which they are served."""
+    queued = tables.waitlist.queued_on(space_id, tables.waitlist.queues.get(space_id, ()))
+    return [tables.waitlist.by_id[each.waiter_id] for each in queued]
+
+
+def are_windows_sound(windows: Windows) -> bool:
+    """Whether a node may have sent these."""
+    at = -1
+    for first, count in windows:
+        if not at < first <= MAX_CELL or not 0 < count <= MAX_WINDOW_SLOTS:
+            return False
+        at = first
+    return len(windows) <= MAX_LINE_WINDOWS
+
+
+def refit(
+    tables: Tables, context: ApplyContext, before: Space, was: SpaceRules, windows: Windows
+) -> list[WaitlistEntry]:
+    """Refit the waitlist of a revised space. Returns the entries that may have become eligible and are not deferred, in queue order."""
+    space, rules = tables.spaces.by_id[before.id], tables.spaces.rules[before.id]
+    same_slots = (before.timezone, before.slot_minutes, was.week, was.special_days) == (
+        space.timezone, space.slot_minutes, rules.week, rules.special_days,
+    )  # fmt: skip
+    reopened = was.retired or (was.policy, was.zones, was.group_policies) != (
+        rules.policy,
+        rules.zones,
+        rules.group_policies,
+    )
+    anew = []
+    for waiter in _line_to_refit(tables, context, before, windows, same_slots=same_slots):
+        was_fit = is_fit(waiter, before)
+        fitted = restamped(waiter, space) if was_fit and same_slots else on_new_slots(waiter, space, windows)
+        if fitted is not None:
+            tables.waitlist.put(fitted)
+            if reopened or not was_fit:
+                anew.append(fitted)
+    if was.policy.one_seat_everywhere and not rules.policy.one_seat_everywhere:
+        # Users booked here may now have a seat elsewhere too.
+        too_many = tables.version >= BOUNDED_VERSION and len(tables.waitlist.by_id) > MAX_REFITTED_AT_ONCE
+        for other_id in sorted(tables.waitlist.queues.keys() - {space.id}):
+            if too_many:
+                rechecks.defer_space(tables, context, other_id)
+            else:
+                anew += line_of(tables, other_id)
+        anew.sort(key=lambda each: each.place_in_line)
+    return anew
+
+
+def rebase_waiters(tables: Tables, context: ApplyContext, before: Space) -> None:
+    """Restamp the entries' grids with the space's new revision after a seat-only change."""
+    space = tables.spaces.by_id[before.id]
+    for waiter in _line_to_refit(tables, context, before, (), same_slots=True):
+        if is_fit(waiter, before):
+            tables.waitlist.put(restamped(waiter, space))
+
+
+def _line_to_refit(
+    tables: Tables, context: ApplyContext, before: Space, windows: Windows, *, same_slots: bool
+) -> list[WaitlistEntry]:
+    """The entries of a changed space that are to be refitted now: all of them, or none when that is left to later log entries."""
+    pending = tables.waitlist.refits.get(before.id)
+    count = tables.waitlist.count_in(before.id)
+    if tables.version < BOUNDED_VERSION or (
+        pending is None and (not count or (count <= MAX_REFITTED_AT_ONCE and not context.exhausted))
+    ):
+        context.work += count * REFIT_WORK
+        return line_of(tables, before.id)
+    if not same_slots:
+        refit = PendingRefit(before.id, tables.spaces.by_id[before.id].revision, tuple(windows))
+    elif pending is None:
+        refit = PendingRefit(before.id, before.revision, tuple(windows))
+    else:
+        refit = PendingRefit(before.id, pending.same_slots_since, tuple(windows) or pending.windows)
+    rechecks.defer_space(tables, context, before.id)
+    tables.waitlist.put_refit(refit)
+    return []
+
+
+def serve_all(tables: Tables, context: ApplyContext, waiters: list[WaitlistEntry]) -> None:
+    """Give each of them a place if there is one."""
+    for waiter in waiters:
+        serve(tables, context, waiter)  # unless what the change cancelled, or one of the others, has done it
+
+
+def offer_seats(tables: Tables, context: ApplyContext, space_id: str, seats: Sequence[Freed]) -> None:
+    """Offer the cell ranges that changed seats have gained to the waitlist, unless all of it is deferred anyway."""
+    gained = [(details, ranges) for details, ranges in seats if ranges and not details.retired]
+    if gained and space_id in tables.waitlist.queues and space_id not in tables.waitlist.refits:
+        SeatOffers(tables, context, space_id, gained).run(line_of(tables, space_id))

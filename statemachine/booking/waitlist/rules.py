@@ -1,0 +1,271 @@
+"""The waitlist for taken seats.
+
+**No gap.** Whatever frees cells (cancelling, moving, releasing; a change of the space, by `refit.py`) offers them to the
+waitlist in the same entry, as far as its work budget goes; later entries do the rest (`rechecks.py`). No client can get ahead of the
+waitlist either way.
+
+**Order.** First come, first served; the order is that of the log, so every member promotes the same person. A user whose request does
+not fit what became free, or whom a policy forbids the booking at that moment, keeps their place and is skipped; they are checked again
+when something of theirs ends that may have been in the way, such as another booking. If the obstacle expires with time (a booking
+ends, a day enters the horizon, a group's reservation lapses), the skipped entry gets a timer (`Postponed`), and `statemachine/upkeep.py` rechecks
+only that entry. A user who joins while the place is free gets it at once, unless somebody ahead of them may have it by now: what
+forbade it (a quota, a block) may be over. A place that stays free because none of those who wait for it may have it can be booked by
+anybody.
+
+**Expiry.** An entry expires when its time begins (`statemachine/upkeep.py`). One that no longer fits the space's hours is skipped, and shown to its
+owner as outdated (`refit.py`).
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.placement import missing_place, validate_placement, would_take
+from deskraft.statemachine.booking.waitlist import rechecks
+from deskraft.statemachine.booking.waitlist.fitting import fitted
+from deskraft.statemachine.booking.waitlist.model import (
+    JoinWaitlist,
+    LeaveWaitlist,
+    WaitingBegun,
+    WaitingEnded,
+    WaitlistEntry,
+    rivals,
+)
+from deskraft.statemachine.booking.waitlist.promotion import (
+    give_any_seat,
+    give_seat,
+    matching_seats,
+    with_seat,
+)
+from deskraft.statemachine.keys import days_of
+from deskraft.statemachine.limits import (
+    MAX_ID_CHARS,
+    MAX_WAITING,
+    MAX_WAITING_PER_DAY,
+    MAX_WAITING_PER_SLOT,
+    MAX_WAITING_PER_USER,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
+from deskraft.statemachine.store.occupancy import cells_between
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+# of policy; the others may be over when a place is free
+_NEVER: tuple[Code, ...] = (
+    "beyond-horizon",
+    "too-long",
+    "too-late-to-book",
+)
+
+
+def join_waitlist(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: JoinWaitlist
+) -> Outcome:
+    """Join the waitlist, or book the place at once if it is free. `State` has validated the session."""
+    want = command.want
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    fault = _validate_join(tables, context, command)
+    if fault is not None:
+        return context.refuse(fault)
+    breach = policies.check_booking_policy(tables, context, user_id, want)
+    if breach is not None and (breach[0] in _NEVER or (breach[0] == "reserved" and not breach[1].until_ms)):
+        return context.refuse(breach[0], details=breach[1])
+    waiter = WaitlistEntry(
+        command.waiter_id, user_id, want, "waiting", context.now_ms, context.index, len(context.events), context.revision,
+        command.attributes, command.conditions,
+    )  # fmt: skip
+    if not want.seat_id and not matching_seats(tables, waiter):
+        return context.refuse("unknown-seat")
+    if _holds(tables, user_id, waiter):
+        return context.refuse("booked-already")
+    mine = [tables.waitlist.by_id[each] for each in tables.waitlist.by_user.get(user_id, ())]
+    for other in mine:
+        if other.status == "waiting" and _same(fitted(tables, other), waiter):
+            position = len(context.events)
+            serve(tables, context, other)  # already waiting, further ahead
+            return Outcome("ok", context.index, position, tables.waitlist.by_id[other.id])
+    full = _fullness(tables, context, waiter, sum(each.status == "waiting" for each in mine))
+    if full is not None:
+        return context.refuse(full)
+    for other in mine if len(mine) >= MAX_WAITING_PER_USER else ():
+        if other.status == "promoted":
+            tables.waitlist.drop(other)  # evict an entry kept only for display
+    position = context.record(WaitingBegun(waiter, context.now_ms))
+    tables.waitlist.put(waiter)
+    for each in _rivals(tables, context, waiter):  # itself, too
+        serve(tables, context, each)
+        # An older entry of the same person was served, and covers it.
+        if waiter.id not in tables.waitlist.by_id:
+            return Outcome("ok", context.index, position, tables.waitlist.by_id[each.id])
+    return Outcome("ok", context.index, position, tables.waitlist.by_id[waiter.id])
+
+
+def _rivals(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> list[WaitlistEntry]:
+    """The waiting entries that could compete with this one for a place, in queue order."""
+    want = waiter.want
+    found = rechecks.rivals_of(tables, context, want.space_id, want.seat_id, want.start_cell, waiter.end_cell)
+    context.work += len(found) // 8
+    return [tables.waitlist.by_id[each.waiter_id] for each in found]
+
+
+def _holds(tables: Tables, user_id: str, waiter: WaitlistEntry) -> bool:
+    """Whether the user has a booking that is what they would wait for."""
+    want = waiter.want
+    for booking_id in tables.bookings.live_on(user_id, want.start_cell // CELLS_PER_DAY):
+        booking = tables.bookings.by_id[booking_id]
+        if (
+            booking.space_id == want.space_id
+            and would_take(tables, waiter, booking.seat_id)
+            and booking.start_cell <= want.start_cell
+            and waiter.end_cell <= booking.end_cell
+        ):
+            return True
+    return False
+
+
+def _validate_join(tables: Tables, context: ApplyContext, command: JoinWaitlist) -> Code | None:
+    want = command.want
+    wished = command.attributes
+    if (
+        not 0 < len(command.waiter_id) <= MAX_ID_CHARS
+        or list(wished) != sorted(set(wished))
+        or ((wished or command.conditions) and want.seat_id)
+    ):
+        return "malformed"
+    space = tables.spaces.by_id.get(want.space_id)
+    if space is not None and not want.seat_id:
+        if not space.seats:
+            return "unknown-seat"
+        want = with_seat(want, space.seats[0].id)  # any seat will do to validate the time
+    fault = validate_placement(tables, context, want)
+    if fault is not None:
+        return fault
+    rules = tables.spaces.rules.get(want.space_id)
+    if not are_conditions_sound(() if rules is None else rules.seat_fields, command.conditions):
+        return "malformed"
+    return "duplicate-id" if command.waiter_id in tables.waitlist.by_id else None
+
+
+def _same(one: WaitlistEntry, other: WaitlistEntry) -> bool:
+    return _place_of(one) == _place_of(other)
+
+
+def _place_of(waiter: WaitlistEntry) -> tuple[object, ...]:
+    want = waiter.want
+    place = want.space_id, want.seat_id, want.start_cell, want.slots, want.grid.rules_revision
+    return *place, waiter.attributes, waiter.conditions
+
+
+def _fullness(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, mine: int) -> Code | None:
+    if mine >= MAX_WAITING_PER_USER:
+        return "too-many-waiting"
+    days = days_of(waiter.want.start_cell, waiter.end_cell)
+    if (
+        len(tables.waitlist.by_id) >= MAX_WAITING
+        or len(_rivals(tables, context, waiter)) >= MAX_WAITING_PER_SLOT
+        or len(tables.waitlist.queued_on(waiter.want.space_id, days)) >= MAX_WAITING_PER_DAY
+    ):
+        return "waitlist-full"
+    return None
+
+
+def leave_waitlist(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: LeaveWaitlist
+) -> Outcome:
+    """Wait no longer; a booking that was got by waiting stays."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    waiter = tables.waitlist.by_id.get(command.waiter_id)
+    if waiter is None or (waiter.user_id != user_id and not policies.is_administrator(tables, user_id)):
+        return context.refuse("waiting-not-found")
+    tables.waitlist.drop(waiter)
+    position = context.record(WaitingEnded(waiter, "left", context.now_ms))
+    return Outcome("ok", context.index, position, waiter)
+
+
+def forget_user(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Remove all of a user's waitlist entries, on account erasure."""
+    for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
+        waiter = tables.waitlist.by_id[waiter_id]
+        tables.waitlist.drop(waiter)
+        context.record(WaitingEnded(waiter, "left", context.now_ms))
+
+
+def offer(
+    tables: Tables, context: ApplyContext, space_id: str, seat_id: str, start_cell: int, end_cell: int
+) -> None:
+    """Give the freed cells of a seat to matching waitlist entries, in queue order."""
+    if space_id not in tables.waitlist.queues or missing_place(tables, space_id, seat_id) is not None:
+        return
+    if not context.exhausted:
+        revision = tables.spaces.by_id[space_id].revision
+        for queued in rechecks.rivals_of(tables, context, space_id, seat_id, start_cell, end_cell):
+            context.work += 1
+            waiter = tables.waitlist.by_id.get(queued.waiter_id)
+            # One that awaits its refit is deferred already.
+            if waiter is not None and waiter.want.grid.rules_revision == revision:
+                promote(tables, context, waiter, seat_id)
+            if context.exhausted:
+                break
+        else:
+            return
+    rechecks.defer_time(tables, context, space_id, start_cell, end_cell)
+
+
+def promote(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat_id: str) -> None:
+    """Book a listed seat for the waiter, if it is free, they would take it and may have it."""
+    days = tables.occupancy.seat(waiter.want.space_id, seat_id)
+    assert days is not None, "the seat is listed"
+    if cells_between(days, waiter.want.start_cell, waiter.end_cell):
+        return
+    context.work += 3 + len(waiter.conditions)
+    if would_take(tables, waiter, seat_id) and not rechecks.defer_if_needed(tables, context, waiter):
+        give_seat(tables, context, waiter, (seat_id,))
+
+
+def serve(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
+    """Give a waiter the first seat that they would take and may have, if there is one: now, or in a later entry."""
+    if not rechecks.defer_if_needed(tables, context, waiter):
+        give_any_seat(tables, context, waiter)
+
+
+def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Retry a user's waitlist entries after an obstacle may have gone: a booking that counted against a limit, or a block."""
+    if user_id not in tables.waitlist.by_user or user_id in context.deferred_users:
+        return
+    context.verdicts.pop(user_id, None)
+    if context.exhausted:
+        context.deferred_users.add(user_id)
+    for waiter_id in tuple(tables.waitlist.by_user[user_id]):
+        if (waiter := tables.waitlist.by_id.get(waiter_id)) is not None and waiter.status == "waiting":
+            serve(tables, context, waiter)
+
+
+def serve_postponed(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
+    """Recheck a postponed entry whose obstacle has expired, in queue order with others that became eligible for the same place."""
+    for each in _rivals(tables, context, waiter):
+        postponed = tables.waitlist.postponed.get(each.id)
+        if postponed is not None and postponed.due_ms <= context.now_ms:
+            tables.waitlist.drop_postponed(each.id)
+            serve(tables, context, each)
+
+
+def drop_promoted(tables: Tables, booking: Booking) -> None:
+    """Drop the promoted waitlist entry of a booking that has ended."""
+    for waiter_id in tuple(tables.waitlist.by_user.get(booking.user_id, ())) if tables.waitlist.by_id else ():
+        waiter = tables.waitlist.by_id[waiter_id]
+        if waiter.status == "promoted" and waiter.want.booking_id == booking.id:
+            tables.waitlist.drop(waiter)
+
+
+def position_of(tables: Tables, waiter: WaitlistEntry) -> int:
+    """The entry's queue position among those that compete with it for some place; 1 is next."""
+    around = tables.waitlist.around(waiter.want.space_id, waiter.want.start_cell, waiter.end_cell)
+    return 1 + sum(
+        rivals(waiter, other)
+        and other.place_in_line < waiter.place_in_line
+        and (not waiter.want.seat_id or would_take(tables, other, waiter.want.seat_id))
+        and (not other.want.seat_id or would_take(tables, waiter, other.want.seat_id))
+        for other in around
+    )

@@ -1,0 +1,66 @@
+"""The rule for setting the backup schedule, by administrators. Setting the current value is a no-op and is not audited."""
+
+from __future__ import annotations
+
+import re
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.cluster.backups.model import (
+    LOCATION_PATTERN,
+    BackupSchedule,
+    ScheduleBackups,
+    SeedBackups,
+)
+from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN
+from deskraft.statemachine.limits import (
+    MAX_BACKUP_FOLDER_CHARS,
+    MAX_BACKUP_MINUTES,
+    MAX_BACKUPS_KEPT,
+    MIN_BACKUP_MINUTES,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+OFF = ScheduleBackups(0, 0, "")
+
+
+def schedule_backups(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ScheduleBackups
+) -> Outcome:
+    """Set it, or end it."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if tables.accounts.users[actor_id].role != "admin":
+        return context.refuse("forbidden")
+    return _schedule(tables, context, actor_id, command)
+
+
+def seed_backups(tables: Tables, context: ApplyContext, _: Envelope, command: SeedBackups) -> Outcome:
+    """Set the first schedule, in the name of nobody."""
+    if BACKUPS_CHOSEN in tables.cluster_flags:
+        return Outcome("ok", context.index, len(context.events))
+    seed = command.schedule
+    return _schedule(tables, context, "", ScheduleBackups(seed.every_minutes, seed.keep, seed.folder))
+
+
+def _schedule(tables: Tables, context: ApplyContext, actor_id: str, command: ScheduleBackups) -> Outcome:
+    if command != OFF and not (
+        MIN_BACKUP_MINUTES <= command.every_minutes <= MAX_BACKUP_MINUTES
+        and 1 <= command.keep <= MAX_BACKUPS_KEPT
+        and re.match(LOCATION_PATTERN, command.folder)
+        and len(command.folder) <= MAX_BACKUP_FOLDER_CHARS
+    ):
+        return context.refuse("malformed")
+    tables.set_flag(BACKUPS_CHOSEN, on=True)
+    wanted = [] if command == OFF else [BackupSchedule(command.every_minutes, command.keep, command.folder)]
+    if wanted == tables.backup_schedule:
+        return Outcome("ok", context.index, len(context.events))
+    tables.backup_schedule = wanted
+    what = "backups-scheduled" if wanted else "backups-ended"
+    position = context.record(ActNoted(what, context.now_ms))
+    detail = (
+        f"every {command.every_minutes} minutes to {command.folder}, {command.keep} kept" if wanted else ""
+    )
+    audit.record(tables, context.index, position, actor_id, what, "", detail)
+    return Outcome("ok", context.index, position)

@@ -1,0 +1,27 @@
+"""The bootstrap of a cluster: command and event."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.record import Record
+from deskraft.statemachine.spaces.spaces.model import NewSpace
+
+
+class BirthCluster(Record, frozen=True, tag=1):
+    """Applied once, when the cluster is born: the administrator and the first spaces."""
+
+    admin_id: str
+    admin_login: str
+    admin_login_key: str
+    admin_password_hash: str
+    spaces: tuple[NewSpace, ...]
+
+
+class ClusterBorn(Record, frozen=True, tag="cluster-born"):
+    """The first administrator and the first spaces exist; everything else is allowed from now on."""
+
+    admin_id: str
+    at_ms: int
+
+
+BootstrapCommand = BirthCluster
+BootstrapEvent = ClusterBorn

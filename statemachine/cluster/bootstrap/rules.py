@@ -1,0 +1,59 @@
+"""The rule that makes a new cluster's administrator and its first spaces."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster, ClusterBorn
+from deskraft.statemachine.limits import MAX_SPACES
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.spaces.spaces.model import NewSpace, Space, SpaceCreated
+from deskraft.statemachine.spaces.spaces.rules import is_space_sound
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_text, is_user_sound
+
+
+def birth_cluster(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: BirthCluster
+) -> Outcome:
+    """The administrator and the first spaces, once."""
+    if tables.born:
+        return context.refuse("already-born")
+    if not is_user_sound(command.admin_id, command.admin_login, command.admin_login_key):
+        return context.refuse("malformed")
+    if not is_text(command.admin_password_hash) or not _are_spaces_sound(command.spaces):
+        return context.refuse("malformed")
+    admin = User(
+        command.admin_id,
+        command.admin_login,
+        command.admin_login_key,
+        command.admin_password_hash,
+        "admin",
+        context.now_ms,
+        context.revision,
+    )
+    tables.accounts.put_user(admin)
+    context.record(UserRegistered(admin.id, admin.login, admin.role, context.now_ms))
+    for new in command.spaces:
+        space = Space(
+            new.id,
+            new.name,
+            new.timezone,
+            new.opens_minutes,
+            new.closes_minutes,
+            new.slot_minutes,
+            new.seats,
+            context.revision,
+        )
+        tables.put_space(space)
+        context.record(SpaceCreated(space, context.now_ms))
+    tables.born = True
+    position = context.record(ClusterBorn(admin.id, context.now_ms))
+    return Outcome("ok", context.index, position, admin)
+
+
+def _are_spaces_sound(spaces: tuple[NewSpace, ...]) -> bool:
+    if not 0 < len(spaces) <= MAX_SPACES or len({space.id for space in spaces}) != len(spaces):
+        return False
+    return all(is_space_sound(space) for space in spaces)

@@ -1,0 +1,1 @@
+"""Archive segments that were given up."""

@@ -1,0 +1,1 @@
+"""Mandatory TLS between nodes."""

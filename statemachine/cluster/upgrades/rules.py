@@ -1,0 +1,47 @@
+"""The rules for raising the cluster version (`statemachine.versions`). The leader decides when that is safe: `node.upgrades`."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades, RaiseVersion
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.versions import UnknownVersionError
+
+
+def raise_version(tables: Tables, context: ApplyContext, _: Envelope, command: RaiseVersion) -> Outcome:
+    """Raise the cluster version by one; a no-op if it is already reached.
+
+    Raises UnknownVersionError if this program does not support it: it must not apply later entries.
+    """
+    if command.version <= tables.version:
+        return Outcome("ok", context.index, len(context.events))
+    if tables.upgrades_held or command.version != tables.version + 1:
+        return context.refuse("forbidden")
+    if command.version not in tables.versions:
+        raise UnknownVersionError(command.version, tables.versions)
+    return Outcome("ok", context.index, enter_next_version(tables, context))
+
+
+def enter_next_version(tables: Tables, context: ApplyContext) -> int:
+    """Move the state to the next version; the position of the change. An offline recovery may call it too."""
+    tables.version += 1
+    return context.record(ActNoted("version-raised", context.now_ms))
+
+
+def hold_upgrades(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: HoldUpgrades
+) -> Outcome:
+    """Hold the version, or let it go. What is so already stays so, and leaves no record."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if tables.accounts.users[actor_id].role != "admin":
+        return context.refuse("forbidden")
+    if tables.upgrades_held == command.held:
+        return Outcome("ok", context.index, len(context.events))
+    tables.upgrades_held = command.held
+    what = "upgrades-held" if command.held else "upgrades-released"
+    position = context.record(ActNoted(what, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, what, f"version {tables.version}")
+    return Outcome("ok", context.index, position)

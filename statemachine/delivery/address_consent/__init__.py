@@ -1,0 +1,1 @@
+"""Limits on confirmation mails, and opt-outs."""

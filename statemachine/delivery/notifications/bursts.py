@@ -1,0 +1,72 @@
+"""Batches notifications for some minutes, so that a burst becomes one message: colleagues' bookings and pending approvals.
+
+**Colleagues.** A user can be followed by those to whom their seat is visible (`statemachine/accounts/choices/rules.py`), for as long as it is.
+That is checked when the event is emitted and again when it is mailed. Bookings in a space where an administrator hides names are never
+announced.
+
+**Requests** are announced to the space's staff who subscribe to them. Those decided or cancelled by then are not counted; if none remain,
+nothing is sent.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.choices.rules import is_shown
+from deskraft.statemachine.booking.policies import is_staff
+from deskraft.statemachine.delivery.notifications.model import Burst, ColleagueBooked, RequestsWaiting
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def notify(tables: Tables, context: ApplyContext, name: str) -> None:
+    """Emit the notifications of a burst that is due."""
+    burst = tables.notifications.end_burst(name)
+    assert burst is not None, "who sets a timer has a row"
+    if burst.kind == "bookings":
+        _notify_followers(tables, context, burst)
+    else:
+        _notify_staff(tables, context, burst.of_id)
+
+
+def may_see_bookings(tables: Tables, user_id: str, colleague_id: str, space_id: str) -> bool:
+    """Whether a user may see a colleague's bookings in a space."""
+    standing = tables.accounts.standings.get(user_id)
+    return (
+        not (standing is not None and standing.blocked_at_ms)
+        and is_shown(tables, colleague_id, user_id)
+        and not _is_anonymous(tables, space_id)
+    )
+
+
+def _is_anonymous(tables: Tables, space_id: str) -> bool:
+    rules = tables.spaces.rules.get(space_id)
+    return rules is not None and rules.anonymous
+
+
+def _notify_followers(tables: Tables, context: ApplyContext, burst: Burst) -> None:
+    ahead = (tables.bookings.by_id[each] for each in tables.bookings.upcoming_of(burst.of_id, context.now_ms))
+    new = [
+        each
+        for each in ahead
+        if each.status == "confirmed"
+        and int(each.revision.partition(".")[0]) >= burst.since
+        and not _is_anonymous(tables, each.space_id)
+    ]
+    if not new:
+        return
+    first = min(new, key=lambda each: (each.start_cell, each.id))
+    for follower_id in tables.accounts.followers.get(burst.of_id, ()):
+        if may_see_bookings(tables, follower_id, burst.of_id, first.space_id):
+            context.record(ColleagueBooked(first, follower_id, len(new) - 1, context.now_ms))
+
+
+def _notify_staff(tables: Tables, context: ApplyContext, space_id: str) -> None:
+    by_id, approvers, accounts = tables.bookings.by_id, tables.notifications.approvers, tables.accounts
+    waiting = [by_id[each].space_id for each in tables.requests.open].count(space_id)
+    context.work += len(tables.requests.open) // 4
+    if not waiting:
+        return
+    context.work += len(approvers) // 4
+    for user_id in [
+        each for each in approvers if each in accounts.standings or each in accounts.administrators
+    ]:
+        if is_staff(tables, user_id, space_id):
+            context.record(RequestsWaiting(space_id, user_id, waiting, context.now_ms))

@@ -1,0 +1,373 @@
+"""The rules of the outbox: each sink's cursor, pending retries and dead letters.
+
+**Why it is state.** The leader delivers; after a failover the next one resumes from the replicated cursors, so no event is lost. It may
+redeliver the last few events (at least once): each has a stable id, its position.
+
+**Invariants.**
+- Every event after a sink's cursor is still to be processed; every event at or before it was delivered, was not wanted, is held back,
+  is a dead letter, or is counted in `missed`, `dropped`, or was dropped by an administrator. So the cursor and the rows move in one
+  command.
+- A settlement names the turn that it was computed from. Of two nodes that both consider themselves leader, only one can settle a turn,
+  and what a deposed one sends late changes nothing (`outbox-moved`).
+- No cursor is before `feed.lost_through`: what falls out of the feed before a sink has taken it is counted as missed, in the entry
+  that pushed it out.
+- All tables are bounded. A full table of held events stops the cursor of its own sink, by the runner's choice and by `outbox-moved`
+  here.
+
+The runner schedules deliveries and retries (`node/delivery/outbox.py`): the backoff and its jitter travel in the command.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec import structs
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
+from deskraft.statemachine.delivery.sinks.model import (
+    CreateWebhook,
+    DropLetters,
+    EventPosition,
+    Letters,
+    OpenSink,
+    RemoveSink,
+    ReplayLetters,
+    ReviseWebhook,
+    RotateWebhook,
+    SetSink,
+    Settle,
+    Sink,
+    SinkAct,
+    SinkChanged,
+    Webhook,
+    WebhookKey,
+)
+from deskraft.statemachine.limits import (
+    FEED_EVENTS_KEPT,
+    MAX_DEAD_LETTERS,
+    MAX_HELD_EVENTS,
+    MAX_ID_CHARS,
+    MAX_OVERLAP_MS,
+    MAX_SETTLED_ROWS,
+    MAX_SINKS,
+    MAX_STAMP_MS,
+    MAX_TEXT_CHARS,
+    MAX_URL_CHARS,
+    MAX_WEBHOOK_TYPES,
+    MAX_WHY_CHARS,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope, Event
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+MAX_COUNTED_ATTEMPTS = 1_000
+MAX_KEYS = 2  # of one webhook: the newest, and the one before it during the overlap
+
+
+def make_room(tables: Tables, events: list[tuple[int, Event]], index: int) -> None:
+    """Count what the feed is about to drop before a sink has taken it, and carry the cursor over it."""
+    excess = len(tables.feed) + len(events) - FEED_EVENTS_KEPT
+    if excess <= 0 or not tables.outbox.sinks:
+        return
+    going: list[EventPosition] = [row[:2] for row in tables.feed.after(tables.feed.lost_through, excess)]
+    going += [(index, position) for position, _ in events][: excess - len(going)]
+    for sink in list(tables.outbox.sinks.values()):
+        if sink.cursor < going[-1]:
+            missed = sum(place > sink.cursor for place in going)
+            tables.outbox.put_sink(structs.replace(sink, cursor=going[-1], missed=sink.missed + missed))
+
+
+def open_sink(tables: Tables, context: ApplyContext, _envelope: Envelope, command: OpenSink) -> Outcome:
+    """Begin to deliver to the mail server or the broker of cluster.yml."""
+    sink = tables.outbox.sinks.get(command.sink_id)
+    if sink is not None and sink.kind == command.kind:
+        return Outcome("ok", context.index, len(context.events), sink)
+    if sink is not None or command.kind == "webhook" or not 0 < len(command.sink_id) <= MAX_ID_CHARS:
+        return context.refuse("malformed")
+    if len(tables.outbox.sinks) >= MAX_SINKS:
+        return context.refuse("too-many-sinks")
+    feed = tables.feed
+    cursor = feed.lost_through if command.from_beginning else feed.last or feed.lost_through
+    return _add(
+        tables, context, Sink(command.sink_id, command.kind, "active", None, cursor, 0, context.now_ms, "")
+    )
+
+
+def settle(tables: Tables, context: ApplyContext, _envelope: Envelope, command: Settle) -> Outcome:
+    """Write down what the runner has found out, all of it or nothing."""
+    sink = tables.outbox.sinks.get(command.sink_id)
+    if sink is None:
+        return context.refuse("sink-not-found")
+    if command.turn != sink.turn:
+        return context.refuse("outbox-moved")
+    if not _is_sound(tables, sink, command):
+        return context.refuse("malformed")
+    held = tables.outbox.held[sink.id]
+    known = {place: _event_of(tables, sink, place) for place in _places(command)}
+    leaving = {*command.taken, *(bury.place for bury in command.buried)}
+    coming = {hold.place for hold in command.held if known[hold.place] is not None}
+    if len(held.keys() - leaving | coming) > MAX_HELD_EVENTS:
+        return context.refuse("outbox-moved")  # an administrator's replay has taken the room meanwhile
+    for place in command.taken:
+        tables.outbox.drop_held(sink.id, place)
+    for hold in command.held:
+        event = known[hold.place]
+        if event is not None:
+            tables.outbox.put_held(
+                PendingRetry(sink.id, hold.place, event, hold.attempts, hold.due_ms, hold.why)
+            )
+    dropped = 0
+    for bury in command.buried:
+        event = known[bury.place]
+        if event is not None:
+            tables.outbox.drop_held(sink.id, bury.place)
+            letter = DeadLetter(sink.id, bury.place, event, bury.attempts, context.now_ms, bury.why)
+            dropped += _keep_letter(tables, letter)
+    troubled_ms = (sink.troubled_ms or context.now_ms) if command.trouble else 0
+    changed = structs.replace(
+        sink,
+        cursor=max(sink.cursor, command.cursor),
+        turn=sink.turn + 1,
+        troubled_ms=troubled_ms,
+        why=command.trouble or sink.why * (sink.state == "disabled"),
+        delivered=sink.delivered + command.delivered + len(command.taken),
+        dropped=sink.dropped + dropped,
+    )
+    position = len(context.events)
+    if command.gone and sink.state == "active":
+        changed = structs.replace(changed, state="disabled", why=command.gone, revision=context.revision)
+        position = context.record(SinkChanged(sink.id, "disabled", "", context.now_ms))
+    tables.outbox.put_sink(changed)
+    return Outcome("ok", context.index, position)
+
+
+def _is_sound(tables: Tables, sink: Sink, command: Settle) -> bool:
+    places = _places(command)
+    tries = [(each.attempts, each.why) for each in command.held]
+    tries += [(each.attempts, each.why) for each in command.buried]
+    whys = [command.trouble, command.gone, *(why for _, why in tries)]
+    last = tables.feed.last or tables.feed.lost_through
+    return (
+        command.cursor <= max(last, sink.cursor)
+        and 0 <= command.delivered <= FEED_EVENTS_KEPT
+        and len(places) <= MAX_SETTLED_ROWS
+        and len(set(places)) == len(places)
+        and all(place <= max(command.cursor, sink.cursor) for place in places)
+        and all(len(why) <= MAX_WHY_CHARS for why in whys)
+        and all(0 <= attempts <= MAX_COUNTED_ATTEMPTS for attempts, _ in tries)
+        and all(0 <= each.due_ms <= MAX_STAMP_MS for each in command.held)
+    )
+
+
+def _places(command: Settle) -> list[EventPosition]:
+    return [*command.taken, *(each.place for each in command.held), *(each.place for each in command.buried)]
+
+
+def _event_of(tables: Tables, sink: Sink, place: EventPosition) -> Event | None:
+    """The event to hold back or dead-letter; None when it has dropped out of the event log."""
+    held = tables.outbox.held[sink.id].get(place)
+    if held is not None:
+        return held.event
+    if place <= sink.cursor:
+        return None
+    index, position = place
+    for found in tables.feed.after((index, position - 1), 1):
+        if found[:2] == place:
+            return found[2]
+    return None
+
+
+def _keep_letter(tables: Tables, letter: DeadLetter) -> int:
+    """Keep a dead letter; how many older ones had to go for it."""
+    tables.outbox.put_dead_letter(letter)
+    letters = tables.outbox.dead_letters[letter.sink_id]
+    over = len(letters) - MAX_DEAD_LETTERS
+    for place in list(letters)[: max(over, 0)]:
+        tables.outbox.drop_dead_letter(letter.sink_id, place)
+    return max(over, 0)
+
+
+# --- administrators -----------------------------------------------------------------------------------------
+
+
+def create_webhook(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: CreateWebhook
+) -> Outcome:
+    """Create a webhook that receives events from now on."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not policies.is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if (
+        not 0 < len(command.sink_id) <= MAX_ID_CHARS
+        or not _is_webhook(command)
+        or not _is_key(command.key_name)
+    ):
+        return context.refuse("malformed")
+    if command.sink_id in tables.outbox.sinks:
+        return context.refuse("duplicate-id")
+    if len(tables.outbox.sinks) >= MAX_SINKS:
+        return context.refuse("too-many-sinks")
+    webhook = Webhook(
+        command.url,
+        command.description,
+        command.types,
+        (WebhookKey(command.key_name),),
+        command.space_ids,
+        command.chat,
+        command.language,
+    )
+    cursor = tables.feed.last or tables.feed.lost_through
+    sink = Sink(command.sink_id, "webhook", "active", webhook, cursor, 0, context.now_ms, "")
+    return _add(tables, context, sink, actor_id)
+
+
+def revise_webhook(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ReviseWebhook
+) -> Outcome:
+    """Another address, description or choice of events."""
+    if not _is_webhook(command):
+        return context.refuse("malformed")
+    sink = _sink_of(tables, context, envelope, command.sink_id)
+    if isinstance(sink, Outcome):
+        return sink
+    if sink.webhook is None:
+        return context.refuse("not-a-webhook")
+    webhook = structs.replace(
+        sink.webhook,
+        url=command.url,
+        description=command.description,
+        types=command.types,
+        space_ids=command.space_ids,
+    )
+    return _change(tables, context, envelope, structs.replace(sink, webhook=webhook), "revised")
+
+
+def rotate_webhook(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: RotateWebhook
+) -> Outcome:
+    """Another key; receivers get the time to take it up."""
+    if not _is_key(command.key_name) or not 0 <= command.overlap_ms <= MAX_OVERLAP_MS:
+        return context.refuse("malformed")
+    sink = _sink_of(tables, context, envelope, command.sink_id)
+    if isinstance(sink, Outcome):
+        return sink
+    if sink.webhook is None:
+        return context.refuse("not-a-webhook")
+    before = structs.replace(sink.webhook.keys[0], until_ms=context.now_ms + command.overlap_ms)
+    keys = (WebhookKey(command.key_name), before)[: MAX_KEYS if command.overlap_ms else 1]
+    webhook = structs.replace(sink.webhook, keys=keys)
+    return _change(tables, context, envelope, structs.replace(sink, webhook=webhook), "rotated")
+
+
+def set_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetSink) -> Outcome:
+    """Pause or resume a sink. Without a change nothing is recorded."""
+    sink = _sink_of(tables, context, envelope, command.sink_id)
+    if isinstance(sink, Outcome):
+        return sink
+    if command.state == "disabled":
+        return context.refuse("malformed")  # only the sink's own response disables it
+    if sink.state == command.state:
+        return Outcome("ok", context.index, len(context.events), sink)
+    changed = structs.replace(sink, state=command.state, troubled_ms=0, why="")
+    return _change(tables, context, envelope, changed, "resumed" if command.state == "active" else "paused")
+
+
+def remove_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveSink) -> Outcome:
+    """Remove a sink."""
+    sink = _sink_of(tables, context, envelope, command.sink_id)
+    if isinstance(sink, Outcome):
+        return sink
+    tables.outbox.drop_sink(sink.id)
+    return Outcome("ok", context.index, _emit(tables, context, envelope, sink.id, "removed"), sink)
+
+
+def replay_letters(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ReplayLetters
+) -> Outcome:
+    """Hold dead letters back as if nothing had been tried: they are due at once."""
+    sink = _sink_of(tables, context, envelope, command.sink_id)
+    if isinstance(sink, Outcome):
+        return sink
+    room = MAX_HELD_EVENTS - len(tables.outbox.held[sink.id])
+    chosen = _chosen(tables, sink.id, command.places)[:room]
+    for letter in chosen:
+        tables.outbox.drop_dead_letter(sink.id, letter.place)
+        tables.outbox.put_held(
+            PendingRetry(sink.id, letter.place, letter.event, 0, context.now_ms, letter.why)
+        )
+    return _record_dead_letter_action(tables, context, envelope, Letters(sink.id, len(chosen)), "replayed")
+
+
+def drop_letters(tables: Tables, context: ApplyContext, envelope: Envelope, command: DropLetters) -> Outcome:
+    """Forget dead letters."""
+    sink = _sink_of(tables, context, envelope, command.sink_id)
+    if isinstance(sink, Outcome):
+        return sink
+    chosen = _chosen(tables, sink.id, command.places)
+    for letter in chosen:
+        tables.outbox.drop_dead_letter(sink.id, letter.place)
+    return _record_dead_letter_action(tables, context, envelope, Letters(sink.id, len(chosen)), "dropped")
+
+
+def _chosen(tables: Tables, sink_id: str, places: Iterable[EventPosition]) -> list[DeadLetter]:
+    letters = tables.outbox.dead_letters[sink_id]
+    wanted = dict.fromkeys(places)
+    return [letters[place] for place in wanted if place in letters] if wanted else list(letters.values())
+
+
+def _record_dead_letter_action(
+    tables: Tables, context: ApplyContext, envelope: Envelope, letters: Letters, what: SinkAct
+) -> Outcome:
+    if not letters.count:
+        return Outcome("ok", context.index, len(context.events), letters)
+    position = _emit(tables, context, envelope, letters.sink_id, what, f"{letters.count} letters")
+    return Outcome("ok", context.index, position, letters)
+
+
+def _sink_of(tables: Tables, context: ApplyContext, envelope: Envelope, sink_id: str) -> Sink | Outcome:
+    """The sink that an administrator means, or the refusal."""
+    if not policies.is_administrator(tables, tables.accounts.sessions[envelope.session_id].user_id):
+        return context.refuse("forbidden")
+    return tables.outbox.sinks.get(sink_id) or context.refuse("sink-not-found")
+
+
+def _add(tables: Tables, context: ApplyContext, sink: Sink, actor_id: str = "") -> Outcome:
+    sink = structs.replace(sink, revision=context.revision)
+    tables.outbox.put_sink(sink)
+    position = context.record(
+        SinkChanged(sink.id, "created" if actor_id else "opened", actor_id, context.now_ms)
+    )
+    if actor_id:
+        audit.record(tables, context.index, position, actor_id, "sink-created", sink.id)
+    return Outcome("ok", context.index, position, sink)
+
+
+def _change(tables: Tables, context: ApplyContext, envelope: Envelope, sink: Sink, what: SinkAct) -> Outcome:
+    sink = structs.replace(sink, revision=context.revision)
+    tables.outbox.put_sink(sink)
+    return Outcome("ok", context.index, _emit(tables, context, envelope, sink.id, what), sink)
+
+
+def _emit(
+    tables: Tables, context: ApplyContext, envelope: Envelope, sink_id: str, what: SinkAct, detail: str = ""
+) -> int:
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    position = context.record(SinkChanged(sink_id, what, actor_id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, f"sink-{what}", sink_id, detail)
+    return position
+
+
+def _is_webhook(command: CreateWebhook | ReviseWebhook) -> bool:
+    return (
+        0 < len(command.url) <= MAX_URL_CHARS
+        and len(command.description) <= MAX_TEXT_CHARS
+        and len(command.types) <= MAX_WEBHOOK_TYPES
+        and len(command.space_ids) <= MAX_WEBHOOK_TYPES
+        and all(0 < len(each) <= MAX_ID_CHARS for each in (*command.types, *command.space_ids))
+    )
+
+
+def _is_key(name: str) -> bool:
+    return 0 < len(name) <= MAX_ID_CHARS

@@ -1,0 +1,1 @@
+"""Spaces, their seats, and what belongs to a space."""

@@ -1,0 +1,1 @@
+"""Imports of people, seats and bookings."""

@@ -1,0 +1,326 @@
+"""The rules of bulk imports of people, seats and bookings from another system or a spreadsheet. Administrators only.
+
+**Atomic.** Each row is validated as if the earlier ones had been applied. If any fails, nothing changes, and the outcome lists every
+failed row. Validation has no side effects, so a dry run uses the same functions.
+
+**Idempotent.** Existing data (an account, an identical seat or booking) is not an error and stays unchanged.
+
+People get no password: an administrator resets it when they come. Bookings may break policies, as all that administrators do, and may not
+overlap. The audit has one record for an import; an event for each booking names its owner.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, insort
+from collections import Counter
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.groups.model import GroupsChanged
+from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, User
+from deskraft.statemachine.booking.baskets import rules as baskets
+from deskraft.statemachine.booking.bookings import history, placement
+from deskraft.statemachine.booking.bookings.model import BookingDetails
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
+from deskraft.statemachine.limits import (
+    MAX_GROUP_MEMBERS,
+    MAX_GROUPS_PER_USER,
+    MAX_GUEST_CHARS,
+    MAX_IMPORTED,
+    MAX_NOTE_CHARS,
+    MAX_SEATS_PER_SPACE,
+    MAX_USERS,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import ImportBookings, Imported, ImportPeople, ImportSeats
+from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, seat_name
+from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_sound, freed_by, rules_of
+from deskraft.statemachine.spaces.spaces.seat_fields import are_values_sound
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_user_sound
+
+ADDED, CHANGED, UNCHANGED = "added", "changed", "unchanged"
+_FINE = (ADDED, CHANGED, UNCHANGED)
+
+
+def summary(words: list[str]) -> Imported:
+    """Summarise the results of the rows."""
+    refused = tuple((number, word) for number, word in enumerate(words) if word not in _FINE)
+    return Imported(words.count(ADDED), words.count(CHANGED), words.count(UNCHANGED), refused)
+
+
+# --- people -----------------------------------------------------------------------------------------------------
+
+
+def import_people(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportPeople
+) -> Outcome:
+    """Give people an account."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    people = command.people
+    if len(people) > MAX_IMPORTED or not all(
+        is_user_sound(each.user_id, each.login, each.login_key)
+        and list(each.groups) == sorted(set(each.groups))
+        for each in people
+    ):
+        return context.refuse("malformed")
+    if any(each.user_id in tables.accounts.users for each in people) or len(
+        {each.user_id for each in people}
+    ) < len(people):
+        return context.refuse("duplicate-id")
+    words = judge_people(tables, command)
+    position = len(context.events)
+    for person, word in zip(people, words, strict=True) if not summary(words).refused else ():
+        if word != ADDED:
+            continue
+        user = User(
+            person.user_id, person.login, person.login_key, NO_PASSWORD, "user", context.now_ms, context.revision
+        )  # fmt: skip
+        tables.accounts.put_user(user)
+        context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
+        if person.groups:
+            administration.put_groups(tables, context, user.id, person.groups)
+            context.record(GroupsChanged(user.id, person.groups, actor_id, context.now_ms))
+    return _record_import(tables, context, actor_id, "people-imported", position, words)
+
+
+def judge_people(tables: Tables, command: ImportPeople) -> list[str]:
+    """The result that each row would have."""
+    words: list[str] = []
+    met: set[str] = set()
+    joining: Counter[str] = Counter()
+    room = MAX_USERS - len(tables.accounts.users)
+    for person in command.people:
+        if person.login_key in tables.accounts.users_by_login or person.login_key in met:
+            words.append(UNCHANGED)
+            continue
+        word: Code | None = None
+        if len(met) >= room:
+            word = "too-many-users"
+        elif not tables.accounts.groups.keys() >= set(person.groups):
+            word = "unknown-group"
+        elif len(person.groups) > MAX_GROUPS_PER_USER:
+            word = "too-many-groups"
+        elif any(
+            len(tables.accounts.members.get(each, ())) + joining[each] >= MAX_GROUP_MEMBERS
+            for each in person.groups
+        ):
+            word = "group-full"
+        else:
+            met.add(person.login_key)
+            joining.update(person.groups)
+        words.append(word or ADDED)
+    return words
+
+
+# --- seats ------------------------------------------------------------------------------------------------------
+
+
+def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportSeats) -> Outcome:
+    """Add seats and update the details of existing ones."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    if not _are_seats_sound(tables, context, command):
+        return context.refuse("malformed")
+    for part in command.spaces:
+        space = tables.spaces.by_id.get(part.space_id)
+        if space is None:
+            return context.refuse("unknown-space")
+        if part.base_revision != space.revision:
+            return context.refuse("rules-changed")
+        fields = rules_of(tables, space.id).seat_fields
+        if not all(are_values_sound(fields, details.values) for details in part.seats):
+            return context.refuse("malformed")
+    words = judge_seats(tables, command)
+    position = len(context.events)
+    if not summary(words).refused:
+        at = 0
+        for part in command.spaces:
+            fresh = [
+                details
+                for details, word in zip(part.seats, words[at : at + len(part.seats)], strict=True)
+                if word in (ADDED, CHANGED)
+            ]
+            at += len(part.seats)
+            if fresh:
+                _put_seats(tables, context, actor_id, part.space_id, fresh)
+    return _record_import(tables, context, actor_id, "seats-imported", position, words)
+
+
+def judge_seats(tables: Tables, command: ImportSeats) -> list[str]:
+    """The result that each row would have. Their spaces must exist."""
+    words: list[str] = []
+    for part in command.spaces:
+        room = MAX_SEATS_PER_SPACE - sum(1 for _ in tables.occupancy.seat_ids(part.space_id))
+        labels = {seat.id: seat.label for seat in tables.spaces.by_id[part.space_id].seats}
+        for details in part.seats:
+            if tables.occupancy.seat(part.space_id, details.seat_id) is None:
+                words.append(ADDED if room > 0 else "too-many-seats")
+                room -= 1
+                continue
+            known = tables.spaces.details_of(part.space_id, details.seat_id)
+            if known is None:
+                known = SeatDetails(part.space_id, details.seat_id, labels[details.seat_id])
+            words.append(UNCHANGED if details == known else CHANGED)
+    return words
+
+
+def _are_seats_sound(tables: Tables, context: ApplyContext, command: ImportSeats) -> bool:
+    """Whether a node may have sent them: each seat once, and nobody loses anything."""
+    spaces = [part.space_id for part in command.spaces]
+    seats = [details for part in command.spaces for details in part.seats]
+    names = {seat_name(details.space_id, details.seat_id) for details in seats}
+    return (
+        len(seats) <= MAX_IMPORTED
+        and len(set(spaces)) == len(spaces)
+        and len(names) == len(seats)
+        and all(details.space_id == part.space_id for part in command.spaces for details in part.seats)
+        and all(are_details_sound(details) for details in seats)
+        and not any(details.retired and _is_listed(tables, details) for details in seats)
+        and not any(affected_by_seat(tables, details, context.now_ms) for details in seats)
+    )
+
+
+def _is_listed(tables: Tables, details: SeatDetails) -> bool:
+    place = details.space_id, details.seat_id
+    return tables.occupancy.seat(*place) is not None and not placement.is_retired(tables, *place)
+
+
+def _put_seats(
+    tables: Tables, context: ApplyContext, actor_id: str, space_id: str, seats: list[SeatDetails]
+) -> None:
+    """Change the space once, and emit an event for each seat."""
+    before = tables.spaces.by_id[space_id]
+    labels = {seat.id: seat.label for seat in before.seats}
+    freed = [(each, freed_by(tables, each, listed=each.seat_id in labels)) for each in seats]
+    for details in seats:
+        if not details.retired:
+            labels[details.seat_id] = details.label
+    listed = tuple(Seat(seat_id, label) for seat_id, label in labels.items())
+    space = Space(
+        before.id, before.name, before.timezone, before.opens_minutes, before.closes_minutes, before.slot_minutes, listed, context.revision
+    )  # fmt: skip
+    tables.put_space(space)
+    tables.spaces.put_rules(rules_of(tables, space_id))
+    for details in seats:
+        tables.put_seat_details(details)
+    rebase_waiters(tables, context, before)
+    for details in seats:
+        context.record(SeatRevised(details, space.revision, actor_id, context.now_ms))
+    offer_seats(tables, context, space_id, freed)
+
+
+# --- bookings ---------------------------------------------------------------------------------------------------
+
+
+def import_bookings(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportBookings
+) -> Outcome:
+    """Enter bookings of people and guests."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_administrator(tables, actor_id):
+        return context.refuse("forbidden")
+    items = command.items
+    if len(items) > MAX_IMPORTED or len({each.want.booking_id for each in items}) < len(items):
+        return context.refuse("malformed")
+    if not all(_is_item_sound(each) for each in items):
+        return context.refuse("malformed")
+    words = judge_bookings(tables, context, command)
+    if isinstance(words, str):
+        return context.refuse(words)
+    position = len(context.events)
+    for item, word in zip(items, words, strict=True) if not summary(words).refused else ():
+        if word == ADDED:
+            _enter(tables, context, actor_id, item)
+    return _record_import(tables, context, actor_id, "bookings-imported", position, words)
+
+
+def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBookings) -> list[str] | Code:
+    """The result that each row would have; or a refusal of the whole command, such as `rules-changed`."""
+    words: list[str] = []
+    taken: dict[str, list[tuple[int, int]]] = {}  # by seat, what the rows before take, in order
+    for item in command.items:
+        want = item.want
+        if _is_there(tables, item):
+            words.append(UNCHANGED)
+            continue
+        fault = placement.validate_placement(tables, context, want) or _validate_person(tables, item)
+        if fault in baskets.RESOLVE_AGAIN:
+            return fault
+        if fault is None:
+            places = taken.setdefault(seat_name(want.space_id, want.seat_id), [])
+            place = (want.start_cell, placement.end_of(want))
+            at = bisect_left(places, place)
+            beside = places[max(0, at - 1) : at + 1]
+            if any(start < place[1] and place[0] < end for start, end in beside):
+                fault = "seat-taken"
+            elif not placement.is_free(tables, want):
+                fault = placement.conflict_reason(tables, want)
+            else:
+                insort(places, place)
+        words.append(fault or ADDED)
+    return words
+
+
+def _is_item_sound(item: BookFor) -> bool:
+    return (
+        bool(item.user_id) != bool(item.guest)
+        and len(item.guest) <= MAX_GUEST_CHARS
+        and len(item.note) <= MAX_NOTE_CHARS
+    )
+
+
+def _validate_person(tables: Tables, item: BookFor) -> Code | None:
+    if item.guest:
+        return None
+    user = tables.accounts.users.get(item.user_id)
+    if user is None or not user.login_key:
+        return "user-not-found"
+    standing = tables.accounts.standings.get(user.id)
+    return "person-blocked" if standing is not None and standing.blocked_at_ms else None
+
+
+def _is_there(tables: Tables, item: BookFor) -> bool:
+    """Whether that person has exactly that place."""
+    want = item.want
+    days = tables.bookings.live_by_seat.get(seat_name(want.space_id, want.seat_id), {})
+    for booking_id in days.get(want.start_cell // CELLS_PER_DAY, ()):
+        booking = tables.bookings.by_id[booking_id]
+        if (booking.start_cell, booking.end_cell) == (want.start_cell, placement.end_of(want)):
+            details = tables.bookings.details.get(booking_id)
+            guest = "" if details is None else details.guest
+            return booking.user_id == (item.user_id or GUEST) and guest == item.guest
+    return False
+
+
+def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor) -> None:
+    claimed = placement.claim(tables, item.want)
+    assert claimed, "it was judged to be free"
+    user_id = item.user_id or GUEST
+    booking = placement.confirm(tables, context, user_id, item.want, "" if user_id == actor_id else actor_id)
+    if item.guest or item.note:
+        tables.bookings.put_details(BookingDetails(booking.id, item.note, item.guest))
+        tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)
+    if user_id != actor_id:
+        history.note_made(tables, booking, actor_id)
+
+
+def _record_import(
+    tables: Tables, context: ApplyContext, actor_id: str, what: str, position: int, words: list[str]
+) -> Outcome:
+    """The answer; with a record in the audit when anything was changed."""
+    found = summary(words)
+    if found.refused:
+        return context.refuse("import-refused", details=found)
+    if found.added or found.changed:
+        detail = f"{found.added} added, {found.changed} changed"
+        audit.record(tables, context.index, position, actor_id, what, "", detail)
+    return Outcome("ok", context.index, position, found)

@@ -1,0 +1,64 @@
+"""A kiosk, which is a screen at the door: the record, the commands and their events.
+
+Its key grants read-only access to seat availability. The state keeps a hash of the key, as it does for calendar feeds
+(`statemachine/delivery/calendars/model.py`).
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.record import Record
+
+
+class Kiosk(Record, frozen=True, tag="kiosk"):
+    """A screen that shows a space, or one of its seats. It belongs to the space, not to its creator."""
+
+    id: str
+    space_id: str
+    seat_id: str  # empty: all seats
+    name: str
+    initials: bool  # of those who sit there
+    secret_hash: bytes
+    created_at_ms: int
+    revision: str
+
+
+class AddKiosk(Record, frozen=True, tag=52):
+    """Let a screen show a space. For its staff; initials are for an administrator to allow."""
+
+    kiosk_id: str
+    space_id: str
+    seat_id: str
+    name: str
+    initials: bool
+    secret_hash: bytes
+
+
+class RemoveKiosk(Record, frozen=True, tag=53):
+    """Remove a kiosk, if it exists."""
+
+    space_id: str
+    kiosk_id: str
+
+
+class KioskAdded(Record, frozen=True, tag="kiosk-added"):
+    """A screen shows a space. Its hash stays in the record: events travel further than it may."""
+
+    kiosk_id: str
+    space_id: str
+    seat_id: str
+    by_user_id: str
+    at_ms: int
+
+
+class KioskRemoved(Record, frozen=True, tag="kiosk-removed"):
+    """A screen shows nothing any more."""
+
+    kiosk_id: str
+    space_id: str
+    seat_id: str
+    by_user_id: str
+    at_ms: int
+
+
+KioskCommand = AddKiosk | RemoveKiosk
+KioskEvent = KioskAdded | KioskRemoved

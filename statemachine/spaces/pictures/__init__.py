@@ -1,0 +1,1 @@
+"""Floor plan images."""

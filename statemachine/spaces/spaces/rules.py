@@ -1,0 +1,525 @@
+"""The rules of making and changing spaces and their seats: administrators only, one command for each change.
+
+**Optimistic concurrency.** A change carries the revision of the space that it was computed from; a mismatch is `rules-changed`. Every
+change gives the space a new revision, so a booking whose grid was made before it is resolved again.
+
+**Accepted bookings.** A change may take away time or a seat that somebody has booked. Such bookings are *affected*: confirmed, not
+over, and on a seat that is retired, in a range of its new outage, or in a range that the new hours close or whose local time a new
+time zone changes. Hours become ranges outside, where time zones are known, and travel in the command (`closing`); a booking that ends
+beyond `until_cell`, which they do not reach, makes the ranges outdated. The command carries a token of the list that the administrator
+saw; if the current list differs, nothing is done (`affected-changed`). So no booking is affected unreviewed. Then all of them are kept
+as they are, valid to their end, or cancelled, each with an event that gives the reason.
+
+Overlap is not checked: nothing here claims a cell.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Sequence
+from hashlib import blake2b
+from itertools import pairwise
+from operator import itemgetter
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.archive.settling import start_retention
+from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
+from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
+from deskraft.statemachine.booking.policies import is_policy_sound
+from deskraft.statemachine.booking.waitlist.refit import (
+    are_windows_sound,
+    offer_seats,
+    rebase_waiters,
+    refit,
+    serve_all,
+)
+from deskraft.statemachine.limits import (
+    MAX_AFFECTED,
+    MAX_BOOKING_CELLS,
+    MAX_CELL,
+    MAX_CLOSING_RANGES,
+    MAX_DAY_PARTS,
+    MAX_GROUPS,
+    MAX_HISTORY_MONTHS,
+    MAX_ID_CHARS,
+    MAX_OUTAGES,
+    MAX_PLACE,
+    MAX_REASON_CHARS,
+    MAX_SEATS_PER_SPACE,
+    MAX_SPACES,
+    MAX_SPECIAL_DAYS,
+    MAX_TEXT_CHARS,
+    MAX_ZONES,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import (
+    DAYS_OF_WEEK,
+    Affected,
+    ChangeConsent,
+    CreateSpace,
+    DayPart,
+    Hours,
+    Limit,
+    NewSpace,
+    PutSeat,
+    ReviseSpace,
+    Seat,
+    SeatDetails,
+    SeatRevised,
+    Space,
+    SpaceChange,
+    SpaceCreated,
+    SpaceRevised,
+    SpaceRules,
+    ZoneRules,
+    named_groups,
+    seat_name,
+)
+from deskraft.statemachine.spaces.spaces.seat_fields import are_fields_sound, are_values_sound, fitting
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_id, is_text
+
+TOKEN_BYTES = 12
+FULL_TURN = 360  # degrees
+_TOKEN_PERSON = b"deskraft.touched"
+
+Ranges = Sequence[tuple[int, int]]  # half-open, of cells, in order, not overlapping
+
+
+def create_space(tables: Tables, context: ApplyContext, envelope: Envelope, command: CreateSpace) -> Outcome:
+    """A new coworking with the same hours on every weekday."""
+    actor = tables.accounts.sessions[envelope.session_id].user_id
+    if tables.accounts.users[actor].role != "admin":
+        return context.refuse("forbidden")
+    new = command.space
+    if not is_space_sound(new):
+        return context.refuse("malformed")
+    if new.id in tables.spaces.by_id:
+        return context.refuse("space-exists")
+    if len(tables.spaces.by_id) >= MAX_SPACES:
+        return context.refuse("too-many-spaces")
+    space = Space(
+        new.id, new.name, new.timezone, new.opens_minutes, new.closes_minutes, new.slot_minutes, new.seats, context.revision
+    )  # fmt: skip
+    tables.put_space(space)
+    position = context.record(SpaceCreated(space, context.now_ms))
+    audit.record(tables, context.index, position, actor, "space-created", space.id)
+    return Outcome("ok", context.index, position, SpaceChange(space.id, "", space.revision, 0, 0))
+
+
+def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, command: ReviseSpace) -> Outcome:
+    """Another name, zone, slot length, hours, exceptions or policy; or retired, or back again."""
+    actor = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.spaces.by_id.get(command.space_id)
+    refusal = _refusal_of_maker(tables, context, actor, before, command.base_revision, command.consent)
+    if refusal is not None:
+        return refusal
+    assert before is not None
+    if not _is_revision_sound(command):
+        return context.refuse("malformed")
+    if not named_groups(command.rules) <= tables.accounts.groups.keys():
+        return context.refuse("unknown-group")
+    touched = affected_by_revision(tables, command, context.now_ms)
+    if touched is None:
+        return context.refuse("rules-changed")
+    refusal = _refusal_of_consent(context, touched, command.consent)
+    if refusal is not None:
+        return refusal
+    opens, closes = _span_of(command.rules.week, before)
+    space = Space(
+        before.id, command.name, command.timezone, opens, closes, command.slot_minutes, before.seats, context.revision
+    )  # fmt: skip
+    was = rules_of(tables, before.id)
+    tables.put_space(space)
+    tables.spaces.put_rules(command.rules)
+    if command.rules.keep_history_months:
+        start_retention(tables)
+    if command.rules.seat_fields != was.seat_fields:
+        _refit_values(tables, command.rules)
+    anew = refit(tables, context, before, was, command.windows)
+    position = context.record(SpaceRevised(space, command.rules, actor, context.now_ms))
+    retired = command.rules.retired
+    what = "space-revised" if retired == was.retired else "space-retired" if retired else "space-restored"
+    _settle(tables, context, actor, touched, command.consent)
+    serve_all(tables, context, anew)
+    cancelled = len(touched) if command.consent.then == "cancel" else 0
+    detail = _describe(touched, cancelled, command.consent.reason)
+    audit.record(tables, context.index, position, actor, what, space.id, detail)
+    if retired:
+        administration.dismiss_staff(tables, context, actor, space.id)
+    change = SpaceChange(space.id, "", space.revision, len(touched), cancelled)
+    return Outcome("ok", context.index, position, change)
+
+
+def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutSeat) -> Outcome:
+    """A new seat, or what is known of one: label, zone, attributes, place, outages; or retired, or back again."""
+    actor = tables.accounts.sessions[envelope.session_id].user_id
+    details = command.details
+    space = tables.spaces.by_id.get(details.space_id)
+    refusal = _refusal_of_maker(tables, context, actor, space, command.base_revision, command.consent)
+    if refusal is not None:
+        return refusal
+    assert space is not None
+    if not are_details_sound(details) or not are_values_sound(
+        rules_of(tables, space.id).seat_fields, details.values
+    ):
+        return context.refuse("malformed")
+    known = tables.occupancy.seat(space.id, details.seat_id) is not None
+    if command.new and known:
+        return context.refuse("seat-exists")
+    if not command.new and not known:
+        return context.refuse("unknown-seat")
+    if command.new and sum(1 for _ in tables.occupancy.seat_ids(space.id)) >= MAX_SEATS_PER_SPACE:
+        return context.refuse("too-many-seats")
+    touched = affected_by_seat(tables, details, context.now_ms)
+    refusal = _refusal_of_consent(context, touched, command.consent)
+    if refusal is not None:
+        return refusal
+    listed = any(seat.id == details.seat_id for seat in space.seats)
+    freed = freed_by(tables, details, listed=listed)
+    revised = Space(
+        space.id, space.name, space.timezone, space.opens_minutes, space.closes_minutes, space.slot_minutes,
+        _seats_with(space.seats, details), context.revision,
+    )  # fmt: skip
+    tables.put_space(revised)
+    # from now on bookings look at what administrators have set
+    tables.spaces.put_rules(rules_of(tables, space.id))
+    tables.put_seat_details(details)
+    rebase_waiters(tables, context, space)
+    position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
+    _settle(tables, context, actor, touched, command.consent)
+    offer_seats(tables, context, space.id, [(details, freed)])
+    cancelled = len(touched) if command.consent.then == "cancel" else 0
+    what = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"
+    detail = _describe(touched, cancelled, command.consent.reason)
+    audit.record(tables, context.index, position, actor, what, f"{space.id}/{details.seat_id}", detail)
+    change = SpaceChange(space.id, details.seat_id, revised.revision, len(touched), cancelled)
+    return Outcome("ok", context.index, position, change)
+
+
+# --- what a change touches ----------------------------------------------------------------------------------
+
+
+def affected_by_revision(tables: Tables, command: ReviseSpace, now_ms: int) -> list[Booking] | None:
+    """The bookings that the change touches, by their start; None when one lies beyond the range that the command covers."""
+    space_id = command.space_id
+    retires = command.rules.retired and not rules_of(tables, space_id).retired
+    if command.until_cell < MAX_CELL and _live_bookings_in(
+        tables, space_id, [(command.until_cell, MAX_CELL)], now_ms
+    ):
+        return None
+    return _in_order(
+        _live_bookings_in(tables, space_id, [(0, MAX_CELL)] if retires else command.closing, now_ms)
+    )
+
+
+def _live_bookings_in(tables: Tables, space_id: str, ranges: Ranges, now_ms: int) -> list[Booking]:
+    """The live bookings of a space that touch the ranges and are not over. Looks at the bookings of a seat and day only if some do."""
+    if not ranges:
+        return []
+    seats = [
+        (by_start, tables.occupancy.seat(space_id, seat_id) or {})
+        for seat_id in tables.occupancy.seat_ids(space_id)
+        if (by_start := tables.bookings.live_by_seat.get(seat_name(space_id, seat_id)))
+    ]
+    days = set[int]().union(*(taken for _, taken in seats))
+    masks = {day: mask for day in days if (mask := _cells_on(ranges, day))}
+    found = []
+    for by_start, taken in seats:
+        start_days: set[int] = set()
+        for day in masks.keys() & taken.keys():
+            if taken[day] & masks[day]:
+                # Only a day whose first cell is taken can have a booking that began earlier.
+                reach = MAX_BOOKING_CELLS // CELLS_PER_DAY if taken[day] & 1 else 0
+                start_days.update(range(day - reach, day + 1))
+        for day in start_days:
+            for booking_id in by_start.get(day, ()):
+                booking = tables.bookings.by_id[booking_id]
+                if booking.end_cell * CELL_MS > now_ms and _meets(booking, ranges):
+                    found.append(booking)
+    return found
+
+
+def _cells_on(ranges: Ranges, day: int) -> int:
+    """The cells of a UTC day that the ranges cover, as a bitmap."""
+    first, last = day * CELLS_PER_DAY, (day + 1) * CELLS_PER_DAY
+    cells = 0
+    at = bisect_right(ranges, first, key=itemgetter(1))
+    while at < len(ranges) and ranges[at][0] < last:
+        low, high = max(ranges[at][0], first), min(ranges[at][1], last)
+        cells |= ((1 << (high - low)) - 1) << (low - first)
+        at += 1
+    return cells
+
+
+def affected_by_seat(tables: Tables, details: SeatDetails, now_ms: int) -> list[Booking]:
+    """The bookings that another state of the seat touches, by their start."""
+    before = tables.spaces.details_of(details.space_id, details.seat_id)
+    if details.retired:
+        lost: Ranges = [] if before is not None and before.retired else [(0, MAX_CELL)]
+    else:
+        lost = without(_ranges_of(details), _ranges_of(before) if before is not None else [])
+    live = live_bookings_of_seat(tables, details.space_id, details.seat_id, now_ms) if lost else []
+    return _in_order([booking for booking in live if _meets(booking, lost)])
+
+
+def live_bookings_of_seat(tables: Tables, space_id: str, seat_id: str, now_ms: int) -> list[Booking]:
+    """The confirmed bookings of a seat that are not over."""
+    days = tables.bookings.live_by_seat.get(seat_name(space_id, seat_id), {})
+    return [
+        booking
+        for ids in days.values()
+        for booking_id in ids
+        if (booking := tables.bookings.by_id[booking_id]).end_cell * CELL_MS > now_ms
+    ]
+
+
+def token_of(touched: Sequence[Booking]) -> str:
+    """The name of a list of bookings as they are now; empty for an empty one."""
+    if not touched:
+        return ""
+    chain = blake2b(digest_size=TOKEN_BYTES, person=_TOKEN_PERSON)
+    for booking in touched:
+        chain.update(f"{booking.id} {booking.revision}\n".encode())
+    return chain.hexdigest()
+
+
+def without(ranges: Ranges, taken: Ranges) -> list[tuple[int, int]]:
+    """Subtract `taken` from `ranges`."""
+    left = []
+    at = 0
+    for start, end in ranges:
+        while at < len(taken) and taken[at][1] <= start:
+            at += 1
+        here = at
+        while here < len(taken) and taken[here][0] < end:
+            if start < taken[here][0]:
+                left.append((start, taken[here][0]))
+            start = max(start, taken[here][1])
+            here += 1
+        if start < end:
+            left.append((start, end))
+    return left
+
+
+def rules_of(tables: Tables, space_id: str) -> SpaceRules:
+    """The rules of a space; those of one that nobody has changed are the plain ones."""
+    return tables.spaces.rules.get(space_id) or SpaceRules(space_id)
+
+
+def _meets(booking: Booking, ranges: Ranges) -> bool:
+    at = bisect_right(ranges, booking.start_cell, key=itemgetter(1))
+    return at < len(ranges) and ranges[at][0] < booking.end_cell
+
+
+def _in_order(bookings: list[Booking]) -> list[Booking]:
+    return sorted(bookings, key=lambda booking: (booking.start_cell, booking.seat_id, booking.id))
+
+
+# --- judging and settling -----------------------------------------------------------------------------------
+
+
+def _refusal_of_maker(
+    tables: Tables,
+    context: ApplyContext,
+    actor: str,
+    space: Space | None,
+    base_revision: str,
+    consent: ChangeConsent,
+) -> Outcome | None:
+    if tables.accounts.users[actor].role != "admin":
+        return context.refuse("forbidden")
+    if space is None:
+        return context.refuse("unknown-space")
+    if base_revision != space.revision:
+        return context.refuse("rules-changed")
+    if len(consent.reason) > MAX_REASON_CHARS:
+        return context.refuse("malformed")
+    return None
+
+
+def _refusal_of_consent(
+    context: ApplyContext, touched: list[Booking], consent: ChangeConsent
+) -> Outcome | None:
+    token = token_of(touched)
+    if token != consent.token:
+        return context.refuse("affected-changed", details=Affected(len(touched), token))
+    if len(touched) > MAX_AFFECTED:
+        return context.refuse("too-many-affected", details=Limit(MAX_AFFECTED))
+    return None
+
+
+def _settle(
+    tables: Tables, context: ApplyContext, actor: str, touched: list[Booking], consent: ChangeConsent
+) -> None:
+    """Cancel or keep the bookings, and emit an event for each."""
+    for booking in touched:
+        if consent.then == "keep":
+            context.record(BookingAffected(booking, consent.reason, context.now_ms))
+        else:
+            cancel_and_free(tables, context, booking, actor, consent.reason)
+
+
+def freed_by(tables: Tables, details: SeatDetails, *, listed: bool) -> Ranges:
+    """When a seat can be had after a change and could not before, were nobody to have booked it. In another zone it may be for others, and
+    with more attributes, or other values, it is what others wait for.
+    """
+    before = tables.spaces.details_of(details.space_id, details.seat_id)
+    known = before or SeatDetails(details.space_id, details.seat_id, details.label)
+    if (
+        not listed
+        or details.zone != known.zone
+        or details.values != known.values
+        or not set(details.attributes) <= set(known.attributes)
+    ):
+        return ((0, MAX_CELL),)
+    return () if before is None else without(_ranges_of(before), _ranges_of(details))
+
+
+def _refit_values(tables: Tables, rules: SpaceRules) -> None:
+    """Drop seat values that the space's fields no longer allow. This cannot make a seat match a waitlist entry."""
+    for seat_id in tables.occupancy.seat_ids(rules.space_id):
+        details = tables.spaces.details_of(rules.space_id, seat_id)
+        if details is not None and (values := fitting(rules.seat_fields, details.values)) != details.values:
+            tables.put_seat_details(replace(details, values=values))
+
+
+def _ranges_of(details: SeatDetails) -> Ranges:
+    return [(each.start_cell, each.end_cell) for each in details.outages]
+
+
+def _describe(touched: list[Booking], cancelled: int, reason: str) -> str:
+    if not touched:
+        return reason
+    fate = f"{cancelled} bookings cancelled" if cancelled else f"{len(touched)} bookings kept"
+    return f"{fate}: {reason}" if reason else fate
+
+
+def _seats_with(seats: tuple[Seat, ...], details: SeatDetails) -> tuple[Seat, ...]:
+    """The list of seats with this one as it is now: in its place, at the end when it is new, gone when it is retired."""
+    seat = Seat(details.seat_id, details.label)
+    if details.retired:
+        return tuple(each for each in seats if each.id != seat.id)
+    if any(each.id == seat.id for each in seats):
+        return tuple(seat if each.id == seat.id else each for each in seats)
+    return (*seats, seat)
+
+
+def _span_of(week: tuple[Hours, ...], space: Space) -> tuple[int, int]:
+    """From the earliest opening to the latest closing of the week: what `opens` and `closes` of a space show."""
+    opened = [hours for hours in week if not hours.closed]
+    if not opened:
+        return space.opens_minutes, space.closes_minutes
+    return min(hours.opens_minutes for hours in opened), max(hours.closes_minutes for hours in opened)
+
+
+# --- what a node may send -----------------------------------------------------------------------------------
+
+
+def _is_revision_sound(command: ReviseSpace) -> bool:
+    rules = command.rules
+    special = rules.special_days
+    return (
+        rules.space_id == command.space_id
+        and _is_text(command.name)
+        and _is_text(command.timezone)
+        and CELL_MINUTES <= command.slot_minutes <= MINUTES_PER_DAY
+        and command.slot_minutes % CELL_MINUTES == 0
+        and len(rules.week) in (0, DAYS_OF_WEEK)
+        and all(_are_hours(hours) for hours in rules.week)
+        and len(special) <= MAX_SPECIAL_DAYS
+        and all(0 < days.first_day <= days.last_day <= MAX_CELL for days in special)
+        and all(one.last_day < other.first_day for one, other in pairwise(special))
+        and all(_are_hours(days.hours) and len(days.reason) <= MAX_REASON_CHARS for days in special)
+        and is_policy_sound(rules.policy)
+        and 0 <= rules.keep_history_months <= MAX_HISTORY_MONTHS
+        and len({each.group_id for each in rules.group_policies}) == len(rules.group_policies)
+        and all(
+            is_policy_sound(each.policy) and not each.policy.one_seat_everywhere
+            for each in rules.group_policies
+        )
+        and len(rules.zones) <= MAX_ZONES
+        and all(_is_zone_sound(zone) for zone in rules.zones)
+        and all(one.zone < other.zone for one, other in pairwise(rules.zones))
+        and len(rules.day_parts) <= MAX_DAY_PARTS
+        and len({part.name for part in rules.day_parts}) == len(rules.day_parts)
+        and all(_is_part_sound(part) for part in rules.day_parts)
+        and are_fields_sound(rules.seat_fields)
+        and len(command.closing) <= MAX_CLOSING_RANGES
+        and _are_ranges(command.closing)
+        and are_windows_sound(command.windows)
+    )
+
+
+def _is_zone_sound(zone: ZoneRules) -> bool:
+    return (
+        _is_text(zone.zone)
+        and bool(zone.groups or zone.approval_minutes)
+        and len(zone.groups) <= MAX_GROUPS
+        and list(zone.groups) == sorted(set(zone.groups))
+        and 0 <= zone.release_minutes <= MAX_CELL
+        and 0 <= zone.approval_minutes <= MAX_CELL
+    )
+
+
+def _is_part_sound(part: DayPart) -> bool:
+    return _is_text(part.name) and 0 <= part.starts_minutes < part.ends_minutes <= MINUTES_PER_DAY
+
+
+def are_details_sound(details: SeatDetails) -> bool:
+    """Whether a node may have sent these."""
+    outages = details.outages
+    return (
+        0 < len(details.seat_id) <= MAX_ID_CHARS
+        and _is_text(details.label)
+        and len(details.zone) <= MAX_TEXT_CHARS
+        and len(details.floor) <= MAX_TEXT_CHARS
+        and 0 <= details.turn < FULL_TURN
+        and list(details.attributes) == sorted(set(details.attributes))
+        and all(place is None or 0 <= place <= MAX_PLACE for place in (details.x, details.y))
+        and len(outages) <= MAX_OUTAGES
+        and _are_ranges(_ranges_of(details))
+        and all(len(each.reason) <= MAX_REASON_CHARS for each in outages)
+    )
+
+
+def _are_hours(hours: Hours) -> bool:
+    return 0 <= hours.opens_minutes <= MINUTES_PER_DAY and 0 <= hours.closes_minutes <= MINUTES_PER_DAY
+
+
+def _are_ranges(ranges: Ranges) -> bool:
+    at = 0
+    for start, end in ranges:
+        if not at <= start < end <= MAX_CELL:
+            return False
+        at = end
+    return True
+
+
+def _is_text(text: str) -> bool:
+    return 0 < len(text) <= MAX_TEXT_CHARS
+
+
+MINUTES_PER_DAY = 24 * 60
+
+
+def is_space_sound(space: NewSpace) -> bool:
+    """Whether a node may have sent this space."""
+    seats = space.seats
+    return (
+        is_id(space.id)
+        and is_text(space.name)
+        and is_text(space.timezone)
+        and 0 <= space.opens_minutes < MINUTES_PER_DAY
+        and 0 < space.closes_minutes <= MINUTES_PER_DAY
+        and CELL_MINUTES <= space.slot_minutes <= MINUTES_PER_DAY
+        and space.slot_minutes % CELL_MINUTES == 0
+        and 0 < len(seats) <= MAX_SEATS_PER_SPACE
+        and all(is_id(seat.id) and is_text(seat.label) for seat in seats)
+        and len({seat.id for seat in seats}) == len(seats)
+    )
