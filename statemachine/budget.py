@@ -16,25 +16,11 @@ The one exception: while more sessions and tokens have expired than one entry de
 
 from __future__ import annotations
 
-from deskraft.statemachine.accounts.deletion.model import DeleteAccount
-from deskraft.statemachine.accounts.groups.model import ChangeGroup, RemoveGroup
-from deskraft.statemachine.accounts.sso_settings.model import RemoveProvider
-from deskraft.statemachine.accounts.users.model import EndAllSessions, EraseAccount
-from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import COMMAND_WORK, ENTRY_WORK
-from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportPeople, ImportSeats
-from deskraft.statemachine.spaces.pictures.model import PutPicture
-from deskraft.statemachine.spaces.spaces.model import CreateSpace, PutSeat, ReviseSpace
 
 BOUNDED_VERSION = 3  # the version since when an entry has a budget
 BYTES_PER_WORK = 8  # of an envelope: decoding and validating it
-
-BULK: frozenset[type] = frozenset((
-    BookSeries, CancelSeries, ChangeGroup, CreateSpace, DeleteAccount, EndAllSessions, EraseAccount, GiveUpDays, ImportBookings,
-    ImportPeople, ImportSeats, MoveSeries, PutPicture, PutSeat, RemoveGroup, RemoveProvider, ReviseSpace,
-))  # fmt: skip
 
 
 def allow_upkeep(context: ApplyContext, version: int) -> None:
@@ -53,10 +39,10 @@ class CommandBudget:
         self._bulk = self._other = self._begun = 0
         self._is_bulk = False
 
-    def open(self, command: Command) -> bool:
+    def open(self, *, bulk: bool) -> bool:
         """Give a command what is left of its allowance for the work that follows from it. Returns whether it may start."""
         self._begun = self._context.work
-        self._is_bulk = type(command) in BULK
+        self._is_bulk = bulk
         if self._is_bulk:
             self._context.allow(ENTRY_WORK - self._bulk)
             return self._bulk < ENTRY_WORK

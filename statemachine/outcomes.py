@@ -143,6 +143,68 @@ Code = Literal[
     "out-of-service",  # the seat, at that time; with alternatives
 ]
 
+NOT_REMEMBERED: frozenset[Code] = frozenset(
+    # Refusals that a retry may turn into success: after some time, a log-in, another role, or a fresh look at the data.
+    # Over HTTP these are the 401, 403, 429 and 503, which no key keeps, the nodes' own internal retries, and
+    # lists of bookings that are rebuilt each time.
+    (
+        "unauthenticated",
+        "credentials-changed",
+        "refresh-reused",
+        "deadline-passed",
+        "busy",
+        "duplicate-id",
+        "malformed",
+        "too-many-keys",
+        "not-born",
+        "one-time-password-ended",
+        "rules-changed",
+        "forbidden",
+        "affected-changed",
+        "booking-changed",
+        "outbox-moved",
+        "too-many-addresses",
+        "too-many-codes",
+        "too-many-from-network",
+        "too-many-registrations",
+        "too-many-attempts",
+        "user-blocked",
+        "password-change-needed",
+        "factor-needed",
+        "factor-setup-needed",
+        "step-up-needed",
+        "reset-ended",
+        "sso-failed",
+        "sso-not-allowed",
+        "sso-approval-needed",
+        "passwords-off",
+        "registration-closed",
+        "invitation-needed",
+        "invitation-ended",
+    )
+)
+
+# Refusals that a retry cannot change: not found, not the caller's, or never valid.
+NEVER_OTHERWISE: frozenset[Code] = frozenset(
+    (
+        "booking-not-found",
+        "not-live",
+        "waiting-not-found",
+        "series-not-found",
+        "session-not-found",
+        "user-not-found",
+        "token-not-found",
+        "invitation-not-found",
+        "sink-not-found",
+        "unknown-group",
+        "unknown-space",
+        "unknown-seat",
+        "off-grid",
+        "closed",
+        "past",
+    )
+)
+
 
 class Outcome(Record, frozen=True):
     """The answer to one command.

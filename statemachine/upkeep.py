@@ -1,4 +1,4 @@
-"""Fires the timers that are due.
+"""What an entry does besides its commands: expiry, the rest of an erasure, timers and the archive sweep.
 
 Time comes only from the log: timers fire on an entry's timestamp, never on a local clock. The leader makes an empty entry when
 something is due and no other entry comes (`node/raft/core.py`), and `carry_out` fires the timers due at the stamp of *any* entry,
@@ -9,15 +9,28 @@ one entry, and from version 3 on no more than its work budget allows (`budget.py
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.deletion import rules as deletion
+from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
+from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
+from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.archive import settling
 from deskraft.statemachine.booking.approval.rules import lapse
 from deskraft.statemachine.booking.checkin.rules import nobody_came
 from deskraft.statemachine.booking.front_desk.rules import forget_guest
 from deskraft.statemachine.booking.waitlist import rechecks
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded
 from deskraft.statemachine.booking.waitlist.rules import serve_postponed
+from deskraft.statemachine.budget import BOUNDED_VERSION, allow_upkeep
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.notifications import bursts
 from deskraft.statemachine.delivery.notifications.rules import remind
-from deskraft.statemachine.limits import MAX_DUE_PER_ENTRY
+from deskraft.statemachine.delivery.sinks import rules as sinks
+from deskraft.statemachine.limits import (
+    MAX_DUE_PER_ENTRY,
+)
+from deskraft.statemachine.protocol import (
+    Batch,
+)
+from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP, UNLINKING
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import (
     BURST_DUE,
@@ -30,6 +43,58 @@ from deskraft.statemachine.store.timers import (
     SECURITY_DUE,
     WAITER_DUE,
 )
+
+
+def before_commands(tables: Tables, context: ApplyContext, batch: Batch, payload: bytes) -> None:
+    """Advance the clock to the entry's stamp, and do what has become due."""
+    steps = tables.steps
+    _clean_up(tables, context)
+    allow_upkeep(context, tables.version)
+    carry_out(tables, context)
+    if tables.now_ms >= tables.archive.mark.sweep_at_ms and steps.upkeep(SWEEP):
+        settling.sweep(tables, payload, len(batch.envelopes))
+
+
+def _clean_up(tables: Tables, context: ApplyContext) -> None:
+    """Advance the clock, and take the next step of each deletion that is under way."""
+    steps, advanced = tables.steps, context.now_ms > tables.now_ms
+    tables.now_ms = context.now_ms
+    tables.discarded.free_some()
+    if (advanced or tables.has_expired_rows()) and steps.upkeep(EXPIRY):
+        tables.expire()
+        login_throttle.expire(tables)
+        address_consent.expire(tables)
+        context.expiring = tables.version >= BOUNDED_VERSION and tables.accounts.has_expired_access(
+            tables.now_ms
+        )
+    if tables.accounts.erasing and steps.upkeep(ERASURE):
+        allow_upkeep(context, tables.version)
+        administration.erase_bookings(tables, context)
+    if (provider_id := tables.sso.removed) is not None and steps.upkeep(UNLINKING):
+        allow_upkeep(context, tables.version)
+        sso_settings.delete_links(tables, context, provider_id)
+
+
+def after_commands(tables: Tables, context: ApplyContext) -> None:
+    """Make room in the feed for the entry's events."""
+    if context.events and tables.steps.upkeep(FEED_OVERFLOW):
+        sinks.make_room(tables, context.events, context.index)
+
+
+def due_ms(tables: Tables) -> int | None:
+    """The earliest stamp at which an entry would have upkeep to do; None when none is pending."""
+    suspended = tables.timers.suspended
+    if (
+        (tables.accounts.erasing and ERASURE not in suspended)
+        or (tables.sso.removed is not None and UNLINKING not in suspended)
+        or (EXPIRY not in suspended and tables.has_expired_rows())
+    ):
+        return tables.now_ms  # the next entries finish a deletion
+    first = tables.timers.first()
+    mark = tables.archive.mark
+    if mark.timed and SWEEP not in suspended and (first is None or mark.sweep_at_ms < first[0]):
+        return mark.sweep_at_ms
+    return None if first is None else first[0]
 
 
 def carry_out(tables: Tables, context: ApplyContext) -> None:

@@ -30,11 +30,10 @@ from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.problems import Refusal
 from deskraft.node.archive.turns import CALLER
 from deskraft.statemachine.accounts.factors.checks import must_enrol, must_step_up
-from deskraft.statemachine.accounts.factors.rules import is_sensitive
 from deskraft.statemachine.accounts.security_log.model import Failure, Origin
-from deskraft.statemachine.accounts.security_log.rules import UNATTRIBUTED
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.dispatch import RULES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
@@ -153,7 +152,11 @@ class RequestContext(HttpContext):
         if self._identity is not None:
             self._refuse_replaced(self._identity)
             state = self.services.replica.state
-            if key is not None and scope in state.accounts.factors and is_sensitive(state, scope, command):
+            if (
+                key is not None
+                and scope in state.accounts.factors
+                and RULES[type(command)].needs_step_up(state, scope, command)
+            ):
                 await self._refuse_stale_repetition(self._identity, key)
         self.stage = "writing"
         outcome = await self._execute(command, scope, key, body, session_id)
@@ -195,7 +198,7 @@ class RequestContext(HttpContext):
             scope=scope,
             key=key,
             session_id=session_id,
-            origin=None if type(command) in UNATTRIBUTED else self._origin(),
+            origin=self._origin() if RULES[type(command)].attributed else None,
         )
         if key is None:
             return await execute(fingerprint=b"", timeout_seconds=self.remaining_seconds())

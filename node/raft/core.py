@@ -59,7 +59,7 @@ from deskraft.node.raft.program import OTHER_VERSION, Program
 from deskraft.node.raft.proposals import PendingCommands, ProposalQueue
 from deskraft.node.raft.read_index import LeaderReads, PendingReads, answer_probe
 from deskraft.statemachine.context import ApplyContext
-from deskraft.statemachine.disk_pressure import grows
+from deskraft.statemachine.dispatch import grows
 from deskraft.statemachine.protocol import decode_envelope, encode_batch
 from deskraft.statemachine.state import Applied, State
 from deskraft.statemachine.versions import UnknownVersionError

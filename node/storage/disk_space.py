@@ -5,7 +5,7 @@ would lose all its members at about the same time, with nothing left to make roo
 
 - a member with less than its *reserve* alerts operators (log, metrics, status) and the other members (heartbeat);
 - while fewer than a quorum of the voters have theirs, the leader puts nothing into the log that would make the state grow
-  (`statemachine.disk_pressure`). Reading, cancelling, logging out and whatever makes room go on, out of the reserve;
+  (`grows` in `statemachine.registry`). Reading, cancelling, logging out and whatever makes room go on, out of the reserve;
 - the restriction lifts automatically, somewhat above the reserve, so that it does not flap.
 
 The reserve is what a member needs to go on without growing: two more snapshots (one that it writes, one that it fetches), the journal until a

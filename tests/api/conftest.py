@@ -27,7 +27,7 @@ from deskraft.api.server.bootstrap import birth_command
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.accounts.sessions.model import OpenSession, Session
-from deskraft.statemachine.disk_pressure import grows
+from deskraft.statemachine.dispatch import grows
 from deskraft.statemachine.limits import SESSION_MS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command

@@ -11,13 +11,14 @@ import time
 from contextlib import closing
 
 import pytest
+from msgspec.structs import replace
 
 from deskraft.api.server import watchdog
 from deskraft.api.server.watchdog import Watchdog
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.booking.bookings.model import BookSeat
-from deskraft.statemachine.state import _RULES
+from deskraft.statemachine.registry import REGISTERED
 from scripts.tools.model.builders import World
 
 
@@ -69,9 +70,10 @@ async def test_apply_is_spared_while_it_makes_progress(ends, monkeypatch, progre
 
     bitten = threading.Event()
     monkeypatch.setattr(watchdog, "progress", progress_at_each_poll)
-    monkeypatch.setitem(
-        _RULES, BookSeat, (lambda _, context, *__: bitten.wait(10.0) and context.refuse("past"), True)
+    slow = replace(
+        REGISTERED[BookSeat], apply=lambda _, context, *__: bitten.wait(10.0) and context.refuse("past")
     )
+    monkeypatch.setitem(REGISTERED, BookSeat, slow)
     Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
     world.book()
     position = f"{world.state.index}.0"

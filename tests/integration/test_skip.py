@@ -19,18 +19,19 @@ from tests.integration.test_backup import booked
 PLANTED = """
 import time
 from deskraft import console
-from deskraft.statemachine import state
-from deskraft.statemachine.commands import BookSeat
+from msgspec.structs import replace
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.dispatch import RULES
 
-rule, needs_session = state._RULES[BookSeat]
+rule = RULES[BookSeat]
 
 def book(tables, context, envelope, command):
-    outcome = rule(tables, context, envelope, command)
+    outcome = rule.apply(tables, context, envelope, command)
     if command.seat_id == "A13":
         {defect}
     return outcome
 
-state._RULES[BookSeat] = book, needs_session
+RULES[BookSeat] = replace(rule, apply=book)
 console.main()
 """
 RAISES, HANGS = "raise KeyError('planted')", "time.sleep(1000)"

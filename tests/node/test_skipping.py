@@ -5,13 +5,13 @@ from __future__ import annotations
 import time
 
 import pytest
+from msgspec.structs import replace
 
 from deskraft.node.failed_steps import current_step
 from deskraft.node.storage import recovery, skipping, snapshot_files
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.recovery import UnfitError, best_survivor
 from deskraft.node.storage.verify import examine_directories, examine_directory
-from deskraft.statemachine import state as state_module
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.users import rules as administration
 from deskraft.statemachine.archive import settling
@@ -23,6 +23,7 @@ from deskraft.statemachine.delivery.sinks import rules as sinks
 from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import REGISTERED
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP
 from deskraft.statemachine.store.waitlist import WaitlistStore
 from deskraft.statemachine.versions import VERSIONS
@@ -67,7 +68,7 @@ def plant_in_booking(monkeypatch, defect=fail):
             defect()
         return outcome
 
-    monkeypatch.setitem(state_module._RULES, BookSeat, (rule, True))
+    monkeypatch.setitem(REGISTERED, BookSeat, replace(REGISTERED[BookSeat], apply=rule))
 
 
 def recovered(folders, **options):

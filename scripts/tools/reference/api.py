@@ -140,7 +140,7 @@ def types() -> Iterator[str]:
 
 def errors() -> Iterator[str]:
     """errors.md"""
-    cached = set(get_args(find("Code"))) - {"key-reused"} - find("_NOT_REMEMBERED")
+    cached = set(get_args(find("Code"))) - {"key-reused"} - find("NOT_REMEMBERED")
     yield "# Error codes"
     yield (
         "The `type` of an [error](../../integrating/api.md#errors) is `urn:deskraft:problem:` and one of these codes. "

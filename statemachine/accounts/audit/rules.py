@@ -20,6 +20,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_AUDIT_DETAIL_CHARS, MAX_AUDIT_RECORDS, MAX_ID_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -63,6 +64,7 @@ def record_for_another(
         record(state, context.index, position, actor, what, booking.user_id, booking.id)
 
 
+@rule(NoteAct, by_token=True, step_up=False, grows=False)
 def note_act(tables: Tables, context: ApplyContext, envelope: Envelope, command: NoteAct) -> Outcome:
     """Record what an administrator did elsewhere than in the state."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

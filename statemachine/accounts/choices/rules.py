@@ -37,9 +37,11 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(SetFavourites, by_token=True, step_up=False)
 def set_favourites(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetFavourites
 ) -> Outcome:
@@ -55,6 +57,7 @@ def set_favourites(
     return _chosen(tables, context, before, replace(before, favourites=command.seats))
 
 
+@rule(SetDeputies, by_token=True, step_up=False)
 def set_deputies(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetDeputies) -> Outcome:
     """Replace the list of users who may book for the caller."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -72,6 +75,7 @@ def set_deputies(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return outcome
 
 
+@rule(ShowTo, by_token=True, step_up=False)
 def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: ShowTo) -> Outcome:
     """Set who sees where the caller sits."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -84,6 +88,7 @@ def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: 
     return outcome
 
 
+@rule(Follow, by_token=True, step_up=False)
 def follow(tables: Tables, context: ApplyContext, envelope: Envelope, command: Follow) -> Outcome:
     """Set whom the user follows. Only visible users can be added; the existence of others is not revealed. A user who has since become
     hidden may stay on the list, but causes no notifications.
@@ -110,6 +115,7 @@ def is_shown(tables: Tables, user_id: str, reader_id: str) -> bool:
     return any(each in theirs for each in tables.accounts.groups_of(user_id))
 
 
+@rule(AddDevice, by_token=True, step_up=False)
 def add_device(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddDevice) -> Outcome:
     """Register a browser for push notifications. At the limit, it replaces the oldest."""
     device = command.device
@@ -129,6 +135,7 @@ def add_device(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     return _chosen(tables, context, before, replace(before, devices=now))
 
 
+@rule(RemoveDevice, by_token=True, step_up=False, grows=False)
 def remove_device(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveDevice
 ) -> Outcome:

@@ -19,6 +19,7 @@ from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 DAY_MS = 24 * 3600 * 1000
@@ -26,6 +27,7 @@ SWEEP_STEP = 10  # users
 PAUSE_MS = 1_000  # after a warning, which is a mail, and after an erasure, which walks over the outbox
 
 
+@rule(DeleteAccount, by_token=True, step_up=True, grows=False, bulk=True)
 def delete_account(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: DeleteAccount
 ) -> Outcome:

@@ -6,7 +6,6 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import validation
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.accounts.deletion.model import DeleteAccount
 from deskraft.statemachine.accounts.factors import checks as factor_checks
 from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
@@ -20,30 +19,13 @@ from deskraft.statemachine.accounts.factors.model import (
     StepUp,
     UserFactors,
 )
-from deskraft.statemachine.accounts.registration.model import Invite
-from deskraft.statemachine.accounts.security_log.model import DisownRecord
-from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
 from deskraft.statemachine.accounts.sessions import rules as users
-from deskraft.statemachine.accounts.sso.model import AnswerApplicant, UnlinkIdentity
 from deskraft.statemachine.accounts.sso.rules import noted
-from deskraft.statemachine.accounts.sso_settings.model import PutProvider, RemoveProvider, SetBreakGlass
-from deskraft.statemachine.accounts.tokens.model import MakeToken
 from deskraft.statemachine.accounts.users import rules as administration
 from deskraft.statemachine.accounts.users.model import (
     NO_PASSWORD,
-    ChangePassword,
-    EndAllSessions,
-    EndSessions,
-    ResetPassword,
-    SetRole,
-    SetStaff,
 )
 from deskraft.statemachine.booking.policies import is_administrator
-from deskraft.statemachine.cluster.backups.model import ScheduleBackups
-from deskraft.statemachine.cluster.keys.model import RotateSigningKey
-from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
-from deskraft.statemachine.delivery.notifications.model import SetNotifications
-from deskraft.statemachine.delivery.sinks.model import RotateWebhook
 from deskraft.statemachine.limits import (
     MAX_ENROLLED_USERS,
     MAX_FACTORS_PER_USER,
@@ -51,47 +33,14 @@ from deskraft.statemachine.limits import (
     RECOVERY_CODES,
     STEP_UP_MS,
 )
-from deskraft.statemachine.outcomes import Code, Outcome
-from deskraft.statemachine.protocol import Command, Envelope
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-BEFORE_ENROLMENT = administration.WITH_ONE_TIME_PASSWORD | {AddFactor}
-NEED_STEP_UP = frozenset({
-    AddFactor, RemoveFactor, RenewRecoveryCodes, ResetFactors, RequireFactors, MakeToken, AddServiceAccount,
-    DeleteAccount, SetRole, SetStaff, ResetPassword, RotateSigningKey, RotateWebhook, ScheduleBackups,
-    PutProvider, SetBreakGlass, AnswerApplicant,  # these make administrators, or give accounts away
-    RemoveProvider, UnlinkIdentity, RemoveServiceAccount, EndAllSessions,  # these lock out for good
-    GiveUpSegment,  # deletes history
-})  # fmt: skip
 
-
-def is_sensitive(tables: Tables, user_id: str, command: Command) -> bool:
-    """Whether the command needs a step-up."""
-    if isinstance(command, SetNotifications):  # the address gets the warnings, and can reset the password
-        before = tables.notifications.settings.get(user_id)
-        return command.address != ("" if before is None else before.address)
-    if isinstance(command, EndSessions | DisownRecord):  # else a stolen session could keep its owner out
-        return tables.accounts.factor_policy == ["everybody"]
-    if isinstance(command, ChangePassword):  # a one-time password allows no step-up
-        return tables.accounts.factor_policy == ["everybody"] and not administration.must_change_password(
-            tables, user_id
-        )
-    return type(command) in NEED_STEP_UP or (isinstance(command, Invite) and command.role == "admin")
-
-
-def why_not(tables: Tables, envelope: Envelope) -> Code | None:
-    """Why a valid session or token is not sufficient for its command."""
-    command, user_id = envelope.command, envelope.scope
-    if factor_checks.must_enrol(tables, user_id):
-        return None if type(command) in BEFORE_ENROLMENT else "factor-setup-needed"
-    sensitive = is_sensitive(tables, user_id, command)
-    if sensitive and tables.accounts.factor_policy and user_id in tables.accounts.services:
-        return "step-up-needed"  # else its token alone could make an administrator
-    if sensitive and factor_checks.must_step_up(tables, user_id, envelope.session_id, tables.now_ms):
-        return "step-up-needed"
-    return None
-
-
+# Allowed on full disks: a user who must enrol cannot cancel until then. MAX_ENROLLED_USERS bounds it.
+@rule(AddFactor, by_token=False, step_up=True, before_enrolment=True, grows=False)
 def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddFactor) -> Outcome:
     """Another factor. The first one ends all that was opened without it."""
     factor, user_id = replace(command.factor, created_at_ms=context.now_ms), envelope.scope
@@ -117,6 +66,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddF
     return _changed(tables, context, envelope, replace(own, factors=(*own.factors, factor)), "added")
 
 
+@rule(RemoveFactor, by_token=False, step_up=True, grows=False)
 def remove(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveFactor) -> Outcome:
     """One factor less. The recovery codes go with the last one."""
     own = tables.accounts.factors.get(envelope.scope)
@@ -128,6 +78,7 @@ def remove(tables: Tables, context: ApplyContext, envelope: Envelope, command: R
     return _changed(tables, context, envelope, replace(own, factors=left), "removed")
 
 
+@rule(RenewRecoveryCodes, by_token=False, step_up=True, grows=False)
 def renew_recovery_codes(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RenewRecoveryCodes
 ) -> Outcome:
@@ -146,6 +97,7 @@ def renew_recovery_codes(
     )
 
 
+@rule(StepUp, by_token=False, step_up=False, grows=False)
 def step_up(tables: Tables, context: ApplyContext, envelope: Envelope, command: StepUp) -> Outcome:
     """Let this session do sensitive things for STEP_UP_MS."""
     position = len(context.events)
@@ -153,6 +105,7 @@ def step_up(tables: Tables, context: ApplyContext, envelope: Envelope, command: 
     return Outcome(obstacle or "ok", context.index, position)
 
 
+@rule(PasskeyLogIn, session=False, grows=False)
 def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: PasskeyLogIn) -> Outcome:
     """A passkey replaces the password too, so it works only where a password would and cannot bypass single sign-on."""
     proof, user = command.proof, tables.accounts.users.get(command.user_id)
@@ -175,6 +128,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     return users.begin_session(tables, context, user, command.session_id, command.lifetime_ms)
 
 
+@rule(ResetFactors, by_token=False, step_up=True, grows=False)
 def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: ResetFactors) -> Outcome:
     """Reset the factors of a user who has lost them all. Ends the sessions, in case somebody has found a factor."""
     if not is_administrator(tables, envelope.scope) or command.user_id == envelope.scope:
@@ -190,10 +144,9 @@ def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: Re
     return outcome
 
 
+@rule(RequireFactors, admin=True, by_token=False, step_up=True, grows=False)
 def require(tables: Tables, context: ApplyContext, envelope: Envelope, command: RequireFactors) -> Outcome:
     """Set the policy. The administrator who enables it must have a working factor, to prevent a lock-out."""
-    if not is_administrator(tables, envelope.scope):
-        return context.refuse("forbidden")
     policy = [] if command.required_of == "nobody" else [command.required_of]
     if policy == tables.accounts.factor_policy:
         return Outcome("ok", context.index, len(context.events))

@@ -18,7 +18,6 @@ from deskraft.statemachine.accounts.groups.model import (
     RemoveGroup,
 )
 from deskraft.statemachine.accounts.users import rules as administration
-from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import (
     MAX_GROUP_CHANGES,
@@ -30,15 +29,15 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.spaces.model import Limit, named_groups
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(PutGroup, admin=True, by_token=True, step_up=False)
 def put_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutGroup) -> Outcome:
     """Make a group, or give a known one another name."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if not 0 < len(command.group_id) <= MAX_ID_CHARS or not 0 < len(command.name) <= MAX_TEXT_CHARS:
         return context.refuse("malformed")
     if command.new == (command.group_id in tables.accounts.groups):
@@ -53,11 +52,10 @@ def put_group(tables: Tables, context: ApplyContext, envelope: Envelope, command
     return Outcome("ok", context.index, position)
 
 
+@rule(RemoveGroup, admin=True, by_token=True, step_up=False, grows=False, bulk=True)
 def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveGroup) -> Outcome:
     """Take everybody out of a group, and forget it."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if command.group_id not in tables.accounts.groups:
         return context.refuse("unknown-group")
     if any(command.group_id in named_groups(rules) for rules in tables.spaces.rules.values()):
@@ -70,11 +68,10 @@ def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return Outcome("ok", context.index, position)
 
 
+@rule(ChangeGroup, admin=True, by_token=True, step_up=False, grows=False, bulk=True)
 def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangeGroup) -> Outcome:
     """Add and remove members atomically. Users already in the requested state are skipped and not audited."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if command.group_id not in tables.accounts.groups:
         return context.refuse("unknown-group")
     named = (*command.add, *command.remove)

@@ -25,6 +25,7 @@ from deskraft.statemachine.accounts.login_throttle.model import CountLogIns, Log
 from deskraft.statemachine.limits import MAX_FAILURE_ROWS, MAX_ID_CHARS, MAX_KEYS_COUNTED
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 
 if TYPE_CHECKING:
     from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -62,6 +63,7 @@ def until_ms(failures: LoginFailures | None) -> int:
     return 0 if failures is None else failures.last_ms + delay_ms(failures.key, failures.count)
 
 
+@rule(CountLogIns, session=False, grows=False)
 def count_log_ins(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: CountLogIns
 ) -> Outcome:

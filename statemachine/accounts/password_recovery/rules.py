@@ -22,12 +22,15 @@ from deskraft.statemachine.delivery.address_consent import rules as address_cons
 from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK, MAX_ID_CHARS, MAX_RESETS_PER_USER
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id, is_text
 
 SECRET_HASH_BYTES = 32
 
 
+# Allowed on full disks: a user has one link at most, for half an hour.
+@rule(AskReset, session=False, grows=False)
 def ask_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskReset) -> Outcome:
     """Mail a reset link if the user exists and can receive one. The outcome does not reveal which."""
     accounts, user_id = tables.accounts, command.user_id
@@ -50,6 +53,7 @@ def ask_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, comman
     return Outcome("ok", context.index, context.record(ResetAsked(user_id, context.now_ms)))
 
 
+@rule(FinishReset, session=False, grows=False)
 def finish_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: FinishReset) -> Outcome:
     """Set a new password with the mailed secret, and end all sessions."""
     if not is_text(command.new_hash):

@@ -53,12 +53,14 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id, is_text, is_user_sound
 
 SECRET_HASH_BYTES = 32
 
 
+@rule(RegisterUser, session=False)
 def register_user(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RegisterUser
 ) -> Outcome:
@@ -145,13 +147,12 @@ def is_welcome(rule: RegistrationRule, address: str) -> bool:
     return asks_for_address(rule) and (rule.registration == "open" or domain in rule.domains)
 
 
+@rule(SetRegistration, admin=True, by_token=True, step_up=False, grows=False)
 def set_registration(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetRegistration
 ) -> Outcome:
     """Set who may register. An unchanged rule is a no-op and leaves no record."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     rule = command.rule
     if (
         len(rule.domains) > MAX_MAIL_DOMAINS
@@ -179,11 +180,14 @@ def set_registration(
     return Outcome("ok", context.index, position)
 
 
+def _invites_administrator(_tables: Tables, _user_id: str, command: Invite) -> bool:
+    return command.role == "admin"
+
+
+@rule(Invite, admin=True, by_token=True, step_up=_invites_administrator)
 def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: Invite) -> Outcome:
     """Create an invitation. Administrators only."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if (
         not _is_new(tables, command.invitation_id, command.secret_hash)
         or not 0 < command.uses <= MAX_INVITATION_USES
@@ -224,13 +228,12 @@ def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: I
     return Outcome("ok", context.index, position, invitation)
 
 
+@rule(WithdrawInvitation, admin=True, by_token=True, step_up=False, grows=False)
 def withdraw_invitation(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: WithdrawInvitation
 ) -> Outcome:
     """Withdraw an invitation."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if command.invitation_id not in tables.registration.invitations:
         return context.refuse("invitation-not-found")
     tables.registration.drop(command.invitation_id)
@@ -239,6 +242,7 @@ def withdraw_invitation(
     return Outcome("ok", context.index, position)
 
 
+@rule(AskToRegister, session=False)
 def ask_to_register(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskToRegister
 ) -> Outcome:

@@ -35,14 +35,6 @@ from deskraft.statemachine.accounts.sessions.model import SessionEnded, SessionO
 from deskraft.statemachine.accounts.tokens.model import TokenMade, TokenRevoked
 from deskraft.statemachine.accounts.users import rules as administration
 from deskraft.statemachine.accounts.users.model import PasswordChanged
-from deskraft.statemachine.booking.approval.model import AnswerRequest
-from deskraft.statemachine.booking.baskets.model import BookTogether
-from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
-from deskraft.statemachine.booking.checkin.model import CheckIn
-from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
-from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
-from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
 from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
 from deskraft.statemachine.delivery.calendars.model import CalendarClosed, CalendarOpened
 from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, NotificationsSet
@@ -54,17 +46,9 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import AttributedEnvelope, Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.security_log import DAY_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-
-# These come without an origin, and cost nothing here. A booking has its own history.
-UNATTRIBUTED: frozenset[type] = frozenset(
-    (
-        BookSeat, BookFor, BookTogether, BookSeries, CancelBooking, CancelSeries,
-        MoveBooking, MoveSeries, GiveUpDays, JoinWaitlist, LeaveWaitlist, CheckIn,
-        WriteNote, AnswerRequest,
-    )
-)  # fmt: skip
 
 
 class Fact(NamedTuple):
@@ -211,6 +195,7 @@ def _hash(*fields: str | int) -> bytes:
     return sha256(b"".join(b"%d:%s," % (len(text), text) for text in texts)).digest()
 
 
+@rule(NoteFailures, session=False, grows=False)
 def note_failures(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: NoteFailures
 ) -> Outcome:
@@ -224,6 +209,7 @@ def note_failures(
     return Outcome("ok", context.index, position)
 
 
+@rule(DisownRecord, by_token=True, step_up=administration.is_required_of_everybody, grows=False)
 def disown_record(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: DisownRecord
 ) -> Outcome:

@@ -19,9 +19,11 @@ from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import MAX_SERVICE_ACCOUNTS, MAX_TEXT_CHARS, MAX_USERS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(AddServiceAccount, by_token=False, step_up=True)
 def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddServiceAccount) -> Outcome:
     """An administrator may create one regardless of the registration policy."""
     accounts = tables.accounts
@@ -58,13 +60,12 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddS
     return Outcome("ok", context.index, position, user)
 
 
+@rule(RemoveServiceAccount, admin=True, by_token=False, step_up=True, grows=False)
 def remove(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveServiceAccount
 ) -> Outcome:
     """It is erased as a person's account is."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if command.user_id not in tables.accounts.services:
         return context.refuse("user-not-found")
     return administration.erase(

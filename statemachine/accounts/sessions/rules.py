@@ -30,12 +30,15 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id
 
 MAX_FORGOTTEN_KEYS = 8  # throttle keys of one log-in; a node gives no more than there are classes
 
 
+# Allowed on full disks: cancelling needs a session, and MAX_SESSIONS_PER_USER bounds them.
+@rule(OpenSession, session=False, grows=False)
 def open_session(tables: Tables, context: ApplyContext, _envelope: Envelope, command: OpenSession) -> Outcome:
     """Log in, if the password that was verified outside is still the user's."""
     if not is_id(command.session_id) or not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
@@ -117,6 +120,7 @@ def session_end_ms(user: User, created_at_ms: int) -> int:
     return created_at_ms + (ADMINISTRATOR_SESSION_MS if user.role == "admin" else SESSION_MS)
 
 
+@rule(RotateSession, session=False, grows=False)
 def rotate_session(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: RotateSession
 ) -> Outcome:
@@ -152,6 +156,14 @@ def rotate_session(
     return Outcome("ok", context.index, position, session)
 
 
+@rule(
+    CloseSession,
+    by_token=False,
+    step_up=False,
+    with_one_time_password=True,
+    before_enrolment=True,
+    grows=False,
+)
 def close_session(
     tables: Tables, context: ApplyContext, envelope: Envelope, _command: CloseSession
 ) -> Outcome:

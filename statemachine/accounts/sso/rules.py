@@ -49,11 +49,14 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 HOUR_MS = 3_600_000
 
 
+# Allowed on full disks, like any log-in; MAX_IDENTITIES bounds the accounts that it makes.
+@rule(ProviderLogIn, session=False, grows=False)
 def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: ProviderLogIn) -> Outcome:
     """Open a session, with the role and the groups that the provider gives now."""
     claims, accounts, sso = command.claims, tables.accounts, tables.sso
@@ -111,6 +114,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     )
 
 
+@rule(ProviderLogOut, session=False, grows=False)
 def log_out(tables: Tables, context: ApplyContext, _envelope: Envelope, command: ProviderLogOut) -> Outcome:
     """End what came from a session at the provider. A token that comes again ends nothing that was opened since."""
     sso, position = tables.sso, len(context.events)
@@ -128,6 +132,7 @@ def log_out(tables: Tables, context: ApplyContext, _envelope: Envelope, command:
     return Outcome("ok", context.index, position)
 
 
+@rule(LinkIdentity, by_token=False, step_up=False, grows=False)
 def link(tables: Tables, context: ApplyContext, envelope: Envelope, command: LinkIdentity) -> Outcome:
     """Link a subject to the account of the session."""
     claims, sso, user_id = command.claims, tables.sso, tables.accounts.sessions[envelope.session_id].user_id
@@ -148,6 +153,7 @@ def link(tables: Tables, context: ApplyContext, envelope: Envelope, command: Lin
     return noted(tables, context, user_id, "account-linked", user_id, claims.provider_id)
 
 
+@rule(UnlinkIdentity, by_token=False, step_up=True, grows=False)
 def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: UnlinkIdentity) -> Outcome:
     """Undo a link and end its sessions. Users undo only what they linked themselves, and not their last way in."""
     actor_id, user_id = tables.accounts.sessions[envelope.session_id].user_id, command.user_id
@@ -166,6 +172,8 @@ def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: U
     return noted(tables, context, actor_id, "account-unlinked", user_id, command.provider_id)
 
 
+# Needs a step-up: it can give an account away.
+@rule(AnswerApplicant, by_token=False, step_up=True, grows=False)
 def answer_applicant(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerApplicant
 ) -> Outcome:

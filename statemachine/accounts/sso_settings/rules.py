@@ -27,12 +27,15 @@ from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS, MAX_PROVIDERS, SESSION_MS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 LINK_WORK = 5  # deleting one
 LINKS_LISTED = 1_000  # at a time
 
 
+# Needs a step-up: a provider can make administrators.
+@rule(PutProvider, by_token=False, step_up=True, grows=False)
 def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutProvider) -> Outcome:
     """Add a provider, or change it."""
     actor_id, provider = tables.accounts.sessions[envelope.session_id].user_id, command.provider
@@ -52,6 +55,7 @@ def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return _put(tables, context, actor_id, provider)
 
 
+@rule(SeedProviders, session=False, grows=False)
 def seed_providers(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: SeedProviders
 ) -> Outcome:
@@ -64,6 +68,8 @@ def seed_providers(
     return Outcome("ok", context.index, position)
 
 
+# Needs a step-up: it can lock people out for good.
+@rule(RemoveProvider, by_token=False, step_up=True, grows=False, bulk=True)
 def remove_provider(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveProvider
 ) -> Outcome:
@@ -100,6 +106,7 @@ def delete_links(tables: Tables, context: ApplyContext, provider_id: str) -> Non
                 return
 
 
+@rule(ResealSecret, session=False, grows=False)
 def reseal_secret(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: ResealSecret
 ) -> Outcome:
@@ -110,6 +117,7 @@ def reseal_secret(
     return Outcome("ok", context.index, len(context.events))
 
 
+@rule(SetBreakGlass, by_token=False, step_up=True, grows=False)
 def set_break_glass(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetBreakGlass
 ) -> Outcome:

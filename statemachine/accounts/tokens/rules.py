@@ -1,6 +1,6 @@
 """The rules of access tokens: users create them for programs, set their scopes and revoke them.
 
-**A token is not a log-in.** It cannot be refreshed, does not count as a session, and cannot run session-only commands (NOT_BY_TOKEN):
+**A token is not a log-in.** It cannot be refreshed, does not count as a session, and cannot run session-only commands (`by_token=False`):
 a leaked token cannot create tokens or change the password or address. Scopes are checked by the node, as they depend on the call.
 
 **Revocation is immediate on all nodes**, as for sessions: tokens are validated against the state. A token ends when it expires, when
@@ -12,17 +12,9 @@ erasure.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import get_args
-
 from msgspec import structs
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.accounts.factors.model import FactorCommand
-from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
-from deskraft.statemachine.accounts.sessions.model import CloseSession
-from deskraft.statemachine.accounts.sso.model import SsoCommand
-from deskraft.statemachine.accounts.sso_settings.model import SsoSettingsCommand
 from deskraft.statemachine.accounts.tokens.model import (
     AccessToken,
     MakeToken,
@@ -32,14 +24,6 @@ from deskraft.statemachine.accounts.tokens.model import (
     TokenMade,
     TokenRevoked,
 )
-from deskraft.statemachine.accounts.users.model import (
-    ChangePassword,
-    EndAllSessions,
-    EndSessions,
-    EraseAccount,
-)
-from deskraft.statemachine.delivery.calendars.model import OpenCalendar
-from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import (
     MAX_ID_CHARS,
     MAX_TOKEN_MS,
@@ -50,48 +34,23 @@ from deskraft.statemachine.limits import (
     TOKEN_USE_NOTED_MS,
 )
 from deskraft.statemachine.outcomes import Code, Outcome
-from deskraft.statemachine.protocol import Command, Envelope
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id, is_text
 
 SECRET_HASH_BYTES = 32
-NOT_BY_TOKEN = frozenset(
-    {
-        ChangePassword,
-        CloseSession,
-        ConfirmAddress,
-        EndAllSessions,
-        EndSessions,
-        EraseAccount,
-        MakeToken,
-        OpenCalendar,  # its address would outlive the token
-        RevokeToken,
-        AddServiceAccount,
-        RemoveServiceAccount,
-        SetNotifications,
-        *get_args(FactorCommand),
-        *get_args(SsoCommand | SsoSettingsCommand),
-    }
-)
 
 
-def by_token(
-    rule: Callable[[Tables, ApplyContext, Envelope, Command], Outcome],
-    tables: Tables,
-    context: ApplyContext,
-    envelope: Envelope,
-    command: Command,
-) -> Outcome:
-    """Carry out the command of a token, and name the token behind the events that came of it."""
-    first = len(context.events)
-    outcome = rule(tables, context, envelope, command)
+def record_use(context: ApplyContext, envelope: Envelope, first: int) -> None:
+    """Name the token behind the events of its command, which begin at position `first`."""
     if (last := len(context.events) - 1) >= first:
         context.record(
             TokenActed(envelope.scope, envelope.session_id, context.index, first, last, context.now_ms)
         )
-    return outcome
 
 
+@rule(MakeToken, by_token=False, step_up=True)
 def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: MakeToken) -> Outcome:
     """A new token of the session's user, or of a service account."""
     accounts = tables.accounts
@@ -140,6 +99,7 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     return Outcome("ok", context.index, position, token)
 
 
+@rule(RevokeToken, by_token=False, step_up=False, grows=False)
 def revoke_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: RevokeToken) -> Outcome:
     """End one of one's own, or one of a service account."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -171,6 +131,7 @@ def revoke_all(tables: Tables, context: ApplyContext, user_id: str) -> None:
         _revoke(tables, context, tables.accounts.tokens[token_id])
 
 
+@rule(NoteTokenUse, session=False, grows=False)
 def note_token_use(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: NoteTokenUse
 ) -> Outcome:

@@ -8,19 +8,19 @@ from __future__ import annotations
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnLimits, SetLimits
 from deskraft.statemachine.accounts.users import rules as administration
-from deskraft.statemachine.booking.policies import is_administrator, is_policy_sound
+from deskraft.statemachine.booking.policies import is_policy_sound
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import MAX_CELL, MAX_OWN_POLICIES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(SetLimits, admin=True, by_token=True, step_up=False)
 def set_limits(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLimits) -> Outcome:
     """Replace all of a user's own limits. An unchanged value is a no-op and leaves no record."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     user = tables.accounts.users.get(command.user_id)
     if user is None or administration.is_erased(user):
         return context.refuse("user-not-found")

@@ -24,7 +24,7 @@ from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.factors.model import UserFactors
 from deskraft.statemachine.accounts.sessions import rules as users
-from deskraft.statemachine.accounts.sessions.model import CloseSession, SessionEnd
+from deskraft.statemachine.accounts.sessions.model import SessionEnd
 from deskraft.statemachine.accounts.tokens import rules as access_tokens
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import (
@@ -60,14 +60,32 @@ from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHA
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.notifications import burst_name
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 ERASE_STEP = 500  # bookings that are cancelled or made anonymous in one entry
 # Commands allowed with a one-time password.
-WITH_ONE_TIME_PASSWORD = frozenset({ChangePassword, CloseSession, EndSessions, EraseAccount})
 
 
+def is_required_of_everybody(tables: Tables, _user_id: str, _command: object) -> bool:
+    """A condition for `step_up`: every user must have a second factor."""
+    return tables.accounts.factor_policy == ["everybody"]
+
+
+def _replaces_own_password(tables: Tables, user_id: str, command: ChangePassword) -> bool:
+    """A one-time password allows no step-up."""
+    return is_required_of_everybody(tables, user_id, command) and not must_change_password(tables, user_id)
+
+
+@rule(
+    ChangePassword,
+    by_token=False,
+    step_up=_replaces_own_password,
+    with_one_time_password=True,
+    before_enrolment=True,
+    grows=False,
+)
 def change_password(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangePassword
 ) -> Outcome:
@@ -92,6 +110,15 @@ def recover(tables: Tables, context: ApplyContext, user_id: str, new_hash: str) 
     _stand(tables, context, user_id, must_change=False, strange_before_ms=context.now_ms)
 
 
+# Needs a step-up where everybody has a factor: a stolen session could keep its owner out.
+@rule(
+    EndSessions,
+    by_token=False,
+    step_up=is_required_of_everybody,
+    with_one_time_password=True,
+    before_enrolment=True,
+    grows=False,
+)
 def end_sessions(tables: Tables, context: ApplyContext, envelope: Envelope, command: EndSessions) -> Outcome:
     """Log out elsewhere, or everywhere."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -115,6 +142,7 @@ def shut_out_others(tables: Tables, context: ApplyContext, user_id: str, session
         context.record(CalendarClosed(user_id, context.now_ms))
 
 
+@rule(EndSessionsOf, by_token=True, step_up=False, grows=False)
 def end_sessions_of(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EndSessionsOf
 ) -> Outcome:
@@ -131,6 +159,7 @@ def end_sessions_of(
     return Outcome("ok", context.index, position)
 
 
+@rule(EndAllSessions, by_token=False, step_up=True, grows=False, bulk=True)
 def log_everybody_out(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EndAllSessions
 ) -> Outcome:
@@ -149,6 +178,7 @@ def log_everybody_out(
     return Outcome("ok", context.index, position)
 
 
+@rule(SetBlocked, by_token=True, step_up=False, grows=False)
 def set_blocked(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetBlocked) -> Outcome:
     """Keep a user out, or let one in again. What is so already stays so, and leaves no record."""
     user, refusal = _subject(tables, context, envelope, command.user_id)
@@ -175,6 +205,7 @@ def set_blocked(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return Outcome("ok", context.index, position)
 
 
+@rule(ResetPassword, by_token=True, step_up=True, grows=False)
 def reset_password(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ResetPassword
 ) -> Outcome:
@@ -203,6 +234,7 @@ def reset_password(
     return Outcome("ok", context.index, position)
 
 
+@rule(SetRole, by_token=True, step_up=True, grows=False)
 def set_role(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetRole) -> Outcome:
     """Promote or demote. What is so already stays so, and leaves no record."""
     user, refusal = _subject(tables, context, envelope, command.user_id)
@@ -228,6 +260,7 @@ def change_role(tables: Tables, context: ApplyContext, actor_id: str, user: User
     return Outcome("ok", context.index, position)
 
 
+@rule(SetStaff, by_token=True, step_up=True, grows=False)
 def set_staff(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetStaff) -> Outcome:
     """Name the spaces whose front desk a user tends. What is so already stays so, and leaves no record."""
     user, refusal = _subject(tables, context, envelope, command.user_id)
@@ -269,6 +302,15 @@ def put_groups(tables: Tables, context: ApplyContext, user_id: str, groups: tupl
     _stand(tables, context, user_id, groups=groups)
 
 
+@rule(
+    EraseAccount,
+    by_token=False,
+    step_up=False,
+    with_one_time_password=True,
+    before_enrolment=True,
+    grows=False,
+    bulk=True,
+)
 def erase_account(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EraseAccount
 ) -> Outcome:

@@ -26,9 +26,11 @@ from deskraft.statemachine.limits import MAX_REASON_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(AnswerRequest, grows=False, attributed=False)
 def answer_request(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerRequest
 ) -> Outcome:

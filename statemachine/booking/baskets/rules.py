@@ -23,6 +23,7 @@ from deskraft.statemachine.booking.bookings.placement import (
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 ITEMS_SAY_WHAT_IS_LEFT = 2  # the version since when a refused item has all of its `Limit`
@@ -35,6 +36,7 @@ RESOLVE_AGAIN: tuple[Code, ...] = (
 )
 
 
+@rule(BookTogether, places=lambda command: command.items, attributed=False)
 def book_together(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: BookTogether
 ) -> Outcome:

@@ -17,9 +17,11 @@ from deskraft.statemachine.limits import MAX_REASON_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(BookSeat, places=lambda command: (command,), attributed=False)
 def book_seat(
     tables: Tables,
     context: ApplyContext,
@@ -44,6 +46,7 @@ def book_seat(
     return Outcome("ok", context.index, len(context.events) - 1, booking)
 
 
+@rule(CancelBooking, grows=False, attributed=False)
 def cancel_booking(
     tables: Tables,
     context: ApplyContext,

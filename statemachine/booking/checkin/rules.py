@@ -10,7 +10,6 @@ entry. Earlier bookings keep the rules they were made under; clearing the grace 
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, release, why_not_found
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -25,16 +24,16 @@ from deskraft.statemachine.limits import MAX_GRACE_MINUTES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 EARLY_MS = 15 * 60_000  # before the start, from when on one can check in
 
 
+@rule(SetCheckIn, admin=True)
 def set_check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetCheckIn) -> Outcome:
     """Set the grace of a space; 0: nobody has to check in."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not policies.is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if command.space_id not in tables.spaces.by_id:
         return context.refuse("unknown-space")
     if not 0 <= command.grace_minutes <= MAX_GRACE_MINUTES:
@@ -47,6 +46,8 @@ def set_check_in(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return Outcome("ok", context.index, position, rule)
 
 
+# Allowed on full disks: the seat would be released otherwise.
+@rule(CheckIn, grows=False, attributed=False)
 def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command: CheckIn) -> Outcome:
     """Check in to a booking. Idempotent."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id

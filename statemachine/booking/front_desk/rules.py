@@ -31,9 +31,11 @@ from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(BookFor, places=lambda command: (command.want,), attributed=False)
 def book_for(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookFor) -> Outcome:
     """Book a seat for a user or guest, with the booking's details. `State` has validated the session."""
     want, guest, note = command.want, command.guest, command.note
@@ -74,6 +76,8 @@ def book_for(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     return outcome
 
 
+# Allowed on full disks: a booking has one note at most.
+@rule(WriteNote, grows=False, attributed=False)
 def write_note(tables: Tables, context: ApplyContext, envelope: Envelope, command: WriteNote) -> Outcome:
     """Set a booking's note (owner or staff) or subject (owner only). Idempotent."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id

@@ -37,9 +37,11 @@ from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(MoveBooking, places=lambda command: (command.want,), attributed=False)
 def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, command: MoveBooking) -> Outcome:
     """Move a booking. `State` has validated the session."""
     want = command.want

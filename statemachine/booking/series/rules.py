@@ -47,10 +47,12 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.spaces.model import Limit
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(BookSeries, bulk=True, places=lambda command: command.items, attributed=False)
 def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookSeries) -> Outcome:
     """Book the places of a series for the session's user. `State` has validated the session."""
     items = command.items
@@ -102,6 +104,7 @@ def _book_item(tables: Tables, context: ApplyContext, user_id: str, item: BookSe
     return ItemResult("ok", confirm(tables, context, user_id, item))
 
 
+@rule(CancelSeries, grows=False, bulk=True, attributed=False)
 def cancel_series(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: CancelSeries
 ) -> Outcome:
@@ -143,6 +146,7 @@ def _given_up(
     return Outcome("ok", context.index, position, BasketResult(tuple(results)))
 
 
+@rule(MoveSeries, bulk=True, places=lambda command: (move.want for move in command.moves), attributed=False)
 def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, command: MoveSeries) -> Outcome:
     """Give bookings of a series other places; whichever cannot be had, its booking keeps the old one. Refused when none can."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -198,6 +202,7 @@ def _is_owed_to_waitlist(
     return False
 
 
+@rule(GiveUpDays, grows=False, bulk=True, attributed=False)
 def give_up_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: GiveUpDays) -> Outcome:
     """Cancel the user's future bookings that start on the given days.
 

@@ -16,21 +16,15 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.bookings.placement import end_of
-from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.series.model import BookSeries, MoveSeries
 from deskraft.statemachine.booking.waitlist.fitting import fitted
-from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, Recheck, WaitlistEntry
+from deskraft.statemachine.booking.waitlist.model import Recheck, WaitlistEntry
 from deskraft.statemachine.booking.waitlist.promotion import give_any_seat
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.keys import day_name, days_of
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
-from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import POSTPONED_DUE
 from deskraft.statemachine.store.waitlist import Queued
@@ -170,29 +164,12 @@ def _day_to_do_first(tables: Tables, space_id: str, queued: Queued, day: int) ->
 # --- before a command -----------------------------------------------------------------------------------------
 
 
-def clear_the_way(tables: Tables, context: ApplyContext, command: Command) -> bool:
+def clear_the_way(tables: Tables, context: ApplyContext, wants: Iterable[BookSeat]) -> bool:
     """Catch up for all places that a command wants. False when the command has to wait for a later entry."""
-    if not tables.waitlist.queues or tables.version < BOUNDED_VERSION:
+    if tables.version < BOUNDED_VERSION:
         return True
     context.verdicts.clear()
-    return catch_up(tables, context, _places_wanted(command))
-
-
-def _places_wanted(command: Command) -> Iterable[BookSeat]:
-    """The places that a command would take or wait for, not validated."""
-    match command:
-        case BookSeat():
-            return (command,)
-        case BookFor() | MoveBooking() | JoinWaitlist():
-            return (command.want,)
-        case BookTogether() | BookSeries():
-            return command.items
-        case MoveSeries():
-            return (move.want for move in command.moves)
-        case ImportBookings():
-            return (item.want for item in command.items)
-        case _:
-            return ()
+    return catch_up(tables, context, wants)
 
 
 def catch_up(tables: Tables, context: ApplyContext, wants: Iterable[BookSeat]) -> bool:

@@ -48,6 +48,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -60,6 +61,7 @@ _NEVER: tuple[Code, ...] = (
 )
 
 
+@rule(JoinWaitlist, places=lambda command: (command.want,), attributed=False)
 def join_waitlist(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: JoinWaitlist
 ) -> Outcome:
@@ -171,6 +173,7 @@ def _fullness(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, mine
     return None
 
 
+@rule(LeaveWaitlist, grows=False, attributed=False)
 def leave_waitlist(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: LeaveWaitlist
 ) -> Outcome:

@@ -21,11 +21,13 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 OFF = ScheduleBackups(0, 0, "")
 
 
+@rule(ScheduleBackups, step_up=True, grows=False)
 def schedule_backups(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ScheduleBackups
 ) -> Outcome:
@@ -36,6 +38,7 @@ def schedule_backups(
     return _schedule(tables, context, actor_id, command)
 
 
+@rule(SeedBackups, session=False, grows=False)
 def seed_backups(tables: Tables, context: ApplyContext, _: Envelope, command: SeedBackups) -> Outcome:
     """Set the first schedule, in the name of nobody."""
     if BACKUPS_CHOSEN in tables.cluster_flags:

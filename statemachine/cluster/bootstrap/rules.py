@@ -8,12 +8,15 @@ from deskraft.statemachine.cluster.bootstrap.model import BirthCluster, ClusterB
 from deskraft.statemachine.limits import MAX_SPACES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Space, SpaceCreated
 from deskraft.statemachine.spaces.spaces.rules import is_space_sound
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_text, is_user_sound
 
 
+# Allowed on full disks: without it nobody could log in and see what is wrong.
+@rule(BirthCluster, session=False, grows=False)
 def birth_cluster(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: BirthCluster
 ) -> Outcome:

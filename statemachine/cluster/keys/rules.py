@@ -8,7 +8,6 @@ from itertools import pairwise
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.sso.rules import noted
-from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.cluster.keys.model import (
     AddDataKey,
     DataKey,
@@ -27,6 +26,7 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id
 
@@ -44,6 +44,8 @@ def verifying_at(ring: Sequence[SigningKey], at_ms: int) -> list[SigningKey]:
     return [*earlier, *ring[-1:]]
 
 
+# Allowed on full disks, like all commands of keys: a leaked key cannot wait, and their number is bounded.
+@rule(AddDataKey, session=False, grows=False)
 def add_data_key(tables: Tables, context: ApplyContext, _: Envelope, command: AddDataKey) -> Outcome:
     """Add a data key; of two concurrent ones the first wins. None is ever dropped: something may be encrypted with it."""
     if command.key.id not in tables.data_keys:
@@ -53,6 +55,7 @@ def add_data_key(tables: Tables, context: ApplyContext, _: Envelope, command: Ad
     return Outcome("ok", context.index, len(context.events))
 
 
+@rule(RewrapDataKey, session=False, grows=False)
 def rewrap_data_key(tables: Tables, context: ApplyContext, _: Envelope, command: RewrapDataKey) -> Outcome:
     """Store a rewrapped data key. Emits no event: the key is the same."""
     key_id = command.before.id
@@ -61,16 +64,16 @@ def rewrap_data_key(tables: Tables, context: ApplyContext, _: Envelope, command:
     return Outcome("ok", context.index, len(context.events))
 
 
+@rule(RotateSigningKey, admin=True, step_up=True, grows=False)
 def rotate_signing_key(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RotateSigningKey
 ) -> Outcome:
     """An administrator's rotation holds at once."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     return _append(tables, context, actor_id, command.key, 0, revoke=command.revoke)
 
 
+@rule(RenewSigningKey, session=False, grows=False)
 def renew_signing_key(
     tables: Tables, context: ApplyContext, _: Envelope, command: RenewSigningKey
 ) -> Outcome:

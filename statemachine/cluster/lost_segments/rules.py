@@ -8,12 +8,14 @@ from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment, Los
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 GIVEN_UP = "segment-given-up"
 
 
+@rule(GiveUpSegment, step_up=True, grows=False)
 def give_up_segment(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: GiveUpSegment
 ) -> Outcome:

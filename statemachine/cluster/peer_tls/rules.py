@@ -8,9 +8,11 @@ from deskraft.statemachine.cluster.flags import PEER_TLS
 from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(RequirePeerTls, session=False, grows=False)
 def require_peer_tls(tables: Tables, context: ApplyContext, _: Envelope, command: RequirePeerTls) -> Outcome:
     """Set or lift the requirement. Only a change leaves a record."""
     if command.required == (PEER_TLS in tables.cluster_flags):

@@ -7,10 +7,12 @@ from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades, RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.versions import UnknownVersionError
 
 
+@rule(RaiseVersion, session=False, grows=False)
 def raise_version(tables: Tables, context: ApplyContext, _: Envelope, command: RaiseVersion) -> Outcome:
     """Raise the cluster version by one; a no-op if it is already reached.
 
@@ -31,6 +33,7 @@ def enter_next_version(tables: Tables, context: ApplyContext) -> int:
     return context.record(ActNoted("version-raised", context.now_ms))
 
 
+@rule(HoldUpgrades, grows=False)
 def hold_upgrades(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: HoldUpgrades
 ) -> Outcome:

@@ -30,6 +30,7 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 DAY_MS = 24 * 3600 * 1000
@@ -120,6 +121,8 @@ def names_unconfirmed(tables: Tables, user_id: str, mailbox: str) -> bool:
     return mailbox_of(settings.address) == mailbox
 
 
+# Allowed on full disks: it stops unwanted mail, and MAX_DECLINED bounds it.
+@rule(DeclineAddress, session=False, grows=False)
 def decline_address(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: DeclineAddress
 ) -> Outcome:

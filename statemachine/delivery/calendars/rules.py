@@ -19,11 +19,14 @@ from deskraft.statemachine.delivery.calendars.model import (
 from deskraft.statemachine.limits import MAX_CALENDARS, MAX_CALENDARS_PER_USER, MAX_ID_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 SECRET_HASH_BYTES = 32
 
 
+# Not by token: the feed's address would outlive the token.
+@rule(OpenCalendar, by_token=False)
 def open_calendar(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: OpenCalendar
 ) -> Outcome:
@@ -71,6 +74,7 @@ def open_calendar(
     return Outcome("ok", context.index, position, feed)
 
 
+@rule(CloseCalendar, grows=False)
 def close_calendar(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: CloseCalendar
 ) -> Outcome:

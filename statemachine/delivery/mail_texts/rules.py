@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.delivery.mail_texts.model import MailTextSet, PutMailText
 from deskraft.statemachine.limits import MAX_MAIL_OPENING_CHARS, MAX_MAIL_SUBJECT_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(PutMailText, admin=True)
 def put_mail_text(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutMailText) -> Outcome:
     """Other words for mails. The same ones again change nothing."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     text = command.text
     if len(text.subject) > MAX_MAIL_SUBJECT_CHARS or len(text.opening) > MAX_MAIL_OPENING_CHARS:
         return context.refuse("malformed")

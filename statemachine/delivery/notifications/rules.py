@@ -60,6 +60,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope, Event
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 _KINDS: dict[type, MailKind] = {
@@ -75,6 +76,13 @@ _KINDS: dict[type, MailKind] = {
 }
 
 
+def _changes_address(tables: Tables, user_id: str, command: SetNotifications) -> bool:
+    """The address receives security warnings, and can reset the password."""
+    before = tables.notifications.settings.get(user_id)
+    return command.address != ("" if before is None else before.address)
+
+
+@rule(SetNotifications, by_token=False, step_up=_changes_address)
 def set_notifications(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetNotifications
 ) -> Outcome:
@@ -122,6 +130,7 @@ def set_notifications(
     return Outcome("ok", context.index, position, settings)
 
 
+@rule(ConfirmAddress, by_token=False)
 def confirm_address(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ConfirmAddress
 ) -> Outcome:
@@ -154,6 +163,8 @@ def remind(tables: Tables, context: ApplyContext, booking_id: str) -> None:
         context.record(BookingReminded(booking, context.now_ms))
 
 
+# Allowed on full disks: each month is reported once.
+@rule(AnnounceReports, session=False, grows=False)
 def announce_reports(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: AnnounceReports
 ) -> Outcome:

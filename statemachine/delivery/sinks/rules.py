@@ -60,6 +60,7 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope, Event
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 MAX_COUNTED_ATTEMPTS = 1_000
@@ -79,6 +80,7 @@ def make_room(tables: Tables, events: list[tuple[int, Event]], index: int) -> No
             tables.outbox.put_sink(structs.replace(sink, cursor=going[-1], missed=sink.missed + missed))
 
 
+@rule(OpenSink, session=False)
 def open_sink(tables: Tables, context: ApplyContext, _envelope: Envelope, command: OpenSink) -> Outcome:
     """Begin to deliver to the mail server or the broker of cluster.yml."""
     sink = tables.outbox.sinks.get(command.sink_id)
@@ -95,6 +97,8 @@ def open_sink(tables: Tables, context: ApplyContext, _envelope: Envelope, comman
     )
 
 
+# Allowed on full disks: it frees the retries that were delivered or given up.
+@rule(Settle, session=False, grows=False)
 def settle(tables: Tables, context: ApplyContext, _envelope: Envelope, command: Settle) -> Outcome:
     """Write down what the runner has found out, all of it or nothing."""
     sink = tables.outbox.sinks.get(command.sink_id)
@@ -192,13 +196,12 @@ def _keep_letter(tables: Tables, letter: DeadLetter) -> int:
 # --- administrators -----------------------------------------------------------------------------------------
 
 
+@rule(CreateWebhook, admin=True)
 def create_webhook(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: CreateWebhook
 ) -> Outcome:
     """Create a webhook that receives events from now on."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not policies.is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if (
         not 0 < len(command.sink_id) <= MAX_ID_CHARS
         or not _is_webhook(command)
@@ -223,6 +226,7 @@ def create_webhook(
     return _add(tables, context, sink, actor_id)
 
 
+@rule(ReviseWebhook)
 def revise_webhook(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ReviseWebhook
 ) -> Outcome:
@@ -244,6 +248,7 @@ def revise_webhook(
     return _change(tables, context, envelope, structs.replace(sink, webhook=webhook), "revised")
 
 
+@rule(RotateWebhook, step_up=True)
 def rotate_webhook(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RotateWebhook
 ) -> Outcome:
@@ -261,6 +266,7 @@ def rotate_webhook(
     return _change(tables, context, envelope, structs.replace(sink, webhook=webhook), "rotated")
 
 
+@rule(SetSink, grows=False)
 def set_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetSink) -> Outcome:
     """Pause or resume a sink. Without a change nothing is recorded."""
     sink = _sink_of(tables, context, envelope, command.sink_id)
@@ -274,6 +280,7 @@ def set_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     return _change(tables, context, envelope, changed, "resumed" if command.state == "active" else "paused")
 
 
+@rule(RemoveSink, grows=False)
 def remove_sink(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveSink) -> Outcome:
     """Remove a sink."""
     sink = _sink_of(tables, context, envelope, command.sink_id)
@@ -283,6 +290,7 @@ def remove_sink(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return Outcome("ok", context.index, _emit(tables, context, envelope, sink.id, "removed"), sink)
 
 
+@rule(ReplayLetters, grows=False)
 def replay_letters(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ReplayLetters
 ) -> Outcome:
@@ -300,6 +308,7 @@ def replay_letters(
     return _record_dead_letter_action(tables, context, envelope, Letters(sink.id, len(chosen)), "replayed")
 
 
+@rule(DropLetters, grows=False)
 def drop_letters(tables: Tables, context: ApplyContext, envelope: Envelope, command: DropLetters) -> Outcome:
     """Forget dead letters."""
     sink = _sink_of(tables, context, envelope, command.sink_id)

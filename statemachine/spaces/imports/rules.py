@@ -23,7 +23,6 @@ from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import history, placement
 from deskraft.statemachine.booking.bookings.model import BookingDetails
 from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.limits import (
     MAX_GROUP_MEMBERS,
@@ -37,6 +36,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.imports.model import ImportBookings, Imported, ImportPeople, ImportSeats
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, seat_name
 from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_sound, freed_by, rules_of
@@ -57,13 +57,12 @@ def summary(words: list[str]) -> Imported:
 # --- people -----------------------------------------------------------------------------------------------------
 
 
+@rule(ImportPeople, admin=True, bulk=True)
 def import_people(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportPeople
 ) -> Outcome:
     """Give people an account."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     people = command.people
     if len(people) > MAX_IMPORTED or not all(
         is_user_sound(each.user_id, each.login, each.login_key)
@@ -123,11 +122,10 @@ def judge_people(tables: Tables, command: ImportPeople) -> list[str]:
 # --- seats ------------------------------------------------------------------------------------------------------
 
 
+@rule(ImportSeats, admin=True, bulk=True)
 def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportSeats) -> Outcome:
     """Add seats and update the details of existing ones."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if not _are_seats_sound(tables, context, command):
         return context.refuse("malformed")
     for part in command.spaces:
@@ -221,13 +219,12 @@ def _put_seats(
 # --- bookings ---------------------------------------------------------------------------------------------------
 
 
+@rule(ImportBookings, admin=True, bulk=True, places=lambda command: (item.want for item in command.items))
 def import_bookings(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportBookings
 ) -> Outcome:
     """Enter bookings of people and guests."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     items = command.items
     if len(items) > MAX_IMPORTED or len({each.want.booking_id for each in items}) < len(items):
         return context.refuse("malformed")

@@ -8,12 +8,14 @@ from deskraft.statemachine.booking.policies import is_administrator, is_staff
 from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_KIOSK_NAME_CHARS, MAX_KIOSKS_PER_SPACE
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk, Kiosk, KioskAdded, KioskRemoved, RemoveKiosk
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 SECRET_HASH_BYTES = 32
 
 
+@rule(AddKiosk)
 def add_kiosk(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddKiosk) -> Outcome:
     """A screen for a space, or for one of its seats."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -52,6 +54,7 @@ def add_kiosk(tables: Tables, context: ApplyContext, envelope: Envelope, command
     return Outcome("ok", context.index, position, kiosk)
 
 
+@rule(RemoveKiosk, grows=False)
 def remove_kiosk(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveKiosk) -> Outcome:
     """Its key opens nothing from now on."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking.bookings.placement import missing_place
-from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import (
     MAX_PICTURE_BYTES,
     MAX_PICTURE_PIXELS,
@@ -17,6 +16,7 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.pictures.model import (
     FloorPicture,
     PictureChanged,
@@ -26,11 +26,10 @@ from deskraft.statemachine.spaces.pictures.model import (
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
+@rule(PutPicture, admin=True, bulk=True)
 def put_picture(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutPicture) -> Outcome:
     """Lay a picture behind a floor. The answer does not hold it."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     sides = command.width, command.height
     if (
         len(command.floor) > MAX_TEXT_CHARS
@@ -53,13 +52,12 @@ def put_picture(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return _changed(tables, context, actor_id, command, context.revision)
 
 
+@rule(RemovePicture, admin=True, grows=False)
 def remove_picture(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemovePicture
 ) -> Outcome:
     """Take a picture away."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not is_administrator(tables, actor_id):
-        return context.refuse("forbidden")
     if not tables.spaces.drop_picture(command.space_id, command.floor):
         return Outcome("ok", context.index, len(context.events))
     return _changed(tables, context, actor_id, command, "")

@@ -57,6 +57,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.spaces.model import (
     DAYS_OF_WEEK,
     Affected,
@@ -91,6 +92,7 @@ _TOKEN_PERSON = b"deskraft.touched"
 Ranges = Sequence[tuple[int, int]]  # half-open, of cells, in order, not overlapping
 
 
+@rule(CreateSpace, bulk=True)
 def create_space(tables: Tables, context: ApplyContext, envelope: Envelope, command: CreateSpace) -> Outcome:
     """A new coworking with the same hours on every weekday."""
     actor = tables.accounts.sessions[envelope.session_id].user_id
@@ -112,6 +114,7 @@ def create_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return Outcome("ok", context.index, position, SpaceChange(space.id, "", space.revision, 0, 0))
 
 
+@rule(ReviseSpace, bulk=True)
 def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, command: ReviseSpace) -> Outcome:
     """Another name, zone, slot length, hours, exceptions or policy; or retired, or back again."""
     actor = tables.accounts.sessions[envelope.session_id].user_id
@@ -156,6 +159,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return Outcome("ok", context.index, position, change)
 
 
+@rule(PutSeat, bulk=True)
 def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutSeat) -> Outcome:
     """A new seat, or what is known of one: label, zone, attributes, place, outages; or retired, or back again."""
     actor = tables.accounts.sessions[envelope.session_id].user_id

@@ -12,12 +12,12 @@ from hashlib import sha256
 from deskraft.api.core.local_time import grid_for
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.security_log.model import Origin
-from deskraft.statemachine.accounts.security_log.rules import UNATTRIBUTED
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid, SeatBooked
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
+from deskraft.statemachine.dispatch import RULES
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import (
@@ -111,7 +111,7 @@ class Office(World):
 
     def envelope_of(self, command: Command, user_id: str) -> bytes:
         """The command as a node would send it for that user."""
-        origin = None if type(command) in UNATTRIBUTED else ORIGIN
+        origin = ORIGIN if RULES[type(command)].attributed else None
         return self.envelope(command, session=f"s-{user_id}", origin=origin)
 
     def prepare(self, command: Command, user_id: str = ADMIN) -> None:

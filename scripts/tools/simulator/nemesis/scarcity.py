@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from deskraft.statemachine.disk_pressure import grows
+from deskraft.statemachine.dispatch import grows
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.disk import ROOMY_BYTES
 

@@ -1,0 +1,101 @@
+"""Finds the rule of a command, and enforces its traits (`registry.py`). The order of the checks decides outcomes, so it is frozen."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from importlib import import_module
+from typing import get_args
+
+from deskraft.statemachine.accounts.factors import checks as factor_checks
+from deskraft.statemachine.accounts.security_log import rules as security_log
+from deskraft.statemachine.accounts.tokens import rules as tokens
+from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.booking.waitlist import rechecks
+from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import AttributedEnvelope, Command, Envelope
+from deskraft.statemachine.registry import REGISTERED, Rule
+from deskraft.statemachine.store.tables import Tables
+
+
+def _load_rules() -> Mapping[type, Rule]:
+    """A command's rule is in the `rules.py` beside the `model.py` that defines it."""
+    for command in get_args(Command):
+        import_module(command.__module__.removesuffix("model") + "rules")
+        assert command in REGISTERED, f"{command.__name__} has no @rule"
+    return REGISTERED
+
+
+RULES = _load_rules()
+
+
+def grows(command: Command) -> bool:
+    """Whether the command is refused while the members' disks are nearly full (`node.storage.disk_space`)."""
+    return RULES[type(command)].grows
+
+
+def why_not(tables: Tables, envelope: Envelope, rule: Rule) -> Code | None:
+    """Why the sender may not run this command; None when they may."""
+    if not tables.born and type(envelope.command) is not BirthCluster:
+        return "not-born"
+    if not rule.session:
+        return None
+    accounts, user_id = tables.accounts, envelope.scope
+    session = accounts.session(envelope.session_id)
+    # The key's scope must be the session's user, so that the actor spends only their own key quota.
+    if session is None or session.user_id != user_id:
+        return "unauthenticated"
+    if accounts.standings and users.must_change_password(tables, user_id) and not rule.with_one_time_password:
+        return "password-change-needed"
+    if not rule.by_token and session.id in accounts.tokens:
+        return "forbidden"
+    return _missing_factor(tables, envelope, rule) if accounts.factors or accounts.factor_policy else None
+
+
+def _missing_factor(tables: Tables, envelope: Envelope, rule: Rule) -> Code | None:
+    user_id = envelope.scope
+    if factor_checks.must_enrol(tables, user_id):
+        return None if rule.before_enrolment else "factor-setup-needed"
+    if not rule.needs_step_up(tables, user_id, envelope.command):
+        return None
+    if tables.accounts.factor_policy and user_id in tables.accounts.services:
+        return "step-up-needed"  # else its token alone could make an administrator
+    is_stale = factor_checks.must_step_up(tables, user_id, envelope.session_id, tables.now_ms)
+    return "step-up-needed" if is_stale else None
+
+
+def is_busy(tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule) -> bool:
+    """Whether the command has to wait for a later entry: the budget is spent, or earlier waiters for its seats are not served yet."""
+    if not rule.session:
+        return False
+    if not context.may_start:
+        return True
+    if not tables.waitlist.queues:
+        return False
+    return not rechecks.clear_the_way(tables, context, rule.places(envelope.command) if rule.places else ())
+
+
+def run(tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule) -> Outcome:
+    """Apply a command that passed the checks, and record who sent it."""
+    accounts, audit, user_id = tables.accounts, tables.audit, envelope.scope
+    context.verdicts.clear()
+    token = accounts.tokens.get(envelope.session_id) if rule.session else None
+    if token is not None:
+        audit.token = envelope.session_id
+        if not token.has_role:
+            accounts.without_role = user_id
+    events_before, acts_before = len(context.events), audit.count
+    if rule.admin and not is_administrator(tables, user_id):
+        outcome = context.refuse("forbidden")
+    else:
+        outcome = rule.apply(tables, context, envelope, envelope.command)
+    if token is not None:
+        tokens.record_use(context, envelope, events_before)
+    if type(envelope) is AttributedEnvelope:
+        security_log.observe(
+            tables, context, envelope, user_id if rule.session else "", events_before, acts_before
+        )
+    audit.token = accounts.without_role = ""  # no snapshot has them, so nothing may be left
+    return outcome

@@ -1,0 +1,50 @@
+"""Every command has exactly one rule, and the rule states the command's traits."""
+
+import ast
+from pathlib import Path
+from typing import get_args
+
+import pytest
+from msgspec import defstruct
+
+from deskraft.statemachine import state
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.dispatch import RULES
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.registry import rule
+
+AREAS = {"accounts", "booking", "cluster", "delivery", "spaces"}
+
+
+def test_every_command_has_one_rule_beside_its_model():
+    assert RULES.keys() == set(get_args(Command))
+    for command, found in RULES.items():
+        assert found.apply.__module__ == command.__module__.removesuffix("model") + "rules"
+
+
+def test_a_second_rule_is_refused():
+    with pytest.raises(TypeError, match="two rules"):
+        rule(BookSeat)(lambda *_: None)
+
+
+@pytest.mark.parametrize("traits", [{}, {"by_token": False}, {"step_up": True}])
+def test_an_account_command_must_state_its_security_traits(traits):
+    command = defstruct("RenameUser", [], module="deskraft.statemachine.accounts.users.model")
+    with pytest.raises(TypeError, match="must state by_token and step_up"):
+        rule(command, **traits)
+
+
+@pytest.mark.parametrize("traits", [{"admin": True}, {"by_token": False}, {"step_up": True}])
+def test_a_check_that_would_never_run_is_refused(traits):
+    with pytest.raises(TypeError, match="has no session"):
+        rule(defstruct("Ping", []), session=False, **traits)
+
+
+def test_the_state_imports_no_feature():
+    imports = [
+        node for node in ast.parse(Path(state.__file__).read_text()).body if isinstance(node, ast.ImportFrom)
+    ]
+    names = {
+        part for node in imports for part in (*node.module.split("."), *(alias.name for alias in node.names))
+    }
+    assert not names & AREAS
