@@ -11,7 +11,7 @@ from __future__ import annotations
 from deskraft.statemachine.accounts.deletion import rules as deletion
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import settling
 from deskraft.statemachine.booking.approval.rules import lapse
 from deskraft.statemachine.booking.checkin.rules import nobody_came
@@ -69,7 +69,7 @@ def _clean_up(tables: Tables, context: ApplyContext) -> None:
         )
     if tables.accounts.erasing and steps.upkeep(ERASURE):
         allow_upkeep(context, tables.version)
-        administration.erase_bookings(tables, context)
+        users.erase_bookings(tables, context)
     if (provider_id := tables.sso.removed) is not None and steps.upkeep(UNLINKING):
         allow_upkeep(context, tables.version)
         sso_settings.delete_links(tables, context, provider_id)

@@ -13,7 +13,7 @@ from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.recovery import UnfitError, best_survivor
 from deskraft.node.storage.verify import examine_directories, examine_directory
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import settling
 from deskraft.statemachine.booking.bookings import rules as bookings
 from deskraft.statemachine.booking.bookings.model import BookSeat
@@ -178,7 +178,7 @@ def test_a_failing_timer_is_suspended_until_it_is_resumed(tmp_path, monkeypatch,
     ("subject", "module", "function"),
     [
         (EXPIRY, login_throttle, "expire"),
-        (ERASURE, administration, "erase_bookings"),
+        (ERASURE, users, "erase_bookings"),
         (SWEEP, settling, "sweep"),
         (FEED_OVERFLOW, sinks, "make_room"),
     ],

@@ -9,7 +9,7 @@ from deskraft.statemachine import event_log, limits
 from deskraft.statemachine import protocol as c
 from deskraft.statemachine.accounts.sessions.model import CloseSession, RotateSession, Session
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider, RemoveProvider
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import ERASED, EndAllSessions, EraseAccount
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled
 from deskraft.statemachine.delivery.notifications import rules as notifications
@@ -85,7 +85,7 @@ def test_no_command_runs_while_expired_sessions_are_left(monkeypatch):
 
 
 def test_an_erased_deputy_leaves_every_list_in_steps(monkeypatch):
-    monkeypatch.setattr(administration, "ERASED_DEPUTIES_PER_ENTRY", 7)
+    monkeypatch.setattr(users, "ERASED_DEPUTIES_PER_ENTRY", 7)
     office = crowded()
     assert send(office, EraseAccount(f"hash-{MEMBER}"), MEMBER) == "ok"
     assert MEMBER in office.state.accounts.represents

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
-from deskraft.statemachine.delivery.calendars import rules as calendar_feed
+from deskraft.statemachine.delivery.calendars import rules as calendars
 from deskraft.statemachine.delivery.calendars.model import (
     CalendarClosed,
     CalendarFeed,
@@ -89,8 +89,8 @@ def test_what_a_node_may_not_send_is_malformed() -> None:
 
 
 def test_the_limits_have_an_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(calendar_feed, "MAX_CALENDARS", 1)
-    monkeypatch.setattr(calendar_feed, "MAX_CALENDARS_PER_USER", 2)
+    monkeypatch.setattr(calendars, "MAX_CALENDARS", 1)
+    monkeypatch.setattr(calendars, "MAX_CALENDARS_PER_USER", 2)
     world = World()
     assert given(world, 1).ok
     assert given(world, 2, "bob").code == "too-many-calendars"

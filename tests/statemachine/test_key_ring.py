@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.sso_settings.model import Sealed
-from deskraft.statemachine.cluster.keys import rules as key_ring
+from deskraft.statemachine.cluster.keys import rules as keys
 from deskraft.statemachine.cluster.keys.model import (
     AddDataKey,
     DataKey,
@@ -42,7 +42,7 @@ def ring(world: World) -> list[str]:
 def test_the_first_data_key_and_the_first_rewrapping_count(monkeypatch: pytest.MonkeyPatch) -> None:
     world = after(AddDataKey(A), AddDataKey(C), RewrapDataKey(A, B.wrapped), RewrapDataKey(A, C.wrapped))
     assert world.state.data_keys == {A.id: B}
-    monkeypatch.setattr(key_ring, "MAX_DATA_KEYS", 1)
+    monkeypatch.setattr(keys, "MAX_DATA_KEYS", 1)
     assert world.do(AddDataKey(DataKey("push.1", A.wrapped))).code == "malformed"
 
 

@@ -18,7 +18,7 @@ from deskraft.statemachine.accounts.sessions.model import (
     RotateSession,
     SessionEnded,
 )
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import (
     ERASED,
     AccountErased,
@@ -308,7 +308,7 @@ def test_a_repeated_erasure_is_answered_once() -> None:
 
 def test_erasing_many_bookings_takes_several_entries(monkeypatch: pytest.MonkeyPatch) -> None:
     """The person is gone at once, the bookings follow, newest first; a restored state goes on where it was."""
-    monkeypatch.setattr(administration, "ERASE_STEP", 3)
+    monkeypatch.setattr(users, "ERASE_STEP", 3)
     world = World()
     for number in range(8):
         seat, hour = f"A{number % 4 + 1}", number // 4 * HOUR
@@ -334,7 +334,7 @@ def test_in_the_end_only_the_erasure_names_an_erased_person(
     step: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """However many entries it takes, and though a change tells of a booking that is still to be made anonymous."""
-    monkeypatch.setattr(administration, "ERASE_STEP", step)
+    monkeypatch.setattr(users, "ERASE_STEP", step)
     world = World()
     world.booked("b0", "A1")  # the oldest goes last
     for number in range(1, 10):
@@ -496,7 +496,7 @@ def test_members_never_part_and_an_administrator_is_always_there(data: st.DataOb
         assert one.state.checksum() == other.state.checksum()
         assert complaints(one.state) == []
         assert any(
-            user.role == "admin" and not administration.is_blocked(one.state, user.id)
+            user.role == "admin" and not users.is_blocked(one.state, user.id)
             for user in one.state.accounts.users.values()
         )
         for blocked in one.state.accounts.standings.values():

@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
-from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.booking.bookings.model import Booking, DayGrid
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
@@ -70,7 +70,7 @@ _steps = st.one_of(
 def long_days() -> Iterator[None]:
     """Days pass in these tests, and the administrator stays logged in."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(users, "ADMINISTRATOR_SESSION_MS", limits.SESSION_MS)
+        patch.setattr(sessions, "ADMINISTRATOR_SESSION_MS", limits.SESSION_MS)
         yield
 
 

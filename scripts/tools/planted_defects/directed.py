@@ -30,7 +30,7 @@ from deskraft.node.storage.disk import Disk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotReceiver, SnapshotWriter
 from deskraft.node.storage.wal import SegmentedLog
 from deskraft.statemachine.accounts.registration import rules as registration
-from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, encode_batch
 from deskraft.statemachine.state import State
@@ -332,7 +332,7 @@ def keys_are_limited(guarded: bool, patch: pytest.MonkeyPatch) -> None:
 
 def sessions_are_limited(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """The sessions that one person can have open."""
-    patch.setattr(users, "MAX_SESSIONS_PER_USER", LIMIT if guarded else _NO_LIMIT)
+    patch.setattr(sessions, "MAX_SESSIONS_PER_USER", LIMIT if guarded else _NO_LIMIT)
     world = World()
     for number in range(LIMIT + 1):
         world.do(OpenSession(f"t{number}", "ann", "hash-ann", "", MONTH_MS), scope="login:ann")

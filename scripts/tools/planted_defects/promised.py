@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from deskraft.statemachine.accounts.sessions.model import SessionEnd
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import AccountErased, EraseAccount
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.baskets import rules as baskets
@@ -118,19 +118,19 @@ def no_policy_binds(patch: pytest.MonkeyPatch) -> None:
 
 def blocking_ends_nothing(patch: pytest.MonkeyPatch) -> None:
     """Who is blocked goes on with the sessions that there are."""
-    as_it_is = administration.end_all_sessions
+    as_it_is = users.end_all_sessions
 
     def but_not_those(
         tables: Tables, entry: ApplyContext, user_id: str, reason: SessionEnd, *, but: str = ""
     ) -> int:
         return len(entry.events) if reason == "blocked" else as_it_is(tables, entry, user_id, reason, but=but)
 
-    patch.setattr(administration, "end_all_sessions", but_not_those)
+    patch.setattr(users, "end_all_sessions", but_not_those)
 
 
 def one_time_passwords_are_good(patch: pytest.MonkeyPatch) -> None:
     """A one-time password is good for everything."""
-    patch.setattr(administration, "must_change_password", lambda *_: False)
+    patch.setattr(users, "must_change_password", lambda *_: False)
 
 
 def baskets_in_part(patch: pytest.MonkeyPatch) -> None:
@@ -219,7 +219,7 @@ def the_day_is_local(guarded: bool, patch: pytest.MonkeyPatch) -> None:
 
 def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """An account is erased in several entries, and between them a change emits an event for a booking that is still to be made anonymous."""
-    patch.setattr(administration, "ERASE_STEP", 1)
+    patch.setattr(users, "ERASE_STEP", 1)
     if not guarded:
         forget = Tables.erase_from_events
 

@@ -13,7 +13,7 @@ from deskraft.statemachine.accounts.deletion.model import (
     UnusedAccount,
 )
 from deskraft.statemachine.accounts.security_log import rules as security_log
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS
@@ -35,11 +35,11 @@ def delete_account(
     if not is_administrator(tables, envelope.scope) or command.user_id == envelope.scope:
         return context.refuse("forbidden")
     user = tables.accounts.users.get(command.user_id)
-    if user is None or administration.is_erased(user):
+    if user is None or users.is_erased(user):
         return context.refuse("user-not-found")
-    if administration.is_last_administrator(tables, user):
+    if users.is_last_administrator(tables, user):
         return context.refuse("last-administrator")
-    return administration.erase(tables, context, user, envelope.scope, "account-deleted")
+    return users.erase(tables, context, user, envelope.scope, "account-deleted")
 
 
 def sweep(tables: Tables, context: ApplyContext) -> None:
@@ -74,7 +74,7 @@ def _warn_or_erase(tables: Tables, context: ApplyContext, user: User) -> bool:
         return True
     if now_ms < max(ends_ms, unused.warned_at_ms + notice_ms):
         return False
-    erased = administration.erase(tables, context, user, "", "account-lapsed")
+    erased = users.erase(tables, context, user, "", "account-lapsed")
     security_log.record(
         tables, context, security_log.Fact("account-lapsed", user.id), position=erased.position
     )
@@ -85,7 +85,7 @@ def _is_kept(tables: Tables, user: User) -> bool:
     """Erasing somebody who is blocked would let them in again by single sign-on."""
     accounts, standing = tables.accounts, tables.accounts.standings.get(user.id)
     return bool(
-        administration.is_erased(user)
+        users.is_erased(user)
         or user.role == "admin"
         or (standing is not None and (standing.staff_of or standing.blocked_at_ms))
         or user.id in accounts.sessions_by_user

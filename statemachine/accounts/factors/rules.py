@@ -19,9 +19,9 @@ from deskraft.statemachine.accounts.factors.model import (
     StepUp,
     UserFactors,
 )
-from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.accounts.sso.rules import noted
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import (
     NO_PASSWORD,
 )
@@ -55,7 +55,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddF
     if own is None:
         if len(tables.accounts.factors) >= MAX_ENROLLED_USERS:
             return context.refuse("too-many-factors")
-        administration.end_all_sessions(tables, context, user_id, "factors-changed", but=envelope.session_id)
+        users.end_all_sessions(tables, context, user_id, "factors-changed", but=envelope.session_id)
         own = UserFactors(
             user_id, (), command.recovery_hashes, fresh=((envelope.session_id, context.now_ms + STEP_UP_MS),)
         )
@@ -113,19 +113,19 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         return context.refuse("malformed")
     if user is None or proof is None or proof.method != "passkey":
         return context.refuse("wrong-factor")
-    if administration.is_blocked(tables, user.id):
+    if users.is_blocked(tables, user.id):
         return context.refuse("user-blocked")
     if user.password_hash == NO_PASSWORD:
         return context.refuse("passwords-off")
     if command.session_id in tables.accounts.sessions:
         return context.refuse("duplicate-id")
-    obstacle = users.why_no_password(tables, user) or factor_checks.admit(
+    obstacle = sessions.why_no_password(tables, user) or factor_checks.admit(
         tables, context, user.id, command.session_id, proof
     )
     if obstacle is not None:
         return context.refuse(obstacle)
-    users.make_room_for_session(tables, context, user.id)
-    return users.begin_session(tables, context, user, command.session_id, command.lifetime_ms)
+    sessions.make_room_for_session(tables, context, user.id)
+    return sessions.begin_session(tables, context, user, command.session_id, command.lifetime_ms)
 
 
 @rule(ResetFactors, by_token=False, step_up=True, grows=False)
@@ -134,11 +134,11 @@ def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: Re
     if not is_administrator(tables, envelope.scope) or command.user_id == envelope.scope:
         return context.refuse("forbidden")
     user = tables.accounts.users.get(command.user_id)
-    if user is None or administration.is_erased(user):
+    if user is None or users.is_erased(user):
         return context.refuse("user-not-found")
     if user.id not in tables.accounts.factors:
         return Outcome("ok", context.index, len(context.events))
-    administration.end_all_sessions(tables, context, user.id, "factors-changed")
+    users.end_all_sessions(tables, context, user.id, "factors-changed")
     outcome = _changed(tables, context, envelope, UserFactors(user.id, (), ()), "reset")
     audit.record(tables, context.index, outcome.position, envelope.scope, "factors-reset", user.id)
     return outcome

@@ -17,7 +17,7 @@ from deskraft.statemachine.accounts.groups.model import (
     PutGroup,
     RemoveGroup,
 )
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users_rules
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import (
     MAX_GROUP_CHANGES,
@@ -78,7 +78,7 @@ def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if len(named) > MAX_GROUP_CHANGES or len(set(named)) < len(named):
         return context.refuse("malformed")
     users = [tables.accounts.users.get(user_id) for user_id in named]
-    if any(user is None or administration.is_erased(user) for user in users):
+    if any(user is None or users_rules.is_erased(user) for user in users):
         return context.refuse("user-not-found")
     members = tables.accounts.members.get(command.group_id, {})
     fresh = [user_id for user_id in command.add if user_id not in members]
@@ -93,7 +93,7 @@ def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         _emit(tables, context, actor_id, user_id)
     for user_id in fresh:
         groups = (*tables.accounts.groups_of(user_id), command.group_id)
-        administration.put_groups(tables, context, user_id, tuple(sorted(groups)))
+        users_rules.put_groups(tables, context, user_id, tuple(sorted(groups)))
         _emit(tables, context, actor_id, user_id)
     for user_id in (*gone, *fresh):
         # the user's zones or limits may now allow a waitlisted seat
@@ -103,7 +103,7 @@ def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 def _leave(tables: Tables, context: ApplyContext, user_id: str, group_id: str) -> None:
     left = tuple(each for each in tables.accounts.groups_of(user_id) if each != group_id)
-    administration.put_groups(tables, context, user_id, left)
+    users_rules.put_groups(tables, context, user_id, left)
 
 
 def _emit(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:

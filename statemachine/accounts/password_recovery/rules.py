@@ -16,7 +16,7 @@ from deskraft.statemachine.accounts.password_recovery.model import (
     ResetAsked,
 )
 from deskraft.statemachine.accounts.sessions.rules import why_no_password
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK, MAX_ID_CHARS, MAX_RESETS_PER_USER
@@ -61,7 +61,7 @@ def finish_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, com
     pending = tables.accounts.resets_by_hash.get(command.secret_hash)
     if pending is None:
         return context.refuse("reset-ended")
-    administration.recover(tables, context, pending.user_id, command.new_hash)
+    users.recover(tables, context, pending.user_id, command.new_hash)
     position = context.record(PasswordChanged(pending.user_id, context.now_ms))
     return Outcome("ok", context.index, position)
 
@@ -72,7 +72,7 @@ def _is_reached(tables: Tables, user_id: str, now_ms: int) -> bool:
         settings is not None
         and settings.confirmed
         and settings.trusted_from_ms <= now_ms
-        and not administration.is_blocked(tables, user_id)
+        and not users.is_blocked(tables, user_id)
         and _may_have_password(tables, user_id)
     )
 

@@ -30,7 +30,7 @@ from deskraft.statemachine.accounts.registration.model import (
     UserRegistered,
     WithdrawInvitation,
 )
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
@@ -133,7 +133,7 @@ def is_good(tables: Tables, invitation: Invitation) -> bool:
     """Whether an invitation is still backed by an active administrator or, if self-requested, by the registration rule."""
     if not invitation.by_user_id:
         return is_welcome(tables.registration.rule, invitation.address)
-    return administration.is_active_administrator(tables, invitation.by_user_id)
+    return users.is_active_administrator(tables, invitation.by_user_id)
 
 
 def asks_for_address(rule: RegistrationRule) -> bool:
@@ -282,7 +282,7 @@ def _accept(
         if each in accounts.groups and len(accounts.members.get(each, ())) < MAX_GROUP_MEMBERS
     )
     if groups:
-        administration.put_groups(tables, context, user_id, groups)
+        users.put_groups(tables, context, user_id, groups)
         context.record(GroupsChanged(user_id, groups, invitation.by_user_id, context.now_ms))
     if invitation.address and len(tables.notifications.settings) < MAX_NOTIFICATIONS:
         settings = Notifications(

@@ -33,7 +33,7 @@ from deskraft.statemachine.accounts.security_log.model import (
 )
 from deskraft.statemachine.accounts.sessions.model import SessionEnded, SessionOpened
 from deskraft.statemachine.accounts.tokens.model import TokenMade, TokenRevoked
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import PasswordChanged
 from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
 from deskraft.statemachine.delivery.calendars.model import CalendarClosed, CalendarOpened
@@ -159,7 +159,7 @@ def record(
     if position is None or position >= len(context.events) or (context.index, position) in log.by_place:
         position = context.record(SecurityNoted(fact.what, context.now_ms))
     owner = tables.accounts.users.get(fact.actor or fact.subject)
-    if owner is not None and administration.is_erased(owner):
+    if owner is not None and users.is_erased(owner):
         origin = None
     chain = _chain_of(tables, fact)
     head = log.heads.get(chain) or ChainHead(chain)
@@ -209,7 +209,7 @@ def note_failures(
     return Outcome("ok", context.index, position)
 
 
-@rule(DisownRecord, by_token=True, step_up=administration.is_required_of_everybody, grows=False)
+@rule(DisownRecord, by_token=True, step_up=users.is_required_of_everybody, grows=False)
 def disown_record(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: DisownRecord
 ) -> Outcome:
@@ -219,7 +219,7 @@ def disown_record(
         user_id, ()
     ):
         return context.refuse("forbidden")
-    administration.shut_out_others(tables, context, user_id, envelope.session_id)
+    users.shut_out_others(tables, context, user_id, envelope.session_id)
     origin = envelope.origin if isinstance(envelope, AttributedEnvelope) else None
     position = record(tables, context, Fact("not-me", user_id, str(command.number), user_id), origin)
     return Outcome("ok", context.index, position)

@@ -17,7 +17,7 @@ from deskraft.statemachine.accounts.factors import checks as factor_checks
 from deskraft.statemachine.accounts.groups.model import GroupsChanged
 from deskraft.statemachine.accounts.registration import rules as registration
 from deskraft.statemachine.accounts.registration.model import UserRegistered
-from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.accounts.sso.model import (
     AnswerApplicant,
     Applicant,
@@ -31,7 +31,7 @@ from deskraft.statemachine.accounts.sso.model import (
     UsedFlow,
 )
 from deskraft.statemachine.accounts.sso_settings.model import Provider
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, User
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.booking.waitlist.rules import serve_again
@@ -76,7 +76,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     )
     if identity is None and _is_full(tables):
         return context.refuse("too-many-users")
-    if identity is not None and administration.is_blocked(tables, identity.user_id):
+    if identity is not None and users.is_blocked(tables, identity.user_id):
         return context.refuse("user-blocked")
     allowed, user_id = _is_allowed(provider, claims), identity.user_id if identity else ""
     if allowed and (
@@ -86,7 +86,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     sso.use(UsedFlow(command.flow_id, context.now_ms))
     if identity is not None and identity.deactivated == allowed:
         _set_active(tables, context, identity, active=allowed)
-    if not allowed or (identity is not None and users.is_deactivated(tables, identity.user_id)):
+    if not allowed or (identity is not None and sessions.is_deactivated(tables, identity.user_id)):
         return context.refuse("sso-not-allowed")
     if identity is None:
         if not _gets_account(tables, provider, claims):
@@ -98,7 +98,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     _follow_role(tables, context, accounts.users[identity.user_id], provider, claims)
     _follow_groups(tables, context, identity.user_id, provider, claims)
     longest_ms = provider.session_hours * HOUR_MS
-    users.make_room_for_session(tables, context, identity.user_id)
+    sessions.make_room_for_session(tables, context, identity.user_id)
     sso.add_session(
         ProviderSession(
             command.session_id,
@@ -109,7 +109,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         )
     )
     user = accounts.users[identity.user_id]
-    return users.begin_session(
+    return sessions.begin_session(
         tables, context, user, command.session_id, min(command.lifetime_ms, longest_ms)
     )
 
@@ -126,7 +126,7 @@ def log_out(tables: Tables, context: ApplyContext, _envelope: Envelope, command:
         sso.use(UsedFlow(command.token_id, context.now_ms))
     if command.sid:
         for session_id in tuple(sso.by_sid.get((command.provider_id, command.sid), ())):
-            users.end_session(tables, context, tables.accounts.sessions[session_id], "ended-by-provider")
+            sessions.end_session(tables, context, tables.accounts.sessions[session_id], "ended-by-provider")
     elif (identity := sso.identities.get((command.provider_id, command.subject))) is not None:
         end_sessions_by(tables, context, identity)
     return Outcome("ok", context.index, position)
@@ -164,7 +164,7 @@ def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: U
     if identity is None:
         return Outcome("ok", context.index, len(context.events))
     user = tables.accounts.users[user_id]
-    has_password = user.password_hash != NO_PASSWORD and users.why_no_password(tables, user) is None
+    has_password = user.password_hash != NO_PASSWORD and sessions.why_no_password(tables, user) is None
     if actor_id == user_id and len(tables.sso.identities_of(user_id)) == 1 and not has_password:
         return context.refuse("last-way-in")
     end_sessions_by(tables, context, identity)
@@ -216,7 +216,7 @@ def end_sessions_by(tables: Tables, context: ApplyContext, identity: LinkedIdent
     for session_id in tuple(tables.accounts.sessions_by_user.get(identity.user_id, ())):
         origin = tables.sso.sessions.get(session_id)
         if origin is not None and origin.provider_id == identity.provider_id:
-            users.end_session(tables, context, tables.accounts.sessions[session_id], "ended-by-provider")
+            sessions.end_session(tables, context, tables.accounts.sessions[session_id], "ended-by-provider")
 
 
 def noted(
@@ -279,9 +279,9 @@ def _make_account(tables: Tables, context: ApplyContext, user_id: str, claims: C
 
 def _is_protected(tables: Tables, user: User) -> bool:
     """Whether providers may not demote or deactivate this user, who is needed to repair their settings."""
-    return (
-        user.role == "admin" and user.id in tables.sso.break_glass
-    ) or administration.is_last_administrator(tables, user)
+    return (user.role == "admin" and user.id in tables.sso.break_glass) or users.is_last_administrator(
+        tables, user
+    )
 
 
 def _set_active(tables: Tables, context: ApplyContext, identity: LinkedIdentity, *, active: bool) -> None:
@@ -289,7 +289,7 @@ def _set_active(tables: Tables, context: ApplyContext, identity: LinkedIdentity,
         if _is_protected(tables, tables.accounts.users[identity.user_id]):
             end_sessions_by(tables, context, identity)
             return
-        administration.end_all_sessions(tables, context, identity.user_id, "ended-by-provider")
+        users.end_all_sessions(tables, context, identity.user_id, "ended-by-provider")
     tables.sso.put_identity(replace(identity, deactivated=not active))
     noted(
         tables,
@@ -306,7 +306,7 @@ def _follow_role(
 ) -> None:
     wanted = provider.admin_group in claims.groups
     if provider.admin_group and wanted != (user.role == "admin") and not _is_protected(tables, user):
-        administration.change_role(tables, context, "", user, "admin" if wanted else "user")
+        users.change_role(tables, context, "", user, "admin" if wanted else "user")
 
 
 def _follow_groups(
@@ -326,7 +326,7 @@ def _follow_groups(
     ]
     groups = tuple(sorted((kept + gained)[:MAX_GROUPS_PER_USER]))
     if groups != before:
-        administration.put_groups(tables, context, user_id, groups)
+        users.put_groups(tables, context, user_id, groups)
         position = context.record(GroupsChanged(user_id, groups, "", context.now_ms))
         audit.record(tables, context.index, position, "", "groups-changed", user_id, " ".join(groups))
         serve_again(tables, context, user_id)

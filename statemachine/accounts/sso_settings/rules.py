@@ -21,7 +21,7 @@ from deskraft.statemachine.accounts.sso_settings.model import (
     SetBreakGlass,
     SsoSettings,
 )
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS, MAX_PROVIDERS, SESSION_MS
@@ -148,9 +148,9 @@ def _put(tables: Tables, context: ApplyContext, actor_id: str, provider: Provide
 
 def _can_break_glass(tables: Tables, user_id: str) -> bool:
     return (
-        administration.is_active_administrator(tables, user_id)
+        users.is_active_administrator(tables, user_id)
         and tables.accounts.users[user_id].password_hash != NO_PASSWORD
-        and not administration.must_change_password(tables, user_id)
+        and not users.must_change_password(tables, user_id)
     )
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnLimits, SetLimits
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.booking.policies import is_policy_sound
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import MAX_CELL, MAX_OWN_POLICIES
@@ -22,7 +22,7 @@ def set_limits(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     """Replace all of a user's own limits. An unchanged value is a no-op and leaves no record."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     user = tables.accounts.users.get(command.user_id)
-    if user is None or administration.is_erased(user):
+    if user is None or users.is_erased(user):
         return context.refuse("user-not-found")
     spaces = [each.space_id for each in command.policies]
     if not set(spaces) <= tables.spaces.by_id.keys():

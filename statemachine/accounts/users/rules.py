@@ -23,9 +23,9 @@ from msgspec import structs
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.factors.model import UserFactors
-from deskraft.statemachine.accounts.sessions import rules as users
+from deskraft.statemachine.accounts.sessions import rules as sessions_rules
 from deskraft.statemachine.accounts.sessions.model import SessionEnd
-from deskraft.statemachine.accounts.tokens import rules as access_tokens
+from deskraft.statemachine.accounts.tokens import rules as tokens_rules
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import (
     ERASED,
@@ -130,7 +130,7 @@ def end_sessions(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     session = tables.accounts.sessions.get(command.target_session_id)
     if session is None or session.user_id != user_id:
         return context.refuse("session-not-found")
-    return Outcome("ok", context.index, users.end_session(tables, context, session, "ended-by-user"))
+    return Outcome("ok", context.index, sessions_rules.end_session(tables, context, session, "ended-by-user"))
 
 
 def shut_out_others(tables: Tables, context: ApplyContext, user_id: str, session_id: str) -> None:
@@ -427,7 +427,7 @@ def is_active_administrator(tables: Tables, user_id: str) -> bool:
     return (
         user_id in tables.accounts.administrators
         and not is_blocked(tables, user_id)
-        and not users.is_deactivated(tables, user_id)
+        and not sessions_rules.is_deactivated(tables, user_id)
     )
 
 
@@ -453,10 +453,12 @@ def end_all_sessions(
     """End the sessions and access tokens of a user; the position of the last end, or of the next change when there was none to end."""
     position = len(context.events)
     tables.accounts.drop_reset(user_id)  # invalidate any reset link already mailed
-    access_tokens.revoke_all(tables, context, user_id)
+    tokens_rules.revoke_all(tables, context, user_id)
     for session_id in list(tables.accounts.sessions_by_user.get(user_id, ())):
         if session_id != but:
-            position = users.end_session(tables, context, tables.accounts.sessions[session_id], reason)
+            position = sessions_rules.end_session(
+                tables, context, tables.accounts.sessions[session_id], reason
+            )
     return position
 
 
@@ -464,7 +466,7 @@ def _shorten_sessions(tables: Tables, context: ApplyContext, user: User) -> None
     """Apply the administrators' session lifetime to sessions that were opened earlier."""
     for session_id in tables.accounts.sessions_by_user.get(user.id, ()):
         session = tables.accounts.sessions[session_id]
-        end_ms = max(context.now_ms + 1, users.session_end_ms(user, session.created_at_ms))
+        end_ms = max(context.now_ms + 1, sessions_rules.session_end_ms(user, session.created_at_ms))
         if end_ms < session.expires_at_ms:
             tables.accounts.replace_session(
                 structs.replace(session, expires_at_ms=end_ms, revision=context.revision)

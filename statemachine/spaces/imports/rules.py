@@ -17,7 +17,7 @@ from collections import Counter
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.groups.model import GroupsChanged
 from deskraft.statemachine.accounts.registration.model import UserRegistered
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, User
 from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import history, placement
@@ -85,7 +85,7 @@ def import_people(
         tables.accounts.put_user(user)
         context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
         if person.groups:
-            administration.put_groups(tables, context, user.id, person.groups)
+            users.put_groups(tables, context, user.id, person.groups)
             context.record(GroupsChanged(user.id, person.groups, actor_id, context.now_ms))
     return _record_import(tables, context, actor_id, "people-imported", position, words)
 

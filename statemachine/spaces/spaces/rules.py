@@ -24,7 +24,7 @@ from operator import itemgetter
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.accounts.users import rules as administration
+from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive.settling import start_retention
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
@@ -154,7 +154,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     detail = _describe(touched, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, what, space.id, detail)
     if retired:
-        administration.dismiss_staff(tables, context, actor, space.id)
+        users.dismiss_staff(tables, context, actor, space.id)
     change = SpaceChange(space.id, "", space.revision, len(touched), cancelled)
     return Outcome("ok", context.index, position, change)
 
