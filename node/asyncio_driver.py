@@ -227,7 +227,7 @@ class Driver:
         self._keepalive.turned_busy()
         self._idle_timer = None
         core = self.core
-        core.linger_seconds = self._linger.seconds(time.monotonic()) if core.guard.leading else 0.0
+        core.set_pacing(self._linger.seconds(time.monotonic()) if core.guard.leading else 0.0)
         self._loop.call_later(min(TICK_SECONDS, core.linger_seconds or TICK_SECONDS), self._tick)
 
     def _postpone_tick(self, now: float) -> None:

@@ -49,8 +49,7 @@ class MeasuredCore(Core):
     """See the module. `terms` are those of `Core`."""
 
     def __init__(self, measurements: Measurements, **terms: Any) -> None:
-        super().__init__(**terms)
-        self.queue = _TimedQueue(self._batch_taken)
+        super().__init__(queue=_TimedQueue(self._batch_taken), **terms)
         self._measurements = measurements
         self._proposed: deque[tuple[int, float]] = deque(maxlen=MAX_ENTRIES_IN_FLIGHT)  # index and time
         self._replays_through = self.journal.commit_index

@@ -548,7 +548,7 @@ class Member:
         """Stop leading, if this member leads: finish what is queued, then let the most caught-up follower take over."""
         self.stopping = True
         core = self._driver.core
-        core.draining = core.stopping = True
+        core.begin_shutdown()
         deadline = self._loop.time() + HAND_OVER_SECONDS
         while core.guard.leading and self._loop.time() < deadline and not self.failed.done():
             if self._driver.pipeline.silent_seconds > SILENT_SECONDS:

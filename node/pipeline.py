@@ -150,7 +150,7 @@ class Pipeline:
         self._snapshot_every_entries = snapshot_every_entries
         self._monotonic = monotonic
         self.log = opened.log
-        self.core = self._make_core(opened.journal, opened.state, opened.head)
+        self.core = self._port.make_core(opened.journal, opened.state, opened.head)
         self.room = Room(disk, opened.log.segment_bytes, monotonic, port.alarm)
         self._space_checked_at = monotonic()  # infinite while somebody looks
         self.forgetting = Forgetting(disk)
@@ -246,7 +246,7 @@ class Pipeline:
         """All frames up to that number are durable."""
         self._synced = number
         core = self.core
-        core.durable_index = max(core.durable_index, self._watch.synced(number))
+        core.on_durable(self._watch.synced(number))
         self.fail_stop(self._release)
         if core.applied_index < core.guard.commit_index:
             self.wake()
@@ -507,7 +507,7 @@ class Pipeline:
         yield OnThread(writer.publish)
         self.snapshot_index = index
         self.snapshots_written += 1
-        core.bytes_since_snapshot -= covered_bytes
+        core.on_snapshot_written(covered_bytes)
         # A peer that is fetching a snapshot with erased data restarts with this one.
         held = self._held = set() if forget else self.sender.held_indexes(core, self._monotonic())
         if self.room.snapshot_bytes >= LARGE_SNAPSHOT_BYTES and not forget:
@@ -550,11 +550,6 @@ class Pipeline:
         data_directory.drop_all_but_newest(self._disk, self.log)
         self.forgetting.forgotten(through_ms)
         self._journal_bytes_at_snapshot = self.log.size_bytes
-
-    def _make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
-        core = self._port.make_core(journal, state, head)
-        core.durable_index = journal.last_index  # it comes from the disk
-        return core
 
     def _publish_with_archive(self, receiver: SnapshotReceiver, state: State) -> Generator[Work, Any, bool]:
         """Fetch the rows that a snapshot counts, which may take minutes, and publish it. False when the log has overtaken it."""
@@ -600,7 +595,7 @@ class Pipeline:
             yield OnJournal(lambda: self.log.start_over(payload, head.last_index))
             yield OnJournal(self._drop_old)
             journal = RaftLog.rebased(old.journal, head.previous, head.last, head.placed)
-            self.core = self._make_core(journal, state, head)
+            self.core = self._port.make_core(journal, state, head)
             self.core.inherit(old)
             old.retire()
             self.snapshots_installed += 1

@@ -11,12 +11,13 @@ The driver (`node.asyncio_driver` on real disks; a simulator on virtual ones) do
 That order is the whole of "durable before visible" (F7): an effect (a message to a peer, an answer to a client) leaves only when
 the sync that covers everything before it has returned. What a leader sends has therefore been synced by the leader, so a
 commit never counts a copy that is not on a disk (nor does a follower's, F14), and the state that reads are answered from holds durable entries only.
+
+Other modules may read the core's public fields, but never assign to them: every change is an input, a method of `Core`.
 """
 
 from __future__ import annotations
 
 import random
-import sys
 from collections.abc import Callable
 
 import msgspec
@@ -102,6 +103,7 @@ class Core:
         known_index: int = 0,
         wants_vote: bool = True,
         program: Program | None = None,
+        queue: ProposalQueue | None = None,
         monotonic: Callable[[], float],
         wall_ms: Callable[[], int],
         rng: random.Random,
@@ -156,12 +158,14 @@ class Core:
             rng,
             monotonic(),
         )
-        self.queue = ProposalQueue()
+        self.queue = ProposalQueue() if queue is None else queue
         self.requests = PendingCommands(self._send, self._submit)
         self.leader_reads = LeaderReads(self.guard, self.counts, self._send)
         name = rng.getrandbits(128)
         self.reads = PendingReads(self._send, self._ask_locally, lambda: self.guard.term, name >> 66)
-        self.changes = MembershipChanges(self, f"{name:032x}")
+        self.changes = MembershipChanges(
+            self, node_id, journal, self.guard, self.introductions, self.present, f"{name:032x}"
+        )
         self.draining = False  # leadership is being handed over: nothing new is proposed
         self.stopping = False  # and for good: this member is about to end
         self.configuration_version = 0  # grows when links and addresses have to be looked at again
@@ -169,12 +173,12 @@ class Core:
         journal.on_membership = self._configuration_changed
         self.busy = False  # another step should follow at once
         # Nothing beyond is applied: a single voter counts an entry as committed before its own disk has it, and what is applied is seen.
-        # Set by the journal writer. Of an entry that replaced another one a majority has the new one on disk when it is committed.
-        self.durable_index = sys.maxsize
+        # See `on_durable`. Of an entry that replaced another one a majority has the new one on disk when it is committed.
+        self.durable_index = journal.last_index  # the journal comes from the disk
         self._heartbeat_at = 0.0
         self._expire_at = 0.0
         self._proposed_at = 0.0
-        self.linger_seconds = 0.0  # between two small entries; set by the driver (`node.runtime.linger`)
+        self.linger_seconds = 0.0  # between two small entries: see `set_pacing`
         # The log has advanced far enough past this erasure: see `node.storage.erasure`.
         self._settled_erasure_ms = 0
         self._was_leading = False
@@ -317,6 +321,18 @@ class Core:
         return self.clock.knows_majority() and not self._clock_alarm()
 
     # Inputs.
+
+    def on_durable(self, index: int) -> None:
+        """The journal is on disk through that entry, which may be applied once it is committed."""
+        self.durable_index = max(self.durable_index, index)
+
+    def set_pacing(self, linger_seconds: float) -> None:
+        """Wait so long between two small entries, so that commands share them: see `node.runtime.linger`."""
+        self.linger_seconds = linger_seconds
+
+    def set_resting(self, rests: bool) -> None:
+        """Send heartbeats less often while nothing is written: see `node.runtime.keepalive`."""
+        self.rests = rests
 
     def link_up(self, peer_id: str) -> None:
         """Messages to the peer can leave."""
@@ -755,6 +771,18 @@ class Core:
 
     # Handing leadership over, snapshots, rebuilding.
 
+    def begin_drain(self) -> None:
+        """Refuse new commands, so that a follower can catch up and take over."""
+        self.draining = True
+
+    def end_drain(self) -> None:
+        """Accept commands again, unless this member is shutting down."""
+        self.draining = self.stopping
+
+    def begin_shutdown(self) -> None:
+        """Refuse new commands for good: this member is about to end."""
+        self.draining = self.stopping = True
+
     def transfer_leadership(self, to: str | None = None) -> bool:
         """Ask a follower to take over; False when all lack something yet. Call again and again while `draining`.
 
@@ -799,6 +827,10 @@ class Core:
         """Whether a snapshot is due to free memory."""
         size_bytes = self.bytes_since_snapshot
         return size_bytes >= MIN_LOG_BUDGET_BYTES and size_bytes >= self.log_budget_bytes()
+
+    def on_snapshot_written(self, covered_bytes: int) -> None:
+        """A snapshot is durable; `covered_bytes` is what `bytes_since_snapshot` was when it began."""
+        self.bytes_since_snapshot -= covered_bytes
 
     def trim(self, index: int) -> None:
         """A durable snapshot covers everything through `index`."""

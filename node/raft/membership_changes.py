@@ -17,7 +17,7 @@ an open member, and promotes a learner that wants to vote and has caught up.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -57,41 +57,46 @@ class _Transfer:
 
 
 class Leader(Protocol):
-    """The part of the core that membership changes use."""
+    """What membership changes ask of the core. They change it only through the last three methods."""
 
-    @property
-    def node_id(self) -> str: ...
-    @property
-    def journal(self) -> RaftLog: ...
-    @property
-    def guard(self) -> Guard: ...
-    @property
-    def clock(self) -> ClusterClock: ...
     @property
     def applied_index(self) -> int: ...
     @property
-    def introductions(self) -> dict[str, Introduction]: ...
+    def draining(self) -> bool: ...
     @property
-    def present(self) -> set[str]: ...
+    def clock(self) -> ClusterClock: ...
     @property
-    def wanting_votes(self) -> set[str]: ...
-    @property
-    def stopping(self) -> bool: ...
-
-    draining: bool  # while it is true, nothing new is proposed
+    def wanting_votes(self) -> Collection[str]: ...
 
     def own_term_applied(self) -> bool: ...
     def counts(self, member_id: str, /) -> bool: ...
     def reachable(self, peer_id: str, /) -> bool: ...
     def introduction(self) -> Introduction: ...
+
+    def begin_drain(self) -> None: ...
+    def end_drain(self) -> None: ...
     def transfer_leadership(self, to: str | None = None, /) -> bool: ...
 
 
 class MembershipChanges:
-    """The membership changes of one core; idle unless it leads."""
+    """The membership changes of one core; idle unless it leads. The core keeps `introductions` and `present` current."""
 
-    def __init__(self, core: Leader, founding: str) -> None:
+    def __init__(
+        self,
+        core: Leader,
+        node_id: str,
+        journal: RaftLog,
+        guard: Guard,
+        introductions: Mapping[str, Introduction],
+        present: Collection[str],
+        founding: str,
+    ) -> None:
         self._core = core
+        self._node_id = node_id
+        self._journal = journal
+        self._guard = guard
+        self._introductions = introductions
+        self._present = present
         self._founding = founding  # the name that the cluster gets if this member founds it
         self._led_since: float | None = None
         self._poll_at = 0.0
@@ -111,7 +116,7 @@ class MembershipChanges:
             if change.kind == "transfer":
                 self._begin_transfer(change.member_id, on_answer, now)
                 return
-            latest = core.journal.membership
+            latest = self._journal.membership
             try:
                 wanted = changed(latest.configuration, change)
             except RefusedChangeError:
@@ -126,7 +131,7 @@ class MembershipChanges:
         except RefusedChangeError as refused:
             on_answer(refused.code, refused.detail, 0)
             return
-        if change.member_id == core.node_id and core.node_id not in _unchanged_voters(
+        if change.member_id == self._node_id and self._node_id not in _unchanged_voters(
             latest.configuration, wanted
         ):
             if self._transfer is None:
@@ -134,7 +139,7 @@ class MembershipChanges:
             on_answer(NOT_LEADER, "leadership is being handed over first", 0)
             return
         if self._propose(wanted):
-            self._wait(core.journal.membership.index, on_answer)
+            self._wait(self._journal.membership.index, on_answer)
         else:
             on_answer(NOT_LEADER, "leadership went at this moment", 0)
 
@@ -142,7 +147,7 @@ class MembershipChanges:
         if index <= self._core.applied_index:
             on_answer("", "", index)
         else:
-            self._waiting.append((index, self._core.guard.term, on_answer))
+            self._waiting.append((index, self._guard.term, on_answer))
 
     def _refuse_unless_idle(self, latest: ConfigurationAt) -> None:
         if latest.index > self._core.applied_index or not latest.configuration.founded:
@@ -166,7 +171,7 @@ class MembershipChanges:
         alive = [
             voter_id
             for voter_id in new.voters
-            if voter_id == core.node_id
+            if voter_id == self._node_id
             or voter_id in promoted
             or (core.counts(voter_id) and core.reachable(voter_id))
         ]
@@ -179,34 +184,33 @@ class MembershipChanges:
 
     def _refuse_while_alive(self, change: Change) -> None:
         core, member_id = self._core, change.member_id
-        if change.kind == "replace" and member_id in core.present and core.reachable(member_id):
+        if change.kind == "replace" and member_id in self._present and core.reachable(member_id):
             raise RefusedChangeError(
                 "member-alive", f"{member_id} is here with its data: stop it first, or remove it"
             )
 
     def _caught_up(self, member: MemberEntry) -> bool:
         core = self._core
-        introduction = core.introductions.get(member.id)
+        introduction = self._introductions.get(member.id)
         return (
             introduction is not None
             and introduction.incarnation == member.incarnation
             and core.reachable(member.id)
-            and core.guard.match_index(member.id) >= max(1, core.journal.last_index - CAUGHT_UP_ENTRIES)
+            and self._guard.match_index(member.id) >= max(1, self._journal.last_index - CAUGHT_UP_ENTRIES)
         )
 
     def _propose(self, configuration: Configuration) -> bool:
         """Append the configuration. False if leadership was lost in the same tick, and nothing was appended."""
-        core = self._core
-        core.guard.engine.propose(encode_entry(configuration))
-        core.guard.engine.tick()
-        return core.guard.leading and core.journal.membership.configuration == configuration
+        self._guard.engine.propose(encode_entry(configuration))
+        self._guard.engine.tick()
+        return self._guard.leading and self._journal.membership.configuration == configuration
 
     # By itself.
 
     def tick(self, now: float) -> None:
         """Called at every turn."""
         core = self._core
-        if not core.guard.leading:
+        if not self._guard.leading:
             self._led_since = None
             if self._waiting or self._transfer is not None:
                 self._give_up()
@@ -220,7 +224,7 @@ class MembershipChanges:
         if now < self._poll_at:
             return
         self._poll_at = now + POLL_SECONDS
-        latest = core.journal.membership
+        latest = self._journal.membership
         if core.draining or not core.own_term_applied() or latest.index > core.applied_index:
             return
         wanted = self._wanted(latest.configuration, now)
@@ -229,9 +233,9 @@ class MembershipChanges:
 
     def _wanted(self, now_in_force: Configuration, now: float) -> Configuration:
         core = self._core
-        met = {core.node_id: core.introduction()}
-        for member_id in core.present:
-            introduction = core.introductions[member_id]
+        met = {self._node_id: core.introduction()}
+        for member_id in self._present:
+            introduction = self._introductions[member_id]
             if introduction.founding not in ("", now_in_force.founding):
                 if not now_in_force.founded:
                     return now_in_force  # the cluster was founded long ago, and this disk does not know of it
@@ -262,7 +266,7 @@ class MembershipChanges:
         core = self._core
         waiting, self._waiting = self._waiting, []
         for index, term, on_answer in waiting:
-            if term != core.guard.term:
+            if term != self._guard.term:
                 on_answer(NOT_LEADER, CHANGED_MEANWHILE, 0)
             elif index <= core.applied_index:
                 on_answer("", "", index)
@@ -276,7 +280,7 @@ class MembershipChanges:
             on_answer(NOT_LEADER, CHANGED_MEANWHILE, 0)
         if self._transfer is not None:
             transfer, self._transfer = self._transfer, None
-            self._core.draining = self._core.stopping
+            self._core.end_drain()
             for on_answer in transfer.answers:
                 on_answer("", "", 0)
 
@@ -294,16 +298,16 @@ class MembershipChanges:
 
     def _begin_transfer(self, to: str, on_answer: OnAnswer, now: float) -> None:
         core = self._core
-        configuration = core.journal.membership.configuration
+        configuration = self._journal.membership.configuration
         if to and to not in configuration.by_id:
             raise RefusedChangeError("unknown-member", f"the cluster has no member {to}")
         if to and to not in configuration.voters:
             raise RefusedChangeError("not-a-voter", f"{to} is a learner and cannot lead")
-        if to == core.node_id:
+        if to == self._node_id:
             on_answer("", "", 0)
             return
         candidates = (
-            [to] if to else [voter_id for voter_id in configuration.voters if voter_id != core.node_id]
+            [to] if to else [voter_id for voter_id in configuration.voters if voter_id != self._node_id]
         )
         if not any(core.counts(voter_id) and core.reachable(voter_id) for voter_id in candidates):
             raise RefusedChangeError("not-caught-up", f"{to or 'no other voter'} cannot be heard now")
@@ -319,11 +323,11 @@ class MembershipChanges:
     def _try_transfer(self, transfer: _Transfer, now: float) -> None:
         core = self._core
         if now < transfer.deadline:
-            core.draining = True
+            core.begin_drain()
             core.transfer_leadership(transfer.to)
             return
         self._transfer = None
-        core.draining = core.stopping
+        core.end_drain()
         for on_answer in transfer.answers:
             on_answer("not-caught-up", "the other member did not take over in time; this one leads on", 0)
 

@@ -37,13 +37,13 @@ class Keepalive:
         elif not self.payload and now >= self._rests_from:
             message = m.AppendEntries(term, 0, index, index, core.journal.last_term, [])
             self.payload = m.encode(message, core.state.version)
-        self._pipeline.core.rests = bool(self.payload)
+        core.set_resting(bool(self.payload))
         waits = core.reads.is_under_way or core.leader_reads.is_under_way
         self._skips_until = now + SKIP_SECONDS if self.payload and not waits else 0.0
 
     def turned_busy(self) -> None:
         """A turn has left work."""
-        self._pipeline.core.rests = False
+        self._pipeline.core.set_resting(False)
         self._skips_until = 0.0
 
     def is_due(self, now: float) -> bool:

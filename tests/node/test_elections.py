@@ -325,7 +325,7 @@ def test_handing_over() -> None:
     table = Table()
     leader = table.born()
     others = table.followers(leader)
-    leader.draining = True
+    leader.begin_drain()
     for number, node_id in enumerate(table.ids):
         assert table.nodes[node_id].execute(100 + number, register(f"user{number}"))
     began = table.now
@@ -351,7 +351,7 @@ def test_leadership_is_offered_to_one_at_a_time() -> None:
     """Their answers come in one after the other; were each of them asked at once, three could split the votes of five."""
     table = Table(5)
     leader = table.born()
-    leader.draining = True
+    leader.begin_drain()
     table.hold = lambda _a, _b, message: isinstance(message, m.AppendAnswer | m.TimeoutNow)
     leader.guard.engine.propose(b"junk")
     table.run(0.01)
@@ -371,7 +371,7 @@ def test_who_does_not_take_leadership_over_is_passed_over() -> None:
     """The first who is asked may hold its clock to be far off, and refuse."""
     table = Table(3)
     leader = table.born()
-    leader.draining = True
+    leader.begin_drain()
     table.run(0.5)
     table.hold = lambda _a, _b, message: isinstance(message, m.TimeoutNow)
     assert leader.transfer_leadership()

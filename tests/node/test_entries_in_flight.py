@@ -57,7 +57,7 @@ def test_a_small_entry_lingers_and_a_full_one_does_not() -> None:
     table = Table()
     leader = table.born()
     table.run(0.1)
-    leader.linger_seconds = 0.05
+    leader.set_pacing(0.05)
     assert in_flight_after(table, leader, FULL_ENTRY_COMMANDS, 0.0001) == 1, "the first waits for nothing"
     node = table.nodes[leader.node_id]
     for number in (200, 201):
@@ -73,7 +73,7 @@ def test_a_forwarded_command_that_lingers_wakes_an_idle_leader() -> None:
     leader = table.born("n1")
     assert table.execute("n1", 50, register("ann")).ok
     assert leader.is_idle()
-    leader.linger_seconds = 0.05
+    leader.set_pacing(0.05)
     assert leader.receive("n2", m.Forward([51], [envelope(51, register("bob"))]))
     assert not leader.receive("n2", m.Forward([52], [envelope(52, register("eve"))]))
 
@@ -135,5 +135,5 @@ def test_a_forwarded_command_costs_a_turn_only_when_something_can_be_done() -> N
     assert leader.receive(peer_id, forward)
     in_flight_after(table, leader, UNSPACED_ENTRIES, 0.0)
     assert not leader.receive(peer_id, forward)
-    leader.draining = True
+    leader.begin_drain()
     assert leader.receive(peer_id, forward), "the refusal has to leave"

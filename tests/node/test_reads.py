@@ -371,7 +371,7 @@ def test_how_a_command_ends_without_an_outcome() -> None:
     # Refused by a leader that hands over.
     table = Table()
     leader = table.born()
-    leader.draining = True
+    leader.begin_drain()
     one = table.followers(leader)[0]
     assert table.nodes[one].execute(70, register("ann"), 0.5)
     table.run(1.0)

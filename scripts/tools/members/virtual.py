@@ -80,8 +80,12 @@ class VirtualMember(Port):
         self.submitted = 0  # the number of the last frame
         return opened
 
+    def core_factory(self) -> Callable[..., Core]:
+        """`Core`, or a subclass; it is called with the arguments of `Core`."""
+        return Core
+
     def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
-        return Core(
+        return self.core_factory()(
             node_id=self.node_id,
             incarnation=self.identity.incarnation,
             known_index=self.identity.known_index,

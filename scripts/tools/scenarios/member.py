@@ -32,6 +32,13 @@ class Patience(random.Random):
         return a + (b - a) * (place + 1) / (len(order) + 2)
 
 
+class _TrimmingCore(Core):
+    """Keeps no entries behind a snapshot, so that a lagging member needs one soon."""
+
+    def trim(self, index: int) -> None:
+        self.journal.trim_to(index)
+
+
 class Member(SteppedMember):
     """See the module."""
 
@@ -47,9 +54,11 @@ class Member(SteppedMember):
     def make_rng(self) -> random.Random:
         return Patience(self.world, self.node_id)
 
+    def core_factory(self) -> type[Core]:
+        return _TrimmingCore
+
     def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
         core = super().make_core(journal, state, head)
-        core.trim = journal.trim_to  # type: ignore[method-assign]  # a lagging member needs a snapshot soon
         self.world.tamper(core)
         return core
 

@@ -8,17 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from deskraft.node.asyncio_driver import FOLLOWER_TICK_SECONDS, IDLE_TICK_SECONDS, TICK_SECONDS
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
-from deskraft.node.raft.log import RaftLog
 from deskraft.node.runtime.keepalive import Keepalive
 from deskraft.node.runtime.linger import Linger
-from deskraft.node.storage.snapshot_files import SnapshotHead
-from deskraft.statemachine.state import Applied, State
-from scripts.tools.simulator.member import SimNode
+from deskraft.statemachine.state import Applied
+from scripts.tools.simulator.member import SimCore, SimNode
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
@@ -29,6 +27,19 @@ RESTS_SOON = {
 SATURATED_SECONDS = (
     2.0  # requests that are not simulated saturate the loop for so long, then leave it alone for as long
 )
+
+
+class _TimedCore(SimCore):
+    """Reports the work of each entry that it applies."""
+
+    def __init__(self, node: SimNode, on_work: Callable[[int], None], **terms: Any) -> None:
+        super().__init__(node, **terms)
+        self._on_work = on_work
+
+    def _apply(self, index: int, payload: bytes) -> Applied:
+        applied = super()._apply(index, payload)
+        self._on_work(applied.work)
+        return applied
 
 
 class DrivenNode(SimNode):
@@ -78,7 +89,7 @@ class DrivenNode(SimNode):
 
     def _tick_soon(self, core: Core) -> None:
         self._keepalive.turned_busy()
-        core.linger_seconds = self._linger.seconds(self.world.now) if core.guard.leading else 0.0
+        core.set_pacing(self._linger.seconds(self.world.now) if core.guard.leading else 0.0)
         self.longest_linger_seconds = max(self.longest_linger_seconds, core.linger_seconds)
         self._tick_in(min(TICK_SECONDS, core.linger_seconds or TICK_SECONDS), idle=False)
 
@@ -127,20 +138,16 @@ class DrivenNode(SimNode):
         finally:
             self._charges, self.world.spent_seconds = False, 0.0
 
-    def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
-        core = super().make_core(journal, state, head)
-        apply, world = core._apply, self.world
+    def core_factory(self) -> Callable[..., Core]:
+        return partial(_TimedCore, self, self._charge)
 
-        def timed(index: int, payload: bytes) -> Applied:
-            applied = apply(index, payload)
-            if self._charges and (seconds := applied.work * world.settings.seconds_per_work):
-                self.applying_seconds += seconds
-                world.spent_seconds += seconds
-                self.held_until = self.paused_until = max(self.paused_until, world.now) + seconds
-            return applied
-
-        core._apply = timed  # type: ignore[method-assign]
-        return core
+    def _charge(self, work: int) -> None:
+        """Hold the loop for as long as an entry with so much work takes."""
+        world = self.world
+        if self._charges and (seconds := work * world.settings.seconds_per_work):
+            self.applying_seconds += seconds
+            world.spent_seconds += seconds
+            self.held_until = self.paused_until = max(self.paused_until, world.now) + seconds
 
     def send(self, peer_id: str, payload: bytes) -> None:
         self._on_loop(partial(super().send, peer_id, payload))

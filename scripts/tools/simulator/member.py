@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from msgspec.structs import replace
 
@@ -41,6 +41,17 @@ T = TypeVar("T")
 TICK_SECONDS = 0.06
 SPOILED_MS = 1  # when a user was made, by a member whose memory is bad
 RESTART_SECONDS = 0.2  # after a death at a failpoint
+
+
+class SimCore(Core):
+    """Keeps as many entries behind a snapshot as its node and world say. `terms` are those of `Core`."""
+
+    def __init__(self, node: SimNode, **terms: Any) -> None:
+        super().__init__(**terms)
+        self._node = node
+
+    def trim(self, index: int) -> None:
+        self.journal.trim_behind(index, self._node.trim_behind, self._node.world.settings.trim_behind_bytes)
 
 
 class SimNode(VirtualMember):
@@ -307,12 +318,14 @@ class SimNode(VirtualMember):
     def make_rng(self) -> random.Random:
         return random.Random(self.world.rng.getrandbits(64))
 
+    def core_factory(self) -> Callable[..., Core]:
+        return partial(SimCore, self)
+
     def make_core(self, journal: RaftLog, state: State, head: SnapshotHead | None) -> Core:
         core = super().make_core(journal, state, head)
         sizes = self.world.settings
         if not sizes.small_limits:  # those are smaller still
             core.guard.window_bytes, journal.message_bytes = sizes.window_bytes, sizes.message_bytes
-        core.trim = lambda index: journal.trim_behind(index, self.trim_behind, sizes.trim_behind_bytes)  # type: ignore[method-assign]
         return core
 
     def submit(self, payload: bytes, max_index: int, preamble: bytes) -> int:
