@@ -226,9 +226,10 @@ async def test_a_key_with_another_body_or_call_is_refused(node: Node) -> None:
     await expect_problem(await node.post(BOOKINGS, other, token, Idempotency_Key="k1"), 422, "key-reused")
     body = {"seat": "A1", "date": "2026-12-01", "time": "10:00", "space": "hq"}
     await expect_problem(await node.post("/book", body, token, Idempotency_Key="k1"), 422, "key-reused")
-    # What was left out is not its default: another release may have another one, or a field that this one does not know.
-    told = AT_TEN | {"slots": 1}
-    await expect_problem(await node.post(BOOKINGS, told, token, Idempotency_Key="k1"), 422, "key-reused")
+    longer = AT_TEN | {"slots": 2}
+    await expect_problem(await node.post(BOOKINGS, longer, token, Idempotency_Key="k1"), 422, "key-reused")
+    spelled_out = AT_TEN | {"slots": 1}  # the default, so the same request
+    assert (await node.post(BOOKINGS, spelled_out, token, Idempotency_Key="k1")).status == 201
     bob = await node.user("bob")  # keys belong to a user
     assert (await node.post(BOOKINGS, other, bob, Idempotency_Key="k1")).status == 201
 
