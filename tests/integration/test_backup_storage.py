@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+import yaml
 
 from deskraft.node.backup_locations import Bucket, backups_in
 from deskraft.node.config.backups import S3Config
@@ -15,10 +16,9 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, SPACES, running_cluster
+from scripts.tools.cluster.cluster import running_cluster
 from scripts.tools.servers import s3_server
 from tests.integration.test_backup import BACKUP_SECONDS, booked, deskraft
-from tests.integration.test_reload import reloaded_by_signal
 from tests.node.test_scheduled_backups import HOUR_MS, KEY, FakeHost, made
 
 
@@ -36,9 +36,7 @@ def s3(tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Config]:
 
 
 async def seeded_and_drilled(folder: Path, to: str, **extra: object) -> None:
-    """Nobody logs in as administrator. The backup key comes after the bookings, so that the first backup has them."""
-    admin = {"login": ADMIN_LOGIN, "password_env": "DESKRAFT_ADMIN_PASSWORD"}
-    extra["bootstrap"] = {"admin": admin, "spaces": SPACES, "backup": {"every": "1d", "keep": 2, "to": to}}
+    """Nobody logs in as administrator. The schedule comes after the bookings, so that the first backup has them."""
     (folder / "key").write_text(KEY.text)
     drill = [
         "cluster",
@@ -55,7 +53,12 @@ async def seeded_and_drilled(folder: Path, to: str, **extra: object) -> None:
         code, said = await deskraft(cluster, *drill, home=folder)
         assert code == 1 and "there is no scheduled backup" in said, said
         Keyring.add_backup_key(folder / "secret", KEY.backup_key)
-        await reloaded_by_signal(cluster, "secret")
+        document = yaml.safe_load((folder / "cluster.yml").read_text())
+        document["bootstrap"]["backup"] = {"every": "1d", "keep": 2, "to": to}
+        (folder / "cluster.yml").write_text(yaml.safe_dump(document))
+        cluster.kill_all()
+        for node in cluster:
+            node.start()
 
         async def written() -> bool:
             return any("event=backup-written" in line for node in cluster for line in node.last_run())
