@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from aiohttp import ClientResponse
 
+from deskraft.api.cluster import upgrades
 from deskraft.api.cluster.members import routes as members
 from deskraft.api.core.cors import MIN_REFRESH_SECONDS
 from deskraft.api.core.openapi import document
@@ -252,7 +253,7 @@ async def test_pages_of_new_members_are_let_in(node: Node, monkeypatch: pytest.M
 
 
 def test_the_document_tells_every_call_and_refusal() -> None:
-    paths = document(members.CALLS, "test")["paths"]
+    paths = document((*members.CALLS, *upgrades.CALLS), "test")["paths"]
     assert len(paths) == len(EVERY_CALL)
     told = ""
     for operations in paths.values():

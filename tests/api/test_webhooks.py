@@ -185,7 +185,7 @@ async def test_without_the_line_of_the_secret_file_there_is_no_signature(allowin
     from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 
     services = allowing.client.app[SERVICES]
-    object.__setattr__(services, "webhooks", WebhookTools(other, ()))
+    services.features[WebhookTools] = WebhookTools(other, ())
     await expect_problem(await allowing.post(f"{path}/test", None, admin), 409, "signing-key-lost")
     assert (await allowing.post(f"{path}/rotate", None, admin)).status == 200
 
