@@ -1,4 +1,4 @@
-"""Cached outcomes, which make repeated commands idempotent. `State._decide` chooses what is cached, `commands.KEEP_CLIENT_KEY_MS` for how long."""
+"""Cached outcomes, which make repeated commands idempotent. `State._decide` chooses what is cached, `KEEP_CLIENT_KEY_MS` for how long."""
 
 from __future__ import annotations
 

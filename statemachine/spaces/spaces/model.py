@@ -1,6 +1,6 @@
 """The records of a space's configuration: hours, dated exceptions, policies and seat details.
 
-They stand beside `records.Space`, not in it: a space that no administrator has changed since the cluster was born has
+They stand beside `Space`, not in it: a space that no administrator has changed since the cluster was born has
 none of them, and books by the shortest way.
 
 Hours are minutes after local midnight. The state machine never turns them into instants, for it knows no time zones; what
