@@ -248,6 +248,7 @@ async def test_a_restart_keeps_everything(trio: Trio) -> None:
     await trio.born()
     for number in range(30):
         assert (await trio.execute("n1", register(f"user{number}"))).ok
+    await until(lambda: trio.members["n1"].state.version == VERSION, "the version does not rise")
     await trio.equal()
     digest, term = trio.members["n1"].status().digest, trio.members["n1"].status().term
     await trio.stop()
