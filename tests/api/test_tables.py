@@ -312,7 +312,7 @@ async def test_seats_keep_their_floor_and_fields_in_a_table(node: Node) -> None:
 
 
 async def test_bookings_resolved_in_several_turns_keep_their_lines(node: Node, monkeypatch) -> None:
-    monkeypatch.setattr("deskraft.api.admin.tables.imports.BOOKINGS_A_TURN", 1)
+    monkeypatch.setattr("deskraft.api.spaces.imports.routes.BOOKINGS_A_TURN", 1)
     table = "seat,guest,starts_at,ends_at\n" + "".join(
         f"{seat},Vera,2026-12-01 10:00,2026-12-01 11:00\n" for seat in ("A1", "nowhere", "A2", "A1")
     ).replace("Vera", "Nina", 1)
