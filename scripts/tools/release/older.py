@@ -43,8 +43,16 @@ def load(source: Path) -> Older:
     finally:
         sys.path.remove(str(source))
         for name in filter(_is_of_package, list(sys.modules)):
-            del sys.modules[name]
+            _set_aside(sys.modules.pop(name), f"{name}@{source}")
         sys.modules.update(ours)
+
+
+def _set_aside(module: ModuleType, name: str) -> None:
+    """Annotations are resolved on first use, through `sys.modules[cls.__module__]`. That must not lead to the tree's modules."""
+    sys.modules[f"released:{name}"] = module
+    for value in vars(module).values():
+        if isinstance(value, type) and value.__module__ == module.__name__:
+            value.__module__ = f"released:{name}"
 
 
 def _is_of_package(name: str) -> bool:
