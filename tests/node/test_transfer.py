@@ -41,6 +41,7 @@ class _Pair:
             guard=SimpleNamespace(needs_snapshot={FETCHER}, term=1),
             linked={FETCHER},
             applied_index=1_000,
+            state=SimpleNamespace(archive=SimpleNamespace(given_up_at=0)),
             journal=SimpleNamespace(first_index=900, size_bytes=0),
             snapshot_shipped=lambda _, index: self.shipped.append(index),
         )

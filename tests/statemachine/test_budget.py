@@ -123,8 +123,8 @@ def test_nobody_is_passed_over_and_in_the_end_nobody_waits_for_a_free_seat(monke
         assert min(each.place_in_line for each in passed_over(tables, want)) == waiter.place_in_line
         book(tables, context, waiter, want)
 
-    for module in ("placement", "baskets", "series"):
-        monkeypatch.setattr(f"deskraft.statemachine.booking.{module}.claim", claim_in_turn)
+    for module in ("bookings", "baskets", "series"):
+        monkeypatch.setattr(f"deskraft.statemachine.booking.{module}.rules.claim", claim_in_turn)
     if (
         not policies_on
     ):  # with policies, a seat is offered before its last holder's other entries are tried again
