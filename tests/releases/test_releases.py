@@ -137,6 +137,7 @@ def array_structs(kind: type[msgspec.Struct]) -> Iterator[type[msgspec.Struct]]:
         # another one, when a release was loaded beside this program
         module = sys.modules.get(each.__module__)
         is_ours = each.__module__.startswith("deskraft.") and getattr(module, each.__name__, None) is each
-        if each.__struct_config__.array_like and is_ours:
+        is_first_release = each.__module__.startswith("deskraft.migration.")
+        if each.__struct_config__.array_like and is_ours and not is_first_release:
             yield each
         yield from array_structs(each)
