@@ -18,7 +18,9 @@ class Door(BaseClient):
 
     async def qr_code(self, space_id: str, seat_id: str | None = None) -> QrCode:
         """The code that leads to a seat, or to the space, on the page. Raises Refused with status 404."""
-        return await self._read(f"{_path(space_id)}/qr", QrCode, {"seat_id": seat_id})
+        return await self._read(
+            f"{_path(space_id)}/qr", QrCode, {"seat_id": seat_id}, signed=self._session is not None
+        )
 
     async def kiosks(self, space_id: str) -> list[Kiosk]:
         """The screens that show a space; for its staff and administrators. Raises Refused: "forbidden"."""

@@ -96,7 +96,7 @@ class Browsing(BaseClient):
         Raises Refused: "forgotten" with status 410, "not-applied-yet".
         """
         path = f"/api/v1/spaces/{quote(space_id, safe='')}/seats/{quote(seat_id, safe='')}/day"
-        return await self._read(path, SeatHistory, {"date": date, "as_of": as_of})
+        return await self._read(path, SeatHistory, {"date": date, "as_of": as_of}, signed=self._signs)
 
     async def picture(self, space_id: str, floor: str = "") -> bytes:
         """The picture behind the plan of a floor: PNG, JPEG or WebP. Raises Refused with status 404."""

@@ -306,9 +306,15 @@ def _backup_file(source: str, config_path: Path) -> Iterator[Path]:
 @_with_recovery_key("The recovery key, which opens FILE and proves who made it.")
 @_with_secret_file
 @click.option("--drill", is_flag=True, help="Rehearse it in a temporary folder, and change nothing.")
+@click.option("--revoke-access", is_flag=True, help="End the calendar feeds and kiosks of the backup.")
 @context.everywhere
 def restore(
-    source: str, config_path: Path, key_path: Path | None, secret_file: Path | None, drill: bool
+    source: str,
+    config_path: Path,
+    key_path: Path | None,
+    secret_file: Path | None,
+    drill: bool,
+    revoke_access: bool,
 ) -> None:
     """Make the folders of a new cluster's members from a backup.
 
@@ -320,6 +326,9 @@ def restore(
     are not asked. Folders that are not empty are left alone. Copy each folder to its machine and start the
     nodes as always. Everybody has to log in again; members of the old cluster are refused.
 
+    Blocks, demotions and erasures made after the backup are undone: repeat them. The command lists the restored
+    administrators, staff, calendar feeds and kiosks.
+
     \b
     Examples:
       deskraft cluster restore s3://backups/deskraft --identity recovery.key --drill
@@ -329,6 +338,8 @@ def restore(
     from deskraft.node.errors import StorageError
     from deskraft.node.storage.backup import is_format_0, restore_cluster
 
+    if drill and revoke_access:
+        raise click.UsageError("--drill and --revoke-access exclude each other")
     config = None if drill else _config(config_path)
     try:
         with _backup_file(source, config_path) as path, ExitStack() as stack:
@@ -349,7 +360,7 @@ def restore(
 
                 _end_with([restore_drill.drill(path, key)])
                 return
-            made = restore_cluster(path, config, key)
+            made = restore_cluster(path, config, key, revoke_access=revoke_access)
     except (StorageError, OSError) as error:
         terminal.echo(f"Refused: {error}", err=True)
         sys.exit(context.EXIT_REFUSED)
@@ -358,10 +369,11 @@ def restore(
         *(f"made {folder}" for folder in folders),
         f"The backup was made {made.made_at:%Y-%m-%d %H:%M:%S} UTC; what was done later is not in it.",
         f"A new cluster, founding {made.founding}, whose log goes on at entry {made.index}.",
+        *made.access.lines(revoked=revoke_access),
         "Start its nodes: deskraft node --config … --id …; the spaces of cluster.yml are not asked any more.",
     ]
     answer = {"made_at": made.made_at, "founding": made.founding, "index": made.index, "directories": folders}
-    context.show(answer, *lines)
+    context.show({**answer, "access": made.access, "access_revoked": revoke_access}, *lines)
 
 
 def _positions(_context: click.Context, _option: click.Parameter, names: tuple[str, ...]) -> set[Position]:
@@ -404,7 +416,8 @@ def recover(
     cluster.yml. Before that it says how far they reach, and asks. Without a terminal and without --yes that is all.
 
     Folders that are in the way are renamed and kept. Copy each new folder to its machine and start the nodes as
-    always. Everybody has to log in again; members of the old cluster are refused.
+    always. All sessions, access tokens, invitations and password reset links end; members of the old cluster are
+    refused.
 
     With --skip, when every node stops at the same command or timer: everything else is replayed, the audit log
     records the skip, and sessions and tokens stay valid. Only a step that really fails is skipped. A skipped timer
@@ -498,6 +511,7 @@ def _outlook(survivor: Survivor) -> dict[str, object]:
         "resumed": list(survivor.resumed),
         "version": version_needed(survivor.state),
         "missing_segments": survivor.missing_segments,
+        "ends_credentials": not (survivor.skipped or survivor.resumed),
     }
 
 
@@ -513,6 +527,10 @@ def _prospect(survivor: Survivor) -> str:
     else:
         lines.append(
             f"LOST: what {lost} confirmed after that without {survivor.node_id}. Nobody can say how much it was, or whether there was any."
+        )
+        lines.append(
+            "ENDED: all sessions, access tokens (those of service accounts too), invitations and password reset links. "
+            "Repeat any block, demotion or erasure that may be among what is lost."
         )
     lines += [
         f"MISSING: segment {number} of the archive. Booking will work; history, backups and new members will not, until you "

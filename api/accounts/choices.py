@@ -11,13 +11,16 @@ from deskraft.api.auth.handlers import execute_resolved, refusal_of, submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, Name
+from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.serializers import is_retired, staff_of
 from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, SetFavourites, ShowTo
+from deskraft.statemachine.accounts.choices.rules import is_shown
+from deskraft.statemachine.accounts.registration.rules import why_not
 from deskraft.statemachine.limits import MAX_COLLEAGUES, MAX_DEPUTIES, MAX_FAVOURITES
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import (
@@ -77,6 +80,8 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
     chosen = state.accounts.choices.get(user_id)
     views = []
     for space_id, seat_id in () if chosen is None else chosen.favourites:
+        if is_hidden(state, user_id, space_id, seat_id):
+            continue
         seats = () if is_retired(state, space_id) else state.spaces.by_id[space_id].seats
         views += [FavouriteView(space_id, seat_id, seat.label) for seat in seats if seat.id == seat_id]
     return views
@@ -132,8 +137,18 @@ def _person(state: State, user_id: str) -> PersonView:
     example={"logins": ["bob"]},
 )
 async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Response:
-    """Exact logins only: registration already reveals whether one exists."""
-    return await _name_people(context, body, SetDeputies)
+    """Exact logins only.
+
+    Unless anybody may register, a member can add only people whom they can already see: those who share their location with the
+    caller, follow them, or have named them as a deputy. Any other login gets the same response as an unknown one.
+    """
+    try:
+        return await _name_people(context, body, SetDeputies)
+    except Refusal as refusal:
+        if refusal.code != "user-not-found" or why_not(context.services.replica.state, b"") is None:
+            raise
+        detail = "Nobody with that login is visible to you. Check it, or ask them to show you where they sit."
+        raise Refusal(refusal.code, detail) from None
 
 
 @CALLS.get("/api/v1/me/colleagues", "The colleagues I follow, and my followers", {200: ColleaguesView})
@@ -184,7 +199,7 @@ async def _name_people(
                 user = state.user_by_login_key(canonical_login(login)[1])
             except Refusal:  # not a valid login
                 user = None
-            if user is None:
+            if user is None or not _may_name(context, state, user.id, command):
                 return None
             if user.id == own_id or user.id in ids:
                 reason = "is you" if user.id == own_id else "stands there more than once"
@@ -196,6 +211,29 @@ async def _name_people(
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return empty_answer(outcome.index)
+
+
+def _may_name(
+    context: RequestContext, state: State, user_id: str, command: type[SetDeputies | Follow]
+) -> bool:
+    """Whether the response may reveal that this user exists."""
+    own_id, accounts = context.identity().user_id, state.accounts
+    chosen = accounts.choices.get(own_id)
+    if user_id == own_id or is_shown(state, user_id, own_id):
+        return True
+    if chosen is not None and user_id in chosen.colleagues:
+        return True
+    if command is Follow:
+        return False
+    own = accounts.users.get(own_id)
+    return (
+        why_not(state, b"") is None  # registering reveals it anyway
+        or (own is not None and own.role == "admin")
+        or bool(staff_of(state, own_id))
+        or (chosen is not None and user_id in chosen.deputies)
+        or user_id in accounts.represents.get(own_id, ())
+        or user_id in accounts.followers.get(own_id, ())
+    )
 
 
 @CALLS.get("/api/v1/me/visibility", "Who sees where I sit", {200: VisibilityView})

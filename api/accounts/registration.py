@@ -15,6 +15,7 @@ from deskraft.api.accounts.factors.passkeys import host_of
 from deskraft.api.accounts.sso.upkeep import seeded_state
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.proof_of_work import ProvenBody, require_proof
+from deskraft.api.auth.read_back import is_stepped_up
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.json_encoding import pre_encoded
@@ -183,7 +184,7 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     )
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Invitation)
-    view = _view(context, services.replica.state, outcome.result)
+    view = _view(context, services.replica.state, outcome.result, with_code=True)
     return json_answer(view, outcome.index, status=201)
 
 
@@ -193,11 +194,12 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
 async def list_all(context: RequestContext, _: None) -> web.Response:
     """What people have asked for themselves is theirs.
 
-    `code` and `url` are null for a mailed invitation.
+    `code` and `url` are null for a mailed invitation, for an access token, and for a session that needs step-up.
     """
     state, _user = await require_admin(context)
+    with_code = is_stepped_up(context)
     views = [
-        pre_encoded(_view(context, state, each))
+        pre_encoded(_view(context, state, each, with_code=with_code))
         async for each in paced(list(state.registration.invitations.values()))
         if each.by_user_id and is_good(state, each)
     ]
@@ -221,9 +223,11 @@ def _refuse_odd(address: str) -> None:
         raise Refusal("invalid-body", errors=[("/address", "is not an address that mail can be sent to")])
 
 
-def _view(context: RequestContext, state: State, invitation: Invitation) -> InvitationView:
+def _view(
+    context: RequestContext, state: State, invitation: Invitation, *, with_code: bool
+) -> InvitationView:
     # A mailed code is shown only to its recipient: an account created with it gets that address.
-    code = None if invitation.address else context.services.invitation_secrets.of(invitation)
+    code = None if invitation.address or not with_code else context.services.invitation_secrets.of(invitation)
     return InvitationView(
         id=invitation.id,
         code=code,

@@ -121,6 +121,14 @@ class RequestContext(HttpContext):
         """Like `identity`, or None without an `Authorization` header. A bad token is refused even so."""
         return self._identity or (self.identity() if "Authorization" in self.request.headers else None)
 
+    def reader_id(self, state: State) -> str:
+        """The caller of a public route; "" for an anonymous one, and for any token that is not accepted."""
+        try:
+            identity = self.identity_if_given()
+            return "" if identity is None else self.user_of(state, identity).id
+        except (Refusal, UnknownHere):
+            return ""
+
     def user_of(self, state: State, identity: Identity) -> User:
         """Return the user, after checking that the session is active and may make this call. Raises `Refusal`."""
         now_ms = self.services.replica.now_ms()

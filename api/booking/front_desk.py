@@ -136,7 +136,7 @@ def _row(item: DeskItemView) -> tuple[str | None, ...]:
     problems=("forbidden", "user-not-found"),
 )
 async def person(context: RequestContext, _: None) -> web.Response:
-    """Exact logins only: registration already reveals whether one exists."""
+    """Exact logins only."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

@@ -20,6 +20,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.bookings.resolve import parse_time
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
+from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, grid_for, instant_of_cell, zone_of
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
@@ -242,7 +243,7 @@ def _seat_near(
                 and booking.start_cell < end_cell
                 and start_cell < booking.end_cell
             ):
-                return booking.seat_id
+                return "" if is_hidden(state, reader_id, space.id, booking.seat_id) else booking.seat_id
     return ""
 
 

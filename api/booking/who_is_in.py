@@ -9,6 +9,7 @@ from aiohttp import web
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.front_desk import bookings_on
 from deskraft.api.core.endpoint import DATE
+from deskraft.api.core.hidden_zones import HiddenZones
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.pacing import paced
@@ -32,7 +33,7 @@ CALLS = Routes()
     compressed=True,
 )
 async def who_is_in(context: RequestContext, _: None) -> web.Response:
-    """Lists other users who share their location with the caller; nobody in an `anonymous` space."""
+    """Lists other users who share their location with the caller; nobody in an `anonymous` space, or in a zone hidden from the caller."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -44,6 +45,7 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
     found = (
         [] if rules_of(state, space.id).anonymous else await bookings_on(context.services.replica, space, on)
     )
+    hidden = HiddenZones(state, user.id, (space.id,))
     items = []
     async for booking in paced(found):
         who = state.accounts.users.get(booking.user_id)
@@ -52,6 +54,7 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
             or who.id == user.id
             or booking.status != "confirmed"
             or not is_shown(state, who.id, user.id)
+            or hidden.has_seat(space.id, booking.seat_id)
         ):
             continue
         times = instant_of_cell(booking.start_cell, zone), instant_of_cell(booking.end_cell, zone)

@@ -13,6 +13,7 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import DATE, Parameter
+from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.local_time import first_instant, instant_of_cell, zone_of
 from deskraft.api.core.problems import Refusal, parameter_refusal
@@ -85,7 +86,7 @@ async def seat_day(context: RequestContext, _: None) -> web.Response:
     """When a seat is taken on a local day, now or as it was at an index.
 
     Adjacent bookings are merged, and owners are not shown. A node remembers only recent changes since its start or last installed
-    snapshot; another may remember more.
+    snapshot; another may remember more. A seat of a hidden zone needs the token of somebody who may book there.
     """
     state = await context.read_state()
     index = context.query.get("as_of", context.index)
@@ -94,7 +95,7 @@ async def seat_day(context: RequestContext, _: None) -> web.Response:
         raise _out_of_reach(index, recent.floor, context.index)
     space_id, seat_id = context.request.match_info["space_id"], context.request.match_info["seat_id"]
     space, days = state.spaces.by_id.get(space_id), state.occupancy.seat(space_id, seat_id)
-    if space is None or days is None:
+    if space is None or days is None or is_hidden(state, context.reader_id(state), space_id, seat_id):
         raise Refusal("not-found", "There is no such seat.")
     zone, day = zone_of(space.timezone), context.query["date"]
     start_cell = first_instant(zone, day, 0) // CELL_SECONDS

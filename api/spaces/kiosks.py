@@ -14,6 +14,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.feed_secrets import hash_of
 from deskraft.api.auth.handlers import path_id, submit
+from deskraft.api.auth.read_back import may_read_kiosk_key
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.core.bodies import Body, EmptyBody, Name
@@ -127,7 +128,7 @@ def _space_in_path(context: RequestContext) -> str:
 
 
 def _view(context: RequestContext, kiosk: Kiosk) -> KioskView:
-    key = context.services.feed_secrets.of(kiosk)
+    key = context.services.feed_secrets.of(kiosk) if may_read_kiosk_key(context, kiosk) else None
     return KioskView(
         id=kiosk.id,
         space_id=kiosk.space_id,

@@ -15,6 +15,7 @@ from aiohttp import web
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import MAX_NAME_CHARACTERS
 from deskraft.api.core.endpoint import Parameter
+from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
@@ -83,6 +84,9 @@ async def get_code(context: RequestContext, _: None) -> web.Response:
         raise Refusal("not-found", "There is no such space.")
     if seat_id is None:
         return json_answer(qr_code(page_address(context, "book", space=space.id)), context.index)
-    if all(seat.id != seat_id for seat in space.seats):
+    # A kiosk that staff set up for one seat shows its code without a log-in.
+    on_screen = any(each.seat_id == seat_id for each in state.spaces.kiosks.get(space.id, {}).values())
+    hidden = not on_screen and is_hidden(state, context.reader_id(state), space.id, seat_id)
+    if hidden or all(seat.id != seat_id for seat in space.seats):
         raise Refusal("not-found", "There is no such seat.")
     return json_answer(qr_code(page_address(context, "door", space=space.id, seat=seat_id)), context.index)

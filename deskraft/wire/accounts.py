@@ -144,7 +144,8 @@ class AuthOptionsView(Struct, frozen=True):
 class InvitationView(Struct, frozen=True):
     """Whoever has the `code` can make an account with this role in these groups, `uses_left` times. `url` is a page that does so.
 
-    Both are null for one that was mailed, to `address`, and when the members' secret has been changed since. `by` is the login of who invites.
+    Both are null for one that was mailed, to `address`, and when the members' secret has been changed since. A list shows them only
+    after step-up, and never to an access token. `by` is the login of who invites.
     """
 
     id: str

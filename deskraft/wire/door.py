@@ -53,7 +53,7 @@ class NowView(Struct, frozen=True):
 
 class KioskView(Struct, frozen=True):
     """A screen. `link` opens on it what it shows, and the code says the same; both are null when the members' secret has been changed
-    since: then the screen goes on, and another one has to be made to see a link.
+    since: then the screen goes on, and another one has to be made to see a link. They are also null for a caller who could not have created it.
     """
 
     id: str

@@ -15,6 +15,7 @@ class WebhookView(Struct, frozen=True):
 
     `waiting` events are held back after a failure, `dead_letters` were given up. `missed` were forgotten by the feed before they could be
     delivered, `dropped` are dead letters beyond the limit. `troubled_since`: nothing can be delivered, for the reason `why`.
+    `url` ends in `/…` after the host for a session that needs step-up and, if it is that of a chat, for an access token.
     """
 
     id: str

@@ -6,7 +6,7 @@ is shared by everybody has no reader's zone.
 
 **Whom.** Administrators see everything in full; users what is theirs, and staff the bookings of its spaces, in full; everybody else, with
 or without a log-in, what is public anyway: that a place was taken or became free, without a name or the id of a booking, and what spaces are
-like. So there are two renderings of an event at most, and streams share their bytes.
+like. So streams share the bytes of two renderings, unless seats of a hidden zone must be removed (`api/delivery/events/hidden_seats.py`).
 
 **Never** a hash, a token, a login, a guest's name, a note or the id of a session: an event is copied further than anybody can follow.
 
@@ -187,7 +187,8 @@ def _state_of(booking: Booking, state: str) -> Data:
     return {**_place_of(booking), "state": state}
 
 
-def _seat_states(*states: Data) -> Seen:
+def seat_states(*states: Data) -> Seen:
+    """The public form of places that were taken or became free."""
     last = states[-1]
     return Seen(SEAT_STATE, f"spaces/{last['space_id']}/seats/{last['seat_id']}", {"places": list(states)})
 
@@ -225,17 +226,17 @@ def _owners(user_id: str) -> tuple[str, ...]:
 
 def _booked(event: SeatBooked) -> EventStory:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
-    return _booking_story("confirmed", event, _seat_states(_state_of(event.booking, "taken")), more)
+    return _booking_story("confirmed", event, seat_states(_state_of(event.booking, "taken")), more)
 
 
 def _cancelled(event: BookingCancelled) -> EventStory:
     more = {"by_user_id": event.by_user_id, "reason": event.reason}
-    return _booking_story("cancelled", event, _seat_states(_state_of(event.booking, "free")), more)
+    return _booking_story("cancelled", event, seat_states(_state_of(event.booking, "free")), more)
 
 
 def _moved(event: BookingMoved) -> EventStory:
     before = event.before
-    public = _seat_states(_state_of(before, "free"), _state_of(event.booking, "taken"))
+    public = seat_states(_state_of(before, "free"), _state_of(event.booking, "taken"))
     spaces = tuple(dict.fromkeys((before.space_id, event.booking.space_id)))
     more = {"before": _place_of(before), "by_user_id": event.by_user_id}
     return _booking_story("moved", event, public, more, spaces)
@@ -254,12 +255,12 @@ def _noted(event: BookingNoted) -> EventStory:
 
 
 def _released(event: BookingReleased) -> EventStory:
-    return _booking_story("released", event, _seat_states(_state_of(event.booking, "free")))
+    return _booking_story("released", event, seat_states(_state_of(event.booking, "free")))
 
 
 def _requested(event: BookingRequested) -> EventStory:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
-    return _booking_story("requested", event, _seat_states(_state_of(event.booking, "taken")), more)
+    return _booking_story("requested", event, seat_states(_state_of(event.booking, "taken")), more)
 
 
 def _approved(event: BookingApproved) -> EventStory:
@@ -268,7 +269,7 @@ def _approved(event: BookingApproved) -> EventStory:
 
 def _declined(event: BookingDeclined) -> EventStory:
     more = {"by_user_id": event.by_user_id or None, "reason": event.reason}
-    return _booking_story("declined", event, _seat_states(_state_of(event.booking, "free")), more)
+    return _booking_story("declined", event, seat_states(_state_of(event.booking, "free")), more)
 
 
 def _reminded(event: BookingReminded) -> EventStory:

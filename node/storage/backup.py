@@ -38,6 +38,7 @@ from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import ConfigurationAt
 from deskraft.node.storage.backup_key import PROOF_BYTES, BackupKey, RecoveryError, RecoveryKey, seal
 from deskraft.node.storage.new_cluster import Origin, make_members
+from deskraft.node.storage.restored_access import RestoredAccess, access_in, end_feeds_and_kiosks
 from deskraft.statemachine.accounts.sso_settings.model import Sealed
 from deskraft.statemachine.archive.rows import ArchiveView
 from deskraft.statemachine.cluster.keys.model import DataKey
@@ -82,6 +83,7 @@ class Restored(Struct, frozen=True):
     founding: str
     index: int
     directories: list[Path]
+    access: RestoredAccess
 
 
 def pieces(
@@ -252,8 +254,9 @@ def archive_of(path: Path, key: RecoveryKey, state: State) -> Iterator[bytes]:
         raise CorruptBackupError(f"the archive in {path.name} cannot be read: {error}") from error
 
 
-def restore_cluster(path: Path, config: Config, key: RecoveryKey) -> Restored:
+def restore_cluster(path: Path, config: Config, key: RecoveryKey, *, revoke_access: bool = False) -> Restored:
     """Make the data directories of all members that cluster.yml names, for a new cluster that begins with the backup.
+    `revoke_access` ends its calendar feeds and kiosks.
 
     Raises StorageError (nothing has been made when a directory is in the way), or OSError.
     """
@@ -266,12 +269,15 @@ def restore_cluster(path: Path, config: Config, key: RecoveryKey) -> Restored:
         raise StorageError(
             f"the backup is of cluster {head.cluster}, and cluster.yml names {config.cluster}: they must be the same"
         )
-    origin = Origin(
-        head.index, head.term, "cluster-restored", f"from a backup of {head.made_at:%Y-%m-%d %H:%M:%S} UTC"
-    )
+    detail = f"from a backup of {head.made_at:%Y-%m-%d %H:%M:%S} UTC"
+    access = access_in(state)
+    if revoke_access:
+        end_feeds_and_kiosks(state)
+        detail += f"; feeds ended: {len(access.feeds)}, kiosks ended: {len(access.kiosks)}"
+    origin = Origin(head.index, head.term, "cluster-restored", detail)
     _reseal(state, config, key)
     made = make_members(config, folders, state, origin, archive_of(path, key, state))
-    return Restored(head.made_at, made.founding, made.index, list(folders.values()))
+    return Restored(head.made_at, made.founding, made.index, list(folders.values()), access)
 
 
 def _reseal(state: State, config: Config, key: RecoveryKey) -> None:

@@ -16,6 +16,7 @@ import hashlib
 from msgspec.structs import replace
 
 from deskraft.api.booking.bookings.history import bookings_of_user
+from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.serializers import seats_shown, subject_of
 from deskraft.node.archive.reader import ANY_TIME, Wanted
@@ -44,7 +45,8 @@ async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms
     name = f"Deskraft {text(cluster)}"
     if feed.space_id:
         space = state.spaces.by_id[feed.space_id]
-        name = text(f"{label_of(space, feed.seat_id)}, {space.name}" if feed.seat_id else space.name)
+        names_seat = feed.seat_id and not is_hidden(state, feed.user_id, space.id, feed.seat_id)
+        name = text(f"{label_of(space, feed.seat_id)}, {space.name}" if names_seat else space.name)
     lines = [
         *_head(cluster),
         f"NAME:{name}",
@@ -101,6 +103,8 @@ def _name_of(state: State, booking: Booking) -> str:
 def _of_place(state: State, feed: CalendarFeed, now_ms: int) -> list[Booking]:
     """The live bookings of a space or seat from yesterday on, by day and seat. Whole days, so the last one may go beyond MAX_EVENTS."""
     space_id = feed.space_id
+    if feed.seat_id and is_hidden(state, feed.user_id, space_id, feed.seat_id):
+        return []
     shown = seats_shown(state, state.spaces.by_id[space_id], feed.user_id)
     listed = (feed.seat_id,) if feed.seat_id else [seat.id for seat in shown]
     seats = [days for each in listed if (days := state.bookings.live_by_seat.get(seat_name(space_id, each)))]

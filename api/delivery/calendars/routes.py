@@ -24,6 +24,7 @@ from deskraft.api.auth.feed_secrets import hash_of
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody, Name
+from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import content_answer, empty_answer, json_answer
@@ -69,6 +70,11 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
     """
     if body.space_id is None and (body.seat_id is not None or body.names):
         raise Refusal("invalid-body", errors=[("/space_id", "is missing")])
+    if body.space_id is not None and body.seat_id is not None:
+        identity = context.identity()
+        state = await context.read_state()
+        if is_hidden(state, context.user_of(state, identity).id, body.space_id, body.seat_id):
+            raise Refusal("unknown-seat")
     services = context.services
     feed_id = uuid7(services.replica.now_ms())
     secret_hash = hash_of(services.feed_secrets.new(feed_id))

@@ -9,6 +9,8 @@ from __future__ import annotations
 import msgspec
 from msgspec import Struct
 
+from deskraft.api.core.hidden_zones import HiddenZones
+from deskraft.api.delivery.events.hidden_seats import without_hidden
 from deskraft.node.delivery.cloudevents import EventStory, cloud_event, place_text, seen_by, story_of
 from deskraft.statemachine.event_log import EventLog, EventPosition, LoggedEvent
 
@@ -46,21 +48,23 @@ class EncodedEvent:
         self._full = b""
         self._public = b""
 
-    def text(self, view: EventFilter) -> bytes:
+    def text(self, view: EventFilter, hidden: HiddenZones | None = None) -> bytes:
         """The CloudEvent as the reader sees it, or nothing when there is nothing to see or it was not asked for."""
         story = self.story
         seen = seen_by(story, view.user_id, administrator=view.administrator, staff_of=view.staff_of)
         if seen is None or not view.wants(story, seen.type):
             return b""
+        if hidden is not None and hidden.zones and (shown := without_hidden(seen, hidden)) is not seen:
+            return b"" if shown is None else _encode(cloud_event(self._cluster, self.place, story, shown))
         if seen is story:
             self._full = self._full or _encode(cloud_event(self._cluster, self.place, story, seen))
             return self._full
         self._public = self._public or _encode(cloud_event(self._cluster, self.place, story, seen))
         return self._public
 
-    def message(self, view: EventFilter) -> bytes:
+    def message(self, view: EventFilter, hidden: HiddenZones | None = None) -> bytes:
         """The same as a server-sent event (WHATWG HTML, 9.2): `id` first, so that a cut after it loses nothing."""
-        text = self.text(view)
+        text = self.text(view, hidden)
         return b"id: %s\ndata: %s\n\n" % (place_text(self.place).encode(), text) if text else b""
 
 
@@ -77,7 +81,13 @@ class EventEncoder:
         return [self._encoded_event(logged) for logged in feed.after(place, limit)]
 
     def page(
-        self, feed: EventLog, place: EventPosition, view: EventFilter, limit: int, examined: int
+        self,
+        feed: EventLog,
+        place: EventPosition,
+        view: EventFilter,
+        limit: int,
+        examined: int,
+        hidden: HiddenZones | None = None,
     ) -> tuple[list[bytes], EventPosition]:
         """Up to `limit` encoded events after a position, scanning about `examined` at most; and the position reached."""
         texts: list[bytes] = []
@@ -88,7 +98,7 @@ class EventEncoder:
             examined -= len(encoded_events)
             for encoded in encoded_events:
                 place = encoded.place
-                if text := encoded.text(view):
+                if text := encoded.text(view, hidden):
                     texts.append(text)
                     if len(texts) == limit:
                         break

@@ -22,6 +22,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 
 from msgspec import structs
 
+from deskraft.api.core.hidden_zones import HiddenZones, spaces_with_hidden_zones
 from deskraft.api.core.problems import Refusal
 from deskraft.api.delivery.events.encoder import EncodedEvent, EventEncoder, EventFilter
 from deskraft.node.delivery.cloudevents import place_text
@@ -39,6 +40,8 @@ LOST_SECONDS = 5.0  # without a leader or hopelessly behind, before readers are 
 TICK_SECONDS = 1.0
 STREAMS_A_TURN = 25  # a request needs a dozen turns of the loop, and waits for so many writes in each
 _REST_SECONDS = 0.1  # at most, between two passes: an event may wait for two passes and this
+
+_PieceKey = tuple[EventPosition, EventFilter, frozenset[tuple[str, str]] | None]
 
 log = logging.getLogger("deskraft.api")
 
@@ -94,11 +97,12 @@ class Stream:
 class _Batch:
     """The next events after a place, and whom they are about."""
 
-    __slots__ = ("encoded_events", "users")
+    __slots__ = ("encoded_events", "spaces", "users")
 
     def __init__(self, encoded_events: list[EncodedEvent]) -> None:
         self.encoded_events = encoded_events
         self.users = {user for encoded in encoded_events for user in encoded.story.users}
+        self.spaces = {space for encoded in encoded_events for space in encoded.story.spaces}
 
 
 class EventHub:
@@ -207,7 +211,7 @@ class EventHub:
 
     async def _pass(self, until: EventPosition | None, now: float) -> bool:
         """Take every stream one batch further; whether one of them is not at the end that there was."""
-        pieces: dict[tuple[EventPosition, EventFilter], bytes] = {}
+        pieces: dict[_PieceKey, bytes] = {}
         batches: dict[EventPosition, _Batch] = {}
         behind = False
         for number, stream in enumerate(list(self._open), 1):
@@ -227,7 +231,7 @@ class EventHub:
         until: EventPosition | None,
         now: float,
         batches: dict[EventPosition, _Batch],
-        pieces: dict[tuple[EventPosition, EventFilter], bytes],
+        pieces: dict[_PieceKey, bytes],
     ) -> bool:
         if stream.transport.is_closing():
             self._forget(stream)
@@ -261,10 +265,15 @@ class EventHub:
             if not stream.alive():  # the event may have ended the user's session
                 stream.end()
                 return False
-        name = (place, view)
+        state = self._replica.state
+        hiding = spaces_with_hidden_zones(state, batch.spaces)
+        hidden = HiddenZones(state, stream.view.user_id, hiding) if hiding else None
+        name = (place, view, None if hidden is None else hidden.zones)
         piece = pieces.get(name)
         if piece is None:
-            piece = pieces[name] = b"".join([encoded.message(view) for encoded in batch.encoded_events])
+            piece = pieces[name] = b"".join(
+                [encoded.message(view, hidden) for encoded in batch.encoded_events]
+            )
         stream.place = batch.encoded_events[-1].place
         if piece:
             stream.write(piece, now)

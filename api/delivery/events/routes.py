@@ -16,6 +16,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.tokens import Identity
 from deskraft.api.core.endpoint import LIMIT, Parameter
+from deskraft.api.core.hidden_zones import HiddenZones, spaces_with_hidden_zones
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import INDEX_HEADER, content_answer, raw_json_answer
 from deskraft.api.core.routes import Routes
@@ -195,8 +196,9 @@ def _page(context: RequestContext, state: State, view: EventFilter) -> web.Respo
     elif place < feed.lost_through or not feed.has(place):
         place, reset = feed.lost_through, True
     limit = query.get("limit", DEFAULT_PAGE_EVENTS)
+    hidden = HiddenZones(state, view.user_id, spaces_with_hidden_zones(state, state.spaces.rules))
     texts, position = context.services.features[EventHub].encoder.page(
-        feed, place, view, limit, MAX_EXAMINED_EVENTS
+        feed, place, view, limit, MAX_EXAMINED_EVENTS, hidden
     )
     more = feed.last is not None and position < feed.last
     text = place_text(position)

@@ -12,6 +12,7 @@ from aiohttp import web
 from msgspec import UNSET, Meta, UnsetType
 
 from deskraft.api.auth.handlers import path_id, require_admin, submit
+from deskraft.api.auth.read_back import webhook_url
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
@@ -52,7 +53,7 @@ async def sinks(context: RequestContext, _: None) -> web.Response:
     """All sinks."""
     state, _user = await require_admin(context)
     return json_answer(
-        SinksView([sink_view(state, each) for each in state.outbox.sinks.values()]), context.index
+        SinksView([sink_view(context, each) for each in state.outbox.sinks.values()]), context.index
     )
 
 
@@ -62,7 +63,7 @@ async def sinks(context: RequestContext, _: None) -> web.Response:
 async def sink(context: RequestContext, _: None) -> web.Response:
     """One sink."""
     state, _user = await require_admin(context)
-    return json_answer(sink_view(state, _found(context, state)), context.index)
+    return json_answer(sink_view(context, _found(context, state)), context.index)
 
 
 @CALLS.post(
@@ -182,8 +183,9 @@ def _place(event_id: str, at: int) -> EventPosition:
     return place
 
 
-def sink_view(state: State, sink: Sink) -> SinkView:
+def sink_view(context: RequestContext, sink: Sink) -> SinkView:
     """A sink as administrators see it, without its keys."""
+    state = context.services.replica.state
     held = state.outbox.held.get(sink.id, {})
     return SinkView(
         id=sink.id,
@@ -201,12 +203,12 @@ def sink_view(state: State, sink: Sink) -> SinkView:
         why=sink.why,
         next_attempt_at=instant_of_ms(min(row.due_ms for row in held.values())) if held else None,
         revision=sink.revision,
-        url=sink.webhook.url if sink.webhook is not None else None,
+        url=webhook_url(context, sink.webhook) if sink.webhook is not None else None,
     )
 
 
 def _shown(context: RequestContext, outcome: Outcome) -> web.Response:
-    view = sink_view(context.services.replica.state, _sink_in(outcome))
+    view = sink_view(context, _sink_in(outcome))
     return json_answer(view, context.index)
 
 

@@ -16,6 +16,7 @@ from msgspec import UNSET
 
 from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.key_upkeep import store_webhook_key
+from deskraft.api.auth.read_back import masked_url, webhook_url
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
@@ -58,7 +59,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     """All webhooks, the oldest first."""
     state, _user = await require_admin(context)
     views = [
-        _view(state, sink, sink.webhook) for sink in state.outbox.sinks.values() if sink.webhook is not None
+        _view(context, sink, sink.webhook) for sink in state.outbox.sinks.values() if sink.webhook is not None
     ]
     return json_answer(WebhooksView(views, None), context.index)
 
@@ -73,7 +74,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     """One webhook."""
     state, _user = await require_admin(context)
     sink, webhook = _found(state, context)
-    return json_answer(_view(state, sink, webhook), context.index)
+    return json_answer(_view(context, sink, webhook), context.index)
 
 
 @CALLS.post(
@@ -113,7 +114,8 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Sink)
     location = (("Location", f"{_PATH}/{outcome.result.id}"),)
-    return json_answer(_with_secret(context, outcome.result), context.index, status=201, extra=location)
+    view = msgspec.structs.replace(_with_secret(context, outcome.result), url=body.url)
+    return json_answer(view, context.index, status=201, extra=location)
 
 
 @CALLS.patch(
@@ -135,7 +137,8 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
             raise Refusal("invalid-body", errors=[("/state", "stands alone")])
         command = SetSink(sink.id, body.state)
     else:
-        url = webhook.url if body.url is UNSET else body.url
+        # A client may send back the masked URL that it has read.
+        url = webhook.url if body.url is UNSET or body.url == masked_url(webhook.url) else body.url
         space_ids = webhook.space_ids if body.space_ids is UNSET else body.space_ids
         description = webhook.description if body.description is UNSET else body.description
         types = webhook.types if body.types is UNSET else body.types
@@ -282,8 +285,7 @@ def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:
 def _answer(context: RequestContext, outcome: Outcome) -> web.Response:
     assert isinstance(outcome.result, Sink)
     assert outcome.result.webhook is not None
-    state = context.services.replica.state
-    return json_answer(_view(state, outcome.result, outcome.result.webhook), context.index)
+    return json_answer(_view(context, outcome.result, outcome.result.webhook), context.index)
 
 
 def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
@@ -293,15 +295,16 @@ def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
     )
     if secret is None:  # a retry after the secret file's line was removed
         raise Refusal("signing-key-lost")
-    view = _view(context.services.replica.state, sink, sink.webhook)
+    view = _view(context, sink, sink.webhook)
     return WebhookWithSecretView(**msgspec.structs.asdict(view), secret=secret)
 
 
-def _view(state: State, sink: Sink, webhook: Webhook) -> WebhookView:
+def _view(context: RequestContext, sink: Sink, webhook: Webhook) -> WebhookView:
+    state = context.services.replica.state
     until_ms = webhook.keys[1].until_ms if len(webhook.keys) > 1 else 0
     return WebhookView(
         id=sink.id,
-        url=webhook.url,
+        url=webhook_url(context, webhook),
         description=webhook.description,
         types=webhook.types,
         space_ids=webhook.space_ids,

@@ -134,6 +134,8 @@ def add(days: int, uses: int, groups: tuple[str, ...], admin: bool, address: str
 def list_invitations() -> None:
     """Show the valid invitations.
 
+    Links are shown only after a recent second factor, if you have one, and never to an access token.
+
     \b
     Example:
       deskraft invitation list
@@ -142,7 +144,7 @@ def list_invitations() -> None:
     table = render.table("Id", "Until (UTC)", "Uses left", "For", "By", "Link or address", whole="Id")
     for each in found:
         whom = ", ".join([each.role, *(group.name for group in each.groups)])
-        where = each.address or each.url or "no longer known"
+        where = each.address or each.url or "not shown"
         table.add_row(each.id, render.utc(each.expires_at), str(each.uses_left), whom, each.by, where)
     context.show({"items": found}, table if found else "No invitations.")
 

@@ -1,0 +1,77 @@
+"""The access that a backup brings back, which may have been taken away after it was made."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import Struct
+
+from deskraft.statemachine.accounts.users.rules import is_blocked
+from deskraft.statemachine.state import State
+
+
+class RestoredAccess(Struct, frozen=True):
+    """Logins with more than a member's rights, and the secret addresses that work without a log-in, each described in words."""
+
+    administrators: list[str]
+    staff: list[str]
+    feeds: list[str]
+    kiosks: list[str]
+
+    def lines(self, *, revoked: bool) -> Iterator[str]:
+        """The report for the operator."""
+        ended = " (ended)" if revoked else ""
+        for title, items in (
+            ("Administrators", self.administrators),
+            ("Staff", self.staff),
+            (f"Calendar feeds{ended}", self.feeds),
+            (f"Kiosks{ended}", self.kiosks),
+        ):
+            yield f"{title}: {len(items)}"
+            yield from (f"  {each}" for each in items)
+        yield "Blocks, demotions and erasures made after the backup are undone: repeat them before you let people in."
+        if not revoked and (self.feeds or self.kiosks):
+            yield (
+                "These feeds and kiosks work again, even if they were removed later. "
+                "To end them all, delete the new folders and repeat with --revoke-access."
+            )
+
+
+def access_in(state: State) -> RestoredAccess:
+    """Who and what has access in this state."""
+    accounts = state.accounts
+
+    def who(user_id: str) -> str:
+        return accounts.users[user_id].login + (" (blocked)" if is_blocked(state, user_id) else "")
+
+    return RestoredAccess(
+        sorted(who(user.id) for user in accounts.users.values() if user.role == "admin" and user.login_key),
+        sorted(
+            f"{who(user_id)}: {', '.join(standing.staff_of)}"
+            for user_id, standing in accounts.standings.items()
+            if standing.staff_of
+        ),
+        sorted(
+            f"{who(feed.user_id)}: {_place(feed.space_id, feed.seat_id) or 'own bookings'}{', with names' if feed.names else ''}"
+            for feeds in accounts.calendars.values()
+            for feed in feeds.values()
+        ),
+        sorted(
+            f"{kiosk.name}: {_place(kiosk.space_id, kiosk.seat_id)}{', with initials' if kiosk.initials else ''}"
+            for kiosks in state.spaces.kiosks.values()
+            for kiosk in kiosks.values()
+        ),
+    )
+
+
+def end_feeds_and_kiosks(state: State) -> None:
+    """Remove every calendar feed and kiosk from a state that no node runs yet."""
+    for user_id in tuple(state.accounts.calendars):
+        state.accounts.drop_calendars(user_id)
+    for space_id, kiosks in tuple(state.spaces.kiosks.items()):
+        for kiosk_id in tuple(kiosks):
+            state.spaces.drop_kiosk(space_id, kiosk_id)
+
+
+def _place(space_id: str, seat_id: str) -> str:
+    return f"{space_id}/{seat_id}" if seat_id else space_id

@@ -1,0 +1,116 @@
+"""Secrets, hidden seats and logins are shown only to callers who may know them."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from deskraft.node.storage.restored_access import access_in, end_feeds_and_kiosks
+from tests.api.conftest import Node, expect_problem
+from tests.api.test_admin_spaces import DAY, HQ, book, good
+from tests.api.test_events import listen, pages
+from tests.api.test_factors import access_token, enrol, next_code
+from tests.api.test_front_desk import id_of
+from tests.api.test_groups import GROUPS, kept
+from tests.api.test_invitations import INVITATIONS, set_to
+from tests.api.test_webhooks import HOOKS, allowing  # noqa: F401
+
+KIOSKS, ME = "/api/v1/spaces/hq/kiosks", "/api/v1/me"
+
+
+async def first(node, path, token):
+    return (await good(await node.get(path, token)))["items"][0]
+
+
+async def promoted(node):
+    await node.post(f"/api/v1/admin/users/{await node.register('alice')}/promote", {}, await node.admin())
+    return (await node.tokens("alice"))["access_token"]
+
+
+async def test_codes_and_chat_addresses_are_read_back_only_after_step_up(allowing: Node) -> None:  # noqa: F811
+    node, url = allowing, "http://127.0.0.1:9/services/secret"
+    alice = await enrol(node, await promoted(node))
+    token = await access_token(node, alice.token, "admin:people", "admin:events")
+    code = (await good(await node.post(INVITATIONS, {"role": "admin"}, alice.token), 201))["code"]
+    hook = await good(await node.post(HOOKS, {"url": url, "chat": "slack"}, token), 201)
+    assert code and hook["url"] == url
+
+    async def read(caller):
+        invitation = await first(node, INVITATIONS, caller)
+        assert (invitation["url"] is None) == (invitation["code"] is None)
+        urls = {(await first(node, path, caller))["url"] for path in (HOOKS, "/api/v1/admin/sinks")}
+        return invitation["code"], *urls
+
+    masked = "http://127.0.0.1:9/…"
+    assert await read(token) == (None, masked)
+    assert (await good(await node.patch(f"{HOOKS}/{hook['id']}", {"url": masked}, token)))["url"] == masked
+    node.replica.advance(301)
+    assert await read(alice.token) == (None, masked)
+    assert (await node.post("/api/v1/auth/step-up", {"code": next_code(node, alice.secret)}, alice.token)).ok
+    assert await read(alice.token) == (code, url)
+
+
+async def test_a_kiosk_key_is_shown_to_those_who_could_create_it(node: Node) -> None:
+    admin, clerk = await node.admin(), await node.user()
+    staff = f"/api/v1/admin/users/{await id_of(node, clerk)}/staff"
+    assert (await node.post(staff, {"staff_of": ["hq"]}, admin)).ok
+    for initials in (False, True):
+        await good(await node.post(KIOSKS, {"name": "Lobby", "initials": initials}, admin), 201)
+    reader = await access_token(node, clerk, "bookings:read")
+    for caller, shown in ((admin, [True, True]), (clerk, [True, False]), (reader, [False, False])):
+        items = (await good(await node.get(KIOSKS, caller)))["items"]
+        assert [bool(each["key"] or each["link"]) for each in items] == shown
+
+
+async def test_a_hidden_seat_is_named_on_no_route(node: Node) -> None:
+    alice, bob = await node.user(), await node.user("bobby")
+    await node.put(f"{ME}/favourites", {"seats": [{"space_id": "hq", "seat_id": "A1"}]}, bob)
+    feed = await good(await node.post(f"{ME}/calendars", {"space_id": "hq", "seat_id": "A1"}, bob), 201)
+    admin = await kept(node, hidden=True)
+    await node.post(f"{GROUPS}/founders/members", {"add": [await id_of(node, alice)]}, admin)
+    await node.put(f"{ME}/visibility", {"shown_to": "everybody"}, admin)
+    streams = [await listen(node, each, "?type=deskraft.seat.state") for each in (alice, bob, None)]
+    await good(await book(node, admin), 201)
+    await good(await book(node, admin, seat_id="A2", starts_at=f"{DAY}T15:00:00+03:00"), 201)
+    assert [(await each.event())["subject"][-2:] for each in streams] == ["A1", "A2", "A2"]
+    await good(await node.patch(HQ, {"name": "Office"}, admin))
+    for caller, seen in ((alice, True), (bob, False), (None, False)):
+        text = json.dumps(await pages(node, caller))
+        assert ("A1" in text, "attic" in text, "A2" in text) == (seen, seen, True)
+        for path in (f"seats/A1/day?date={DAY}", "qr?seat_id=A1"):
+            assert (await node.get(f"/api/v1/spaces/hq/{path}", caller)).status == (200 if seen else 404)
+        if caller:
+            people = await node.get(f"/api/v1/spaces/hq/people?date={DAY}", caller)
+            assert ("A1" in await people.text()) == seen
+    assert (await good(await node.get(f"{ME}/favourites", bob)))["items"] == []
+    calendar = await (await node.get(feed["path"])).text()
+    assert "A1" not in calendar and "VEVENT" not in calendar
+    answer = await node.post(f"{ME}/calendars", {"space_id": "hq", "seat_id": "A1"}, bob)
+    await expect_problem(answer, 422, "unknown-seat")
+
+
+@pytest.mark.parametrize("registration", ["closed", "invitation"])
+async def test_a_member_cannot_probe_logins(node: Node, registration: str) -> None:
+    alice, bob = await node.user(), await node.user("bobby")
+    await set_to(node, await node.admin(), registration=registration)
+    for path in (f"{ME}/deputies", f"{ME}/colleagues"):
+        for more in (lambda _: [], lambda login: [login], lambda _: ["alice"]):
+            answers = [await node.put(path, {"logins": [x, *more(x)]}, alice) for x in ("bobby", "nobody")]
+            known, unknown = [await expect_problem(each, 404, "user-not-found") for each in answers]
+            assert known.get("detail") == unknown.get("detail")
+    for shown_to in ("everybody", "nobody"):  # a deputy stays after hiding again
+        await node.put(f"{ME}/visibility", {"shown_to": shown_to}, bob)
+        assert (await node.put(f"{ME}/deputies", {"logins": ["bobby"]}, alice)).status == 204
+
+
+async def test_a_restore_lists_access_and_can_end_secret_addresses(node: Node) -> None:
+    admin, clerk = await node.admin(), await node.user()
+    await node.post(f"/api/v1/admin/users/{await id_of(node, clerk)}/staff", {"staff_of": ["hq"]}, admin)
+    feed = await good(await node.post(f"{ME}/calendars", {"space_id": "hq", "names": True}, clerk), 201)
+    key = (await good(await node.post(KIOSKS, {"name": "Lobby"}, clerk), 201))["key"]
+    lines = list(access_in(node.replica.state).lines(revoked=False))
+    assert lines[1:8:2] == ["  admin", "  alice: hq", "  alice: hq, with names", "  Lobby: hq"]
+    assert "--revoke-access" in lines[-1]
+    end_feeds_and_kiosks(node.replica.state)
+    assert [(await node.get(path)).status for path in (feed["path"], f"/api/v1/kiosks/{key}")] == [404, 404]
