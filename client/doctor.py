@@ -96,6 +96,7 @@ def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
         *_differences(nodes),
         *_upgrade(nodes),
         *_backups(nodes, now),
+        *_settings(nodes),
     ]
     found += _lagging(nodes)
     for member_id, node in nodes.items():
@@ -231,6 +232,18 @@ def _backups(nodes: Mapping[str, Node], now: datetime) -> Iterator[Finding]:
         )
         fix = "If it was not asked for just now: the log of the node that leads says why, at event=backup-failed"
         yield Finding("warning", "", "backup", text, fix)
+
+
+def _settings(nodes: Mapping[str, Node]) -> Iterator[Finding]:
+    """Settings that are unsafe for real use."""
+    reported = [node.diagnosis for node in nodes.values() if node.diagnosis is not None]
+    if spaces := sorted({space_id for each in reported for space_id in each.unlimited_spaces}):
+        text = f"anybody can register and book every seat of {', '.join(spaces)}"
+        fix = "Restrict registration (deskraft registration invitation), or set booking limits (deskraft space policy)"
+        yield Finding("warning", "", "registration", text, fix)
+    if any(each.lacks_backup_schedule for each in reported):
+        fix = "Schedule them: deskraft cluster backups --help (docs/operating/backup.md)"
+        yield Finding("warning", "", "backup schedule", "no backups are scheduled", fix)
 
 
 def _machine(member_id: str, reported: Diagnosis, now: datetime) -> Iterator[Finding]:

@@ -112,6 +112,14 @@ def _config(path: Path) -> Config:
 )
 @click.option("--name", help="With --host: the name of the cluster. [default: desks]")
 @click.option("--public-url", metavar="URL", help="With --host: the address that people will type.")
+@click.option(
+    "--registration",
+    type=click.Choice(["invitation", "domain", "closed", "open"]),
+    help="Who may make an account; written to cluster.yml. [default: open, with a warning]",
+)
+@click.option(
+    "--domain", "domains", metavar="DOMAIN", multiple=True, help="With --registration domain: a mail domain."
+)
 @context.everywhere
 def init(
     config_path: Path,
@@ -120,6 +128,8 @@ def init(
     hosts: tuple[str, ...],
     name: str | None,
     public_url: str | None,
+    registration: str | None,
+    domains: tuple[str, ...],
 ) -> None:
     """Prepare a cluster: its files, secret and recovery key.
 
@@ -132,19 +142,20 @@ def init(
 
     \b
     Examples:
-      deskraft init --host 10.0.0.1 --host 10.0.0.2 --host 10.0.0.3
+      deskraft init --host 10.0.0.1 --host 10.0.0.2 --host 10.0.0.3 --registration invitation
       deskraft init
       (umask 077; deskraft init > /media/stick/recovery.key)
       deskraft init --identity recovery.key
     """
+    from deskraft import scaffold
     from deskraft.node.config.keyring import Keyring, SecretError
     from deskraft.node.storage.backup_key import RecoveryKey
 
+    if (registration == "domain") != bool(domains):
+        raise click.UsageError("--registration domain and --domain need each other")
     key = RecoveryKey.generate() if key_path is None else _recovery_key(key_path)
     if hosts:
-        from deskraft import scaffold
-
-        scaffold.write(config_path, hosts, name or "desks", public_url)
+        scaffold.write(config_path, hosts, name or "desks", public_url, registration or "", domains)
     elif name or public_url:
         raise click.UsageError("--name and --public-url need --host")
     config = _config(config_path)
@@ -158,6 +169,8 @@ def init(
             )
         if any(each.line == key.backup_key.line for each in known):
             context.fail(f"{path} has the backup key of this recovery key already")
+        if not hosts:
+            _choose_registration(config_path, config, registration, domains)
         if key_path is None:
             _show(key, config.cluster)  # before anything is written: what was not shown must not be relied on
         if not path.exists():
@@ -170,6 +183,28 @@ def init(
         "members that run take it up by deskraft cluster reload.",
         err=True,
     )
+    if registration is None and not (config.bootstrap and config.bootstrap.registration):
+        terminal.echo(
+            "Warning: on a new cluster anybody who reaches a node can register and book every seat. To prevent that, add "
+            f"`registration: invitation` to bootstrap in {config_path}, or run later: deskraft registration invitation",
+            err=True,
+        )
+
+
+def _choose_registration(
+    path: Path, config: Config, registration: str | None, domains: tuple[str, ...]
+) -> None:
+    from deskraft import scaffold
+
+    if registration is None:
+        return
+    chosen = config.bootstrap.registration if config.bootstrap else None
+    if chosen is None:
+        scaffold.write_registration(path, registration, domains)
+    elif (chosen.registration, set(chosen.domains)) != (registration, {each.lower() for each in domains}):
+        context.fail(
+            f"{path} has another bootstrap.registration already, and nothing was changed: edit it there"
+        )
 
 
 def _show(key: RecoveryKey, cluster: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import secrets
 import tempfile
 from collections.abc import Sequence
@@ -51,13 +52,22 @@ bootstrap:
 """)
 
 
-def write(path: Path, hosts: Sequence[str], name: str, public_url: str | None) -> None:
+def write(
+    path: Path,
+    hosts: Sequence[str],
+    name: str,
+    public_url: str | None,
+    registration: str = "",
+    domains: Sequence[str] = (),
+) -> None:
     """Write `path` and, beside it, `certs` and `environment`. Exits with 2, before any change, on wrong input or if a file is in the way."""
     certs, environment = path.parent / "certs", path.parent / "environment"
     for each in (path, certs, environment, path.parent / "secret"):
         if each.exists():
             context.fail(f"{each} already exists, and nothing was changed: --host needs a new folder")
     text = _text(hosts, name, public_url)
+    if registration:
+        text = _with_registration(text, registration, domains)
     try:
         with tempfile.TemporaryDirectory(prefix="deskraft-") as folder:
             draft = Path(folder) / path.name
@@ -77,6 +87,34 @@ def write(path: Path, hosts: Sequence[str], name: str, public_url: str | None) -
         f"Each host needs both files, ca.pem and its own two files of {certs}. Keep ca.key away from the hosts.",
         err=True,
     )
+
+
+def write_registration(path: Path, registration: str, domains: Sequence[str]) -> None:
+    """Add the choice to an existing cluster.yml, keeping its comments. Exits with 2, before any change, if that is not possible."""
+    try:
+        text = _with_registration(path.read_text(encoding="utf-8"), registration, domains)
+        with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=path.parent, suffix=".yml") as draft:
+            draft.write(text)
+            draft.flush()
+            load_config(Path(draft.name))
+        path.write_text(text, encoding="utf-8")
+    except ConfigError as error:
+        context.fail(f"these options would give a wrong {error}")
+    except OSError as error:
+        context.fail(str(error))
+    terminal.echo(f"Wrote the registration rule to {path}. Copy that file to every member.", err=True)
+
+
+def _with_registration(text: str, registration: str, domains: Sequence[str]) -> str:
+    found = re.search(r"^bootstrap:[ \t]*(?:#.*)?\n(?=(?:[ \t]*(?:#.*)?\n)*( +))", text, re.MULTILINE)
+    if found is None:
+        context.fail(
+            f"cannot edit this cluster.yml: add registration: {registration} to its bootstrap by hand"
+        )
+    lines = f"{found[1]}registration: {registration}  # change it later with `deskraft registration`\n"
+    if domains:
+        lines += f"{found[1]}registration_domains: {json.dumps(list(domains))}\n"
+    return text[: found.end()] + lines + text[found.end() :]
 
 
 def _text(hosts: Sequence[str], name: str, public_url: str | None) -> str:

@@ -1,4 +1,4 @@
-"""The leader's automatic proposals: the next version, required TLS between members, and the backup schedule of cluster.yml."""
+"""The leader's automatic proposals: the next version, required TLS between members, and the backup schedule and registration rule of cluster.yml."""
 
 from __future__ import annotations
 
@@ -12,8 +12,9 @@ from deskraft.node.config.cluster_file import Bootstrap
 from deskraft.node.delivery.runner import OutboxHost
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
+from deskraft.statemachine.accounts.registration.model import SeedRegistration
 from deskraft.statemachine.cluster.backups.model import SeedBackups
-from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN, PEER_TLS
+from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN, PEER_TLS, REGISTRATION_SEEDED
 from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command
@@ -51,5 +52,7 @@ async def run(
             await propose(
                 RequirePeerTls(required), f"event=peer-tls mode={'require' if required else 'accept'}"
             )
+        if bootstrap and bootstrap.registration and REGISTRATION_SEEDED not in member.state.cluster_flags:
+            await propose(SeedRegistration(bootstrap.registration), "event=registration-seeded")
         if bootstrap and bootstrap.backup and BACKUPS_CHOSEN not in member.state.cluster_flags:
             await propose(SeedBackups(bootstrap.backup), "event=backups-seeded")

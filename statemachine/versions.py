@@ -213,6 +213,7 @@ SINCE: dict[str, int] = {
     "Device": 2,
     "OwnChoices.devices": 2,
     "push": 2,
+    "SeedRegistration": 3,
     "GiveUpSegment": 3,
     "archive_lost": 3,
     "suspended_steps": 3,

@@ -13,6 +13,8 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.node.runtime import machine
+from deskraft.statemachine.spaces.spaces.rules import rules_of
+from deskraft.statemachine.state import State
 from deskraft.wire.cluster import CertificateView, DiagnosisView
 
 CALLS = Routes()
@@ -69,5 +71,27 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         archive_blocks_snapshots=statistics.archive_blocks_snapshots,
         is_indexing=replica.archive.is_indexing(replica.state),
         damaged_segments=list(statistics.archive_damaged),
+        unlimited_spaces=_unlimited_spaces(replica.state),
+        lacks_backup_schedule=not replica.state.backup_schedule,
     )
     return json_answer(view, replica.applied_index)
+
+
+def _unlimited_spaces(state: State) -> list[str]:
+    """The spaces in which a stranger could register and take every seat."""
+    if state.registration.rule.registration != "open" or state.sso.break_glass:
+        return []
+    found = []
+    for space_id in state.spaces.by_id:
+        rules = rules_of(state, space_id)
+        policy = rules.policy
+        counts = (
+            policy.live_bookings
+            or policy.daily_bookings
+            or policy.one_seat_at_a_time
+            or policy.one_seat_everywhere
+        )
+        hours = policy.daily_minutes or policy.weekly_minutes or policy.monthly_minutes
+        if not (rules.retired or counts or hours or policy.approval_minutes):
+            found.append(space_id)
+    return found

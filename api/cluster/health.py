@@ -20,7 +20,7 @@ from deskraft.api.core.responses import content_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
-from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN
+from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN, REGISTRATION_SEEDED
 from deskraft.wire.cluster import (
     ClusterStatus,
     LiveView,
@@ -162,6 +162,7 @@ def _is_setting_up(services: Services) -> bool:
         state.version < state.versions[-1]
         or is_seeding(services)
         or (bootstrap and bootstrap.backup and BACKUPS_CHOSEN not in state.cluster_flags)
+        or (bootstrap and bootstrap.registration and REGISTRATION_SEEDED not in state.cluster_flags)
         or any(kind in wanted and kind not in state.outbox.sinks for kind in OPENED_BY_THE_LEADER)
     )
 

@@ -193,6 +193,7 @@ class DiagnosisView(Struct, frozen=True):
     sees, `backup_trouble` why its own last attempt failed. `stalls`: how often the process stalled for more than 0.2 s in the last five
     minutes. `bookings`: how many it holds in memory. The fields `archive_…` are the metrics of the same names.
     `damaged_segments`: the numbers of the archive's files that it has to repair. `is_indexing`: it is building the archive's index.
+    `unlimited_spaces`: where anybody may register and no limit bounds what one user books. `lacks_backup_schedule`: there is none.
     """
 
     node_id: str
@@ -221,6 +222,8 @@ class DiagnosisView(Struct, frozen=True):
     archive_blocks_snapshots: bool = False
     damaged_segments: list[int] = []
     is_indexing: bool = False
+    unlimited_spaces: list[str] = []
+    lacks_backup_schedule: bool = False
 
 
 class SightingView(Struct, frozen=True):

@@ -25,6 +25,7 @@ import msgspec
 from deskraft.node.config.backups import S3_SCHEME, S3Config, take_s3, take_schedule
 from deskraft.node.config.delivery import OutboxConfig, take_outbox
 from deskraft.node.config.oidc import ProviderSeed, take_providers
+from deskraft.node.config.registration import take_registration
 from deskraft.node.config.tls import TlsConfig, take_tls
 from deskraft.node.config.web import WebConfig, take_origin, take_web
 from deskraft.node.config.yaml_source import (
@@ -38,6 +39,7 @@ from deskraft.node.config.yaml_source import (
     take_whole,
 )
 from deskraft.node.raft import membership
+from deskraft.statemachine.accounts.registration.model import RegistrationRule
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
@@ -115,6 +117,7 @@ class Bootstrap:
     spaces: tuple[NewSpace, ...]
     backup: BackupSchedule | None = None
     oidc: tuple[ProviderSeed, ...] = ()
+    registration: RegistrationRule | None = None
 
 
 @dataclass(frozen=True)
@@ -349,6 +352,7 @@ def _bootstrap(key: str, value: object, folder: Path) -> Bootstrap:
     admin.close()
     backup = section.optional("backup", None, take_schedule, folder)
     oidc: tuple[ProviderSeed, ...] = section.optional("oidc", (), take_providers)
+    registration = take_registration(key, section)
     spaces_key, spaces_value = section.take("spaces")
     spaces = tuple(
         _space(f"{spaces_key}[{i}]", item) for i, item in enumerate(take_items(spaces_key, spaces_value))
@@ -368,7 +372,7 @@ def _bootstrap(key: str, value: object, folder: Path) -> Bootstrap:
             spaces_key,
             f"{size_bytes} bytes of names and labels; at most {MAX_BIRTH_BYTES} can be born at once",
         )
-    return Bootstrap(login, password_env, spaces, backup=backup, oidc=oidc)
+    return Bootstrap(login, password_env, spaces, backup=backup, oidc=oidc, registration=registration)
 
 
 def _refuse_repeats(ids: Iterable[str], key_of: Callable[[int], str], noun: str) -> None:

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 import pytest
 
+from deskraft.api.app import SERVICES
+from deskraft.node.config.cluster_file import Bootstrap
 from deskraft.node.storage.restored_access import access_in, end_feeds_and_kiosks
-from tests.api.conftest import Node, expect_problem
+from deskraft.statemachine.accounts.registration.model import RegistrationRule, SeedRegistration
+from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_admin_spaces import DAY, HQ, book, good
 from tests.api.test_events import listen, pages
 from tests.api.test_factors import access_token, enrol, next_code
 from tests.api.test_front_desk import id_of
 from tests.api.test_groups import GROUPS, kept
-from tests.api.test_invitations import INVITATIONS, set_to
+from tests.api.test_invitations import INVITATIONS, REGISTER, options, set_to
 from tests.api.test_webhooks import HOOKS, allowing  # noqa: F401
 
 KIOSKS, ME = "/api/v1/spaces/hq/kiosks", "/api/v1/me"
@@ -114,3 +118,30 @@ async def test_a_restore_lists_access_and_can_end_secret_addresses(node: Node) -
     assert "--revoke-access" in lines[-1]
     end_feeds_and_kiosks(node.replica.state)
     assert [(await node.get(path)).status for path in (feed["path"], f"/api/v1/kiosks/{key}")] == [404, 404]
+
+
+async def test_the_rule_of_cluster_yml_holds_from_the_start_and_applies_once(node: Node) -> None:
+    services, rule = node.client.app[SERVICES], RegistrationRule("invitation")
+    services.config = replace(services.config, bootstrap=Bootstrap("admin", "X", (), registration=rule))
+    body = {"login": "alice", "password": PASSWORD}
+    await expect_problem(await node.post(REGISTER, body), 403, "registration-closed")
+    terms = {"scope": "x", "key": None, "fingerprint": b"", "session_id": "", "timeout_seconds": 1.0}
+    assert (await node.replica.execute(SeedRegistration(rule), **terms)).ok
+    await expect_problem(await node.post(REGISTER, body), 403, "invitation-needed")
+    await set_to(node, await node.admin(), registration="open")
+    assert (await node.replica.execute(SeedRegistration(rule), **terms)).ok
+    assert await options(node) == ("open", False)
+    assert (await node.post(REGISTER, body)).status == 201
+
+
+async def test_a_diagnosis_names_spaces_that_a_stranger_could_fill(node: Node) -> None:
+    async def unlimited():
+        return (await good(await node.get("/api/v1/cluster/diagnosis")))["unlimited_spaces"]
+
+    admin = await node.admin()
+    before = await unlimited()
+    assert before[:2] == ["hq", "berlin"]
+    await good(await node.patch(HQ, {"policy": {"live_bookings": 5}}, admin))
+    assert await unlimited() == before[1:]
+    await set_to(node, admin, registration="invitation")
+    assert await unlimited() == []

@@ -250,3 +250,11 @@ def test_the_archive_has_no_secrets(shell: Shell, node: FakeNode, tmp_path: Path
 )
 def test_what_looks_like_a_secret_is_blotted_out(text: str, left: str) -> None:
     assert without_secrets(text.encode()).decode() == left
+
+
+def test_unsafe_settings_are_warnings() -> None:
+    found = findings(Examined(nodes(unlimited_spaces=["hq"], lacks_backup_schedule=True)), NOW)
+    assert [(each.level, each.about) for each in found] == [
+        ("warning", "registration"),
+        ("warning", "backup schedule"),
+    ]

@@ -61,3 +61,17 @@ def test_nothing_is_overwritten(tmp_path: Path, name: str) -> None:
     (tmp_path / name).write_text("mine")
     assert init(tmp_path, THREE).exit_code == 2
     assert [file.read_text() for file in tmp_path.iterdir()] == ["mine"]
+
+
+def test_the_choice_of_registration_is_written_or_missed_aloud(tmp_path: Path) -> None:
+    chosen = init(tmp_path / "a", f"{THREE} --registration invitation")
+    assert chosen.exit_code == 0 and "Warning" not in chosen.stderr
+    assert load_config(tmp_path / "a/cluster.yml").bootstrap.registration.registration == "invitation"
+    assert "anybody who reaches a node can register" in init(tmp_path, THREE).stderr
+    before = (tmp_path / "cluster.yml").read_text()
+    for wrong in ("--registration domain", "--domain example.org", "--registration domain --domain a@b"):
+        assert init(tmp_path, f"--another {wrong}").exit_code == 2
+    assert (tmp_path / "cluster.yml").read_text() == before
+    assert init(tmp_path, "--another --registration domain --domain Example.org").exit_code == 0
+    assert load_config(tmp_path / "cluster.yml").bootstrap.registration.domains == ("example.org",)
+    assert init(tmp_path, "--another --registration open").exit_code == 2

@@ -11,7 +11,7 @@ import msgspec
 import pytest
 from aiohttp import web
 
-from tests.client.fake import FakeNode, ok, problem
+from tests.client.fake import BOOKING, FakeNode, ok, problem
 from tests.client.test_cli import Shell, shell
 
 __all__ = ["shell"]
@@ -161,3 +161,14 @@ def test_the_audit_is_exported_into_a_private_file(deskraft: Shell, node: FakeNo
 def _lines(records: list[Any]) -> Callable[[], web.StreamResponse]:
     text = msgspec.json.Encoder().encode_lines(records)
     return lambda: web.Response(body=text, content_type="application/x-ndjson")
+
+
+def test_a_block_can_cancel_future_bookings(deskraft: Shell, node: FakeNode) -> None:
+    live, over = {**BOOKING, "id": "b-1"}, {**BOOKING, "id": "b-2", "status": "cancelled"}
+    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
+    node.on(f"POST {USERS}/u-1/block", ok({}))
+    node.on(f"GET {USERS}/u-1/bookings", ok({"items": [live, over], "next": None}))
+    node.on("POST /api/v1/bookings/b-1/cancel", ok({**live, "status": "cancelled"}))
+    result = deskraft("user", "block", "annie", "--cancel-bookings")
+    assert result.exit_code == 0 and "Bookings cancelled: 1." in result.stdout, result.output
+    assert len(node.asked("POST /api/v1/bookings/b-1/cancel")) == 1

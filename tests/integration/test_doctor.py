@@ -21,7 +21,8 @@ async def test_a_dead_node_is_found_and_no_secret_is_packed(tmp_path: Path) -> N
         found = [(each["member"], each["about"]) for each in told["findings"]]
         assert ("n1, n2, n3", "secret") in found  # nobody has run `deskraft init`
         # A busy machine may have slow disks and little memory; nothing else is wrong here.
-        assert {about for _, about in found} <= {"secret", "disk", "memory", "files"}
+        unsafe = {"registration", "backup schedule"}
+        assert unsafe <= {about for _, about in found} <= {"secret", "disk", "memory", "files", *unsafe}
 
         cluster["n3"].kill()
         code, said = await deskraft(cluster, "cluster", "doctor", home=home)

@@ -32,6 +32,7 @@ from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.registration.rules import is_counted, network_wait_ms, why_not
 from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession, Session
 from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.cluster.flags import REGISTRATION_SEEDED
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import MeView, TokensView, UserView
@@ -80,6 +81,8 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     repeated = key is not None and state.outcome_of(scope, key) is not None
     if not repeated and (obstacle := why_not(state, invitation)) is not None:
         raise Refusal(obstacle)
+    if not repeated and _awaits_stricter_rule(context, state):
+        raise Refusal("registration-closed")
     network = (
         services.throttle.name_of_network(context.client.address) if is_counted(state, invitation) else ""
     )
@@ -100,6 +103,15 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
         raise Refusal(outcome.code)
     assert isinstance(outcome.result, User)
     return json_answer(user_view(outcome.result), outcome.index, status=201)
+
+
+def _awaits_stricter_rule(context: RequestContext, state: State) -> bool:
+    """Whether cluster.yml restricts registration, and the leader has yet to enter that rule."""
+    bootstrap = context.services.config.bootstrap
+    seed = None if bootstrap is None else bootstrap.registration
+    if seed is None or seed.registration == "open":
+        return False
+    return REGISTRATION_SEEDED not in state.cluster_flags and not state.registration.rules
 
 
 def names_here(context: RequestContext, state: State) -> list[str]:

@@ -91,9 +91,9 @@ class Stage:
         }
 
     def findings(self) -> str:
-        """What the doctor finds."""
+        """What the doctor finds, apart from the missing backup schedule, which only one page sets."""
         answer = json.loads(self.type("deskraft cluster doctor --json || test $? = 1"))
-        return "; ".join(each["found"] for each in answer["findings"])
+        return "; ".join(each["found"] for each in answer["findings"] if each["about"] != "backup schedule")
 
     def healthy(self) -> None:
         """Wait until the doctor finds nothing."""

@@ -52,6 +52,12 @@ class SetRegistration(Record, frozen=True, tag=100):
     rule: RegistrationRule
 
 
+class SeedRegistration(Record, frozen=True, tag=215):
+    """The rule of cluster.yml, proposed by the leader. It applies once, and only in place of the default rule."""
+
+    rule: RegistrationRule
+
+
 class Invite(Record, frozen=True, tag=101):
     """An administrator creates an invitation; with an address it is mailed there."""
 
@@ -112,5 +118,7 @@ class Invited(Record, frozen=True, tag="invited"):
     at_ms: int
 
 
-RegistrationCommand = SetRegistration | Invite | WithdrawInvitation | AskToRegister | RegisterUser
+RegistrationCommand = (
+    SetRegistration | SeedRegistration | Invite | WithdrawInvitation | AskToRegister | RegisterUser
+)
 RegistrationEvent = UserRegistered | Invited

@@ -26,6 +26,7 @@ from deskraft.statemachine.accounts.registration.model import (
     Invited,
     RegisterUser,
     RegistrationRule,
+    SeedRegistration,
     SetRegistration,
     UserRegistered,
     WithdrawInvitation,
@@ -33,6 +34,7 @@ from deskraft.statemachine.accounts.registration.model import (
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.policies import is_administrator
+from deskraft.statemachine.cluster.flags import REGISTRATION_SEEDED
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, Notifications
 from deskraft.statemachine.limits import (
@@ -152,8 +154,23 @@ def set_registration(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetRegistration
 ) -> Outcome:
     """Set who may register. An unchanged rule is a no-op and leaves no record."""
-    actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    rule = command.rule
+    return _set_rule(tables, context, tables.accounts.sessions[envelope.session_id].user_id, command.rule)
+
+
+@rule(SeedRegistration, session=False, grows=False)
+def seed_registration(
+    tables: Tables, context: ApplyContext, _: Envelope, command: SeedRegistration
+) -> Outcome:
+    """Set the first rule, in the name of nobody. An administrator's rule stays."""
+    outcome = Outcome("ok", context.index, len(context.events))
+    if REGISTRATION_SEEDED not in tables.cluster_flags and not tables.registration.rules:
+        outcome = _set_rule(tables, context, "", command.rule)
+    if outcome.ok:
+        tables.set_flag(REGISTRATION_SEEDED, on=True)
+    return outcome
+
+
+def _set_rule(tables: Tables, context: ApplyContext, actor_id: str, rule: RegistrationRule) -> Outcome:
     if (
         len(rule.domains) > MAX_MAIL_DOMAINS
         or len(set(rule.domains)) < len(rule.domains)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+import uuid
 from typing import TYPE_CHECKING
 
 import click
@@ -174,7 +175,39 @@ def _act(name: str, message: str, explanation: str) -> None:
     user.command(name)(act)
 
 
-_act("block", "{} is blocked; all sessions have ended.", "Log WHO out everywhere and keep them out.")
+@user.command()
+@click.argument("who", type=completion.USER)
+@click.option("--cancel-bookings", is_flag=True, help="And cancel their future bookings.")
+@context.writing
+def block(who: str, cancel_bookings: bool) -> None:
+    """Log WHO out everywhere and keep them out.
+
+    \b
+    Examples:
+      deskraft user block annie
+      deskraft user block annie --cancel-bookings
+    """
+
+    async def work(client: Client) -> int:
+        user_id = await client.people.find(who)
+        await client.people.block(user_id)
+        if not cancel_bookings:
+            return 0
+        upcoming = client.people.bookings(user_id, when="upcoming")
+        live = [each.id async for each in upcoming if each.status in ("confirmed", "requested")]
+        for booking_id in live:
+            # A key per booking, since --key names only one write.
+            await client.cancel(booking_id, key=f"block-{uuid.uuid4()}")
+        return len(live)
+
+    count = context.run(work, explain=hints.advise)
+    answer, message = {"user": who, "done": "block"}, f"{who} is blocked; all sessions have ended."
+    if cancel_bookings:
+        context.show({**answer, "cancelled": count}, message, f"Bookings cancelled: {count}.")
+    else:
+        context.show(answer, message)
+
+
 _act("unblock", "{} can log in again.", "Unblock WHO.")
 _act("end-sessions", "{} is logged out everywhere.", "Log WHO out everywhere; they can log in again.")
 _act("promote", "{} is an administrator.", "Make WHO an administrator.")

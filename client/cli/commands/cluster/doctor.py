@@ -24,9 +24,7 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 LOG_BYTES = 4 << 20  # of the end of each log
-CHECKED = (
-    "addresses, clocks, secrets, versions, certificates, disks, speed, files, memory, backups, time zones"
-)
+CHECKED = "addresses, clocks, secrets, versions, certificates, disks, speed, files, memory, backups, time zones, registration"
 # Configuration files and logs may contain secrets.
 _SECRETS = re.compile(
     r"(?P<before>\b(?:Bearer|Basic) +|//[^/\s:@]+:|(?:password|passwd|secret|token|cookie)(?!_env|_file)\w*[\"']? *[=:] *[\"']?)[^\s\"'@&,;}]+"

@@ -105,6 +105,7 @@ fixed(
         )
     )
 )
+fixed(registration.SeedRegistration(registration.RegistrationRule("invitation")))
 fixed(registration.Invite("new", NEW_HASH, "user", ("g0",), 1, DAY_MS, "", "en"))
 fixed(registration.WithdrawInvitation("i0"))
 fixed(registration.AskToRegister("new", NEW_HASH, "new@example.com", "en", "network"))

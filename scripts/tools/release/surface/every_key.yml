@@ -12,6 +12,8 @@ bootstrap:
   spaces:
     - {id: hq, name: Office, timezone: Europe/Berlin, opens: "08:00", closes: "24:00", slot_minutes: 60, seats: [{id: A1, label: Window}, A2]}
   backup: {every: 6h, keep: 28, to: backups}
+  registration: domain
+  registration_domains: [example.org]
   oidc:
     - id: corp
       name: Company

@@ -1,0 +1,33 @@
+"""`bootstrap.registration` and `bootstrap.registration_domains` of cluster.yml: who may register on a new cluster."""
+
+from __future__ import annotations
+
+import re
+from typing import cast
+
+from deskraft.node.config.yaml_source import Mistake, Section, take_items, take_text
+from deskraft.statemachine.accounts.registration.model import Registration, RegistrationRule
+from deskraft.statemachine.delivery.address_consent.rules import is_address
+from deskraft.statemachine.limits import MAX_MAIL_DOMAINS
+
+_CHOICE = re.compile(r"invitation|domain|closed|open")
+
+
+def take_registration(key: str, section: Section) -> RegistrationRule | None:
+    """The rule in the section `key`; None if it names none. Raises `Mistake`."""
+    choice = section.optional(
+        "registration", "", take_text, _CHOICE, "invitation, domain, closed or open expected"
+    )
+    domains: tuple[str, ...] = section.optional("registration_domains", (), _domains)
+    if (choice == "domain") != bool(domains):
+        raise Mistake(f"{key}.registration_domains", "needed with registration: domain, and only then")
+    return RegistrationRule(cast("Registration", choice), domains) if choice else None
+
+
+def _domains(key: str, value: object) -> tuple[str, ...]:
+    domains = tuple(dict.fromkeys(take_text(key, each).lower() for each in take_items(key, value)))
+    if len(domains) > MAX_MAIL_DOMAINS or not all(
+        "@" not in each and is_address(f"x@{each}") for each in domains
+    ):
+        raise Mistake(key, f"at most {MAX_MAIL_DOMAINS} mail domains such as example.org expected")
+    return domains
