@@ -1,0 +1,39 @@
+"""The registration rule of cluster.yml applies once, and never in place of an administrator's."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.registration.model import (
+    RegistrationRule,
+    SeedRegistration,
+    SetRegistration,
+)
+from deskraft.statemachine.cluster.flags import REGISTRATION_SEEDED
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.state import restore
+from scripts.tools.model.builders import World
+
+SEED = SeedRegistration(RegistrationRule("invitation"))
+
+
+def world_at(version: int) -> World:
+    world = World()
+    for each in range(2, version + 1):
+        assert world.do(RaiseVersion(each)).ok
+    return world
+
+
+def test_a_seed_applies_once() -> None:
+    world = world_at(3)
+    assert world.do(SeedRegistration(RegistrationRule("domain"))).code == "malformed"
+    assert world.do(SEED).ok and world.state.registration.rule == SEED.rule
+    assert REGISTRATION_SEEDED in restore(world.state.freeze().chunks()).cluster_flags
+    assert world.do(SetRegistration(RegistrationRule()), session="s-root").ok
+    assert world.do(SEED).ok and world.state.registration.rule.registration == "open"
+
+
+def test_a_seed_waits_for_its_version_and_keeps_a_chosen_rule() -> None:
+    world = world_at(2)
+    assert world.do(SEED).code == "malformed"
+    assert world.do(SetRegistration(RegistrationRule("closed")), session="s-root").ok
+    assert world.do(RaiseVersion(3)).ok
+    assert world.do(SEED).ok and world.state.registration.rule.registration == "closed"
