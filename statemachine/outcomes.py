@@ -93,6 +93,7 @@ Code = Literal[
     "factor-not-found",
     "too-many-factors",
     "last-factor",
+    "factor-review-needed",
     # Single sign-on (sso.py, sso_settings.py).
     "sso-failed",
     "sso-not-allowed",
@@ -172,6 +173,7 @@ NOT_REMEMBERED: frozenset[Code] = frozenset(
         "password-change-needed",
         "factor-needed",
         "factor-setup-needed",
+        "factor-review-needed",
         "step-up-needed",
         "reset-ended",
         "sso-failed",

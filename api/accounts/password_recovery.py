@@ -81,7 +81,7 @@ async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
     example={"code": "NgOBUy2AbRAPosHxUuNyXo7cWpA1qgTfEd2Kb9RsLmZ", "new_password": "a longer pass phrase"},
 )
 async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
-    """Ends all of the user's sessions and access tokens."""
+    """Ends the user's sessions, access tokens, calendar feeds, invitations, deputies and push subscriptions. Second factors stay."""
     services, key = context.services, context.idempotency_key()
     secret_hash = hash_of(body.code.strip())
     scope, new_hash = f"reset:{secret_hash.hex()}", ""

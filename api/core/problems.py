@@ -140,7 +140,15 @@ KINDS: dict[str, Kind] = {
         401, "This refresh token was used before", "The session has been ended for safety. Log in again."
     ),
     "factor-needed": Kind(
-        403, "A second factor is needed", "Send `ticket` with a code or a passkey to /api/v1/auth/factor."
+        403,
+        "A second factor is needed",
+        "Send `ticket` with a code or a passkey to /api/v1/auth/factor. "
+        "If you have lost the factor or never added it, ask an administrator to reset your factors.",
+    ),
+    "factor-review-needed": Kind(
+        403,
+        "This passkey cannot log in alone yet",
+        "The password was reset, or an intruder was reported. Log in once with the password and this passkey, and remove factors that are not yours.",
     ),
     "factor-setup-needed": Kind(
         403, "Add a second factor first", "Do it on the page, or with: deskraft factor add NAME"

@@ -65,7 +65,7 @@ class FactorOptionsBody(Body, frozen=True, omit_defaults=True):
 _PROOF_PROBLEMS = ("wrong-factor", "too-many-attempts")
 _LOG_IN_PROBLEMS = (
     *_PROOF_PROBLEMS, "ticket-ended", "credentials-changed", "user-blocked", "one-time-password-ended", "passwords-off", "sso-failed",
-    "sso-not-allowed",
+    "sso-not-allowed", "factor-review-needed",
 )  # fmt: skip
 CALLS = Routes()
 

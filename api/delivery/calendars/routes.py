@@ -5,7 +5,7 @@ is 256 bits, derived from the feed's id and the members' secret, so that a repea
 it; the state holds a SHA-256 of it. A reader's secret is hashed and looked up by that hash: the timing reveals nothing about existing
 secrets.
 
-A URL stops working when its user revokes or replaces it or erases the account, and while the user is blocked. A feed shows other
+A URL stops working when its user revokes or replaces it, and at the events of `statemachine/accounts/revocation/model.py`. A feed shows other
 people's names only while its user is staff of the space. A wrong URL gets a plain 404.
 """
 

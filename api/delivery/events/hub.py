@@ -10,8 +10,8 @@ They resume from their position. A stream costs at most its buffer and one batch
 **Limits.** MAX_STREAMS in all, half of them for anonymous readers, and MAX_STREAMS_PER_USER; beyond that 429.
 Requests come first: the hub yields during a pass, and then sleeps as long as the pass took, up to a limit.
 
-**Authorization** is rechecked after each event about the user, and at least every HEARTBEAT_SECONDS. A stream
-ends with its token, session or role. All streams end when the node loses the cluster.
+**Authorization** is rechecked after each event about the user or the whole cluster, and at least every HEARTBEAT_SECONDS.
+A stream ends with its token, session or role. All streams end when the node loses the cluster.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.delivery.events.encoder import EncodedEvent, EventEncoder, EventFilter
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.replica import Replica, UnavailableError
+from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
 
 MAX_STREAMS = 10_000  # beyond it: 429; five sixths of the connections where those are fewer
@@ -97,12 +98,14 @@ class Stream:
 class _Batch:
     """The next events after a place, and whom they are about."""
 
-    __slots__ = ("encoded_events", "spaces", "users")
+    __slots__ = ("about_everybody", "encoded_events", "spaces", "users")
 
     def __init__(self, encoded_events: list[EncodedEvent]) -> None:
         self.encoded_events = encoded_events
         self.users = {user for encoded in encoded_events for user in encoded.story.users}
         self.spaces = {space for encoded in encoded_events for space in encoded.story.spaces}
+        # Logging everybody out, removing a provider and requiring factors name no user.
+        self.about_everybody = any(isinstance(encoded.event, ActNoted) for encoded in encoded_events)
 
 
 class EventHub:
@@ -259,12 +262,11 @@ class EventHub:
         if batch is None:
             encoded_events = self.encoder.after(feed, place, BATCH_EVENTS)
             batch = batches[place] = _Batch([encoded for encoded in encoded_events if encoded.place <= until])
-        view = stream.others_view
-        if stream.view.user_id in batch.users:
-            view = stream.view
-            if not stream.alive():  # the event may have ended the user's session
-                stream.end()
-                return False
+        about_reader = stream.view.user_id in batch.users
+        if (about_reader or batch.about_everybody) and not stream.alive():
+            stream.end()
+            return False
+        view = stream.view if about_reader else stream.others_view
         state = self._replica.state
         hiding = spaces_with_hidden_zones(state, batch.spaces)
         hidden = HiddenZones(state, stream.view.user_id, hiding) if hiding else None

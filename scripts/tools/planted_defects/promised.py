@@ -7,7 +7,8 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from deskraft.statemachine.accounts.sessions.model import SessionEnd
+from deskraft.statemachine.accounts.revocation import rules as revocation
+from deskraft.statemachine.accounts.revocation.model import Access, Cause, ended_by
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import AccountErased, EraseAccount
 from deskraft.statemachine.booking import policies
@@ -118,14 +119,11 @@ def no_policy_binds(patch: pytest.MonkeyPatch) -> None:
 
 def blocking_ends_nothing(patch: pytest.MonkeyPatch) -> None:
     """Who is blocked goes on with the sessions that there are."""
-    as_it_is = users.end_all_sessions
 
-    def but_not_those(
-        tables: Tables, entry: ApplyContext, user_id: str, reason: SessionEnd, *, but: str = ""
-    ) -> int:
-        return len(entry.events) if reason == "blocked" else as_it_is(tables, entry, user_id, reason, but=but)
+    def but_not_those(cause: Cause, version: int) -> frozenset[Access]:
+        return frozenset() if cause is Cause.BLOCK else ended_by(cause, version)
 
-    patch.setattr(users, "end_all_sessions", but_not_those)
+    patch.setattr(revocation, "ended_by", but_not_those)
 
 
 def one_time_passwords_are_good(patch: pytest.MonkeyPatch) -> None:

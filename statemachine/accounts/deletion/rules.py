@@ -12,6 +12,7 @@ from deskraft.statemachine.accounts.deletion.model import (
     LapseSweep,
     UnusedAccount,
 )
+from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.security_log import rules as security_log
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import User
@@ -74,7 +75,7 @@ def _warn_or_erase(tables: Tables, context: ApplyContext, user: User) -> bool:
         return True
     if now_ms < max(ends_ms, unused.warned_at_ms + notice_ms):
         return False
-    erased = users.erase(tables, context, user, "", "account-lapsed")
+    erased = users.erase(tables, context, user, "", "account-lapsed", Cause.LAPSE)
     security_log.record(
         tables, context, security_log.Fact("account-lapsed", user.id), position=erased.position
     )

@@ -74,6 +74,13 @@ def is_valid(own: UserFactors, proof: FactorProof) -> bool:
     )
 
 
+def why_not_alone(tables: Tables, user_id: str, proof: FactorProof) -> Code | None:
+    """Why this passkey cannot replace the password; None when it can."""
+    own = tables.accounts.factors.get(user_id)
+    held = own is not None and any(each.id == proof.factor_id and each.needs_review for each in own.factors)
+    return "factor-review-needed" if held else None
+
+
 def admit(
     tables: Tables, context: ApplyContext, user_id: str, session_id: str, proof: FactorProof | None
 ) -> Code | None:
@@ -123,4 +130,6 @@ def _used(factor: Factor, proof: FactorProof, context: ApplyContext) -> Factor:
         return replace(factor, next_counter=proof.counter + 1, used_at_ms=context.now_ms)
     # This spends every challenge that was made before this entry, so none has to be stored.
     passkey = replace(factor.passkey, sign_count=proof.sign_count)
-    return replace(factor, passkey=passkey, next_counter=context.index, used_at_ms=context.now_ms)
+    return replace(
+        factor, passkey=passkey, next_counter=context.index, used_at_ms=context.now_ms, needs_review=False
+    )

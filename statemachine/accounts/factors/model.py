@@ -22,7 +22,10 @@ class Passkey(Record, frozen=True):
 
 
 class Factor(Record, frozen=True):
-    """The seed of an authenticator app, encrypted with a data key, or a passkey. A proof whose counter is below `next_counter` is a replay."""
+    """The seed of an authenticator app, encrypted with a data key, or a passkey. A proof whose counter is below `next_counter` is a replay.
+
+    `needs_review`: an intruder may have added this passkey, so it does not log in alone until it has been used as a second factor.
+    """
 
     id: str
     name: str
@@ -31,6 +34,7 @@ class Factor(Record, frozen=True):
     next_counter: int = 0
     created_at_ms: int = 0
     used_at_ms: int = 0
+    needs_review: bool = False
 
     @property
     def kind(self) -> FactorKind:

@@ -19,6 +19,8 @@ from deskraft.statemachine.accounts.factors.model import (
     StepUp,
     UserFactors,
 )
+from deskraft.statemachine.accounts.revocation import rules as revocation
+from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.accounts.sso.rules import noted
 from deskraft.statemachine.accounts.users import rules as users
@@ -55,7 +57,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddF
     if own is None:
         if len(tables.accounts.factors) >= MAX_ENROLLED_USERS:
             return context.refuse("too-many-factors")
-        users.end_all_sessions(tables, context, user_id, "factors-changed", but=envelope.session_id)
+        revocation.revoke(tables, context, user_id, Cause.FACTORS, "factors-changed", but=envelope.session_id)
         own = UserFactors(
             user_id, (), command.recovery_hashes, fresh=((envelope.session_id, context.now_ms + STEP_UP_MS),)
         )
@@ -119,8 +121,10 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         return context.refuse("passwords-off")
     if command.session_id in tables.accounts.sessions:
         return context.refuse("duplicate-id")
-    obstacle = sessions.why_no_password(tables, user) or factor_checks.admit(
-        tables, context, user.id, command.session_id, proof
+    obstacle = (
+        sessions.why_no_password(tables, user)
+        or factor_checks.why_not_alone(tables, user.id, proof)
+        or factor_checks.admit(tables, context, user.id, command.session_id, proof)
     )
     if obstacle is not None:
         return context.refuse(obstacle)
@@ -138,7 +142,7 @@ def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: Re
         return context.refuse("user-not-found")
     if user.id not in tables.accounts.factors:
         return Outcome("ok", context.index, len(context.events))
-    users.end_all_sessions(tables, context, user.id, "factors-changed")
+    revocation.revoke(tables, context, user.id, Cause.FACTORS, "factors-changed")
     outcome = _changed(tables, context, envelope, UserFactors(user.id, (), ()), "reset")
     audit.record(tables, context.index, outcome.position, envelope.scope, "factors-reset", user.id)
     return outcome

@@ -4,8 +4,8 @@ Registration is open, by invitation, limited to some mail domains, or closed. An
 creates it, with a role and groups and possibly several uses. Or, where the setting requires an address, a visitor requests it: it is mailed
 there and valid for one account within an hour, so using it proves access to the mailbox.
 
-An invitation is worth nothing once its maker is no administrator any more, or is blocked; one that was asked for ends when the setting no longer
-welcomes its address.
+An invitation is worth nothing once its maker is no active administrator, and from version 3 it is deleted then (`revocation/model.py`). One that
+was asked for ends when the setting no longer welcomes its address.
 
 **No account enumeration.** `AskToRegister` always returns the same outcome and emits one event: it reveals no account, limit or opt-out.
 Permission to register is checked before whether the login is taken.

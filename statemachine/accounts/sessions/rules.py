@@ -91,8 +91,8 @@ def why_no_password(tables: Tables, user: User) -> Code | None:
 
 
 def is_deactivated(tables: Tables, user_id: str) -> bool:
-    """Whether a provider has said that the user lacks its required group."""
-    return any(each.deactivated for each in tables.sso.identities_of(user_id))
+    """Whether a provider has said that the user lacks its required group. A removed one counts until its link is deleted."""
+    return any(each.deactivated for each in tables.sso.by_user.get(user_id, {}).values())
 
 
 def make_room_for_session(tables: Tables, context: ApplyContext, user_id: str) -> None:

@@ -17,6 +17,8 @@ from deskraft.statemachine.accounts.factors import checks as factor_checks
 from deskraft.statemachine.accounts.groups.model import GroupsChanged
 from deskraft.statemachine.accounts.registration import rules as registration
 from deskraft.statemachine.accounts.registration.model import UserRegistered
+from deskraft.statemachine.accounts.revocation import rules as revocation
+from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.accounts.sso.model import (
     AnswerApplicant,
@@ -168,7 +170,7 @@ def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: U
     if actor_id == user_id and len(tables.sso.identities_of(user_id)) == 1 and not has_password:
         return context.refuse("last-way-in")
     end_sessions_by(tables, context, identity)
-    tables.sso.drop_identity(identity)
+    users.drop_link(tables, context, identity)
     return noted(tables, context, actor_id, "account-unlinked", user_id, command.provider_id)
 
 
@@ -289,7 +291,9 @@ def _set_active(tables: Tables, context: ApplyContext, identity: LinkedIdentity,
         if _is_protected(tables, tables.accounts.users[identity.user_id]):
             end_sessions_by(tables, context, identity)
             return
-        users.end_all_sessions(tables, context, identity.user_id, "ended-by-provider")
+        revocation.revoke(tables, context, identity.user_id, Cause.DEACTIVATION, "ended-by-provider")
+    else:
+        revocation.drop_void_invitations(tables, context, identity.user_id)
     tables.sso.put_identity(replace(identity, deactivated=not active))
     noted(
         tables,

@@ -73,7 +73,7 @@ def seed_providers(
 def remove_provider(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveProvider
 ) -> Outcome:
-    """Accounts stay; their links to it, and the sessions that came by it, end."""
+    """Accounts stay; their links to it, and the sessions that came by it, end. Users whom it has deactivated are blocked."""
     actor_id, sso = tables.accounts.sessions[envelope.session_id].user_id, tables.sso
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")
@@ -100,7 +100,7 @@ def delete_links(tables: Tables, context: ApplyContext, provider_id: str) -> Non
     while links := list(islice(tables.sso.by_provider.get(provider_id, {}).values(), LINKS_LISTED)):
         for identity in links:
             end_sessions_by(tables, context, identity)
-            tables.sso.drop_identity(identity)
+            users.drop_link(tables, context, identity)
             context.work += LINK_WORK
             if context.exhausted:
                 return

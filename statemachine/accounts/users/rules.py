@@ -1,7 +1,7 @@
 """The rules of account self-service and user administration.
 
 **Immediate revocation.** A token names a session, which is validated against the state. Blocking, and resetting or changing a
-password, end sessions on apply, so they take effect on every member from that entry on.
+password, end sessions on apply, so they take effect on every member from that entry on. What else ends: `revocation/model.py`.
 
 **Status.** Exceptional state (blocked, one-time password) is in a separate record. Ordinary users have none, and cost nothing.
 
@@ -23,9 +23,10 @@ from msgspec import structs
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.factors.model import UserFactors
+from deskraft.statemachine.accounts.revocation import rules as revocation
+from deskraft.statemachine.accounts.revocation.model import REVOCATION_VERSION, Cause
 from deskraft.statemachine.accounts.sessions import rules as sessions_rules
-from deskraft.statemachine.accounts.sessions.model import SessionEnd
-from deskraft.statemachine.accounts.tokens import rules as tokens_rules
+from deskraft.statemachine.accounts.sso.model import LinkedIdentity
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import (
     ERASED,
@@ -55,7 +56,6 @@ from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.waitlist.rules import forget_user, serve_again
 from deskraft.statemachine.budget import BOUNDED_VERSION
-from deskraft.statemachine.delivery.calendars.model import CalendarClosed
 from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -95,7 +95,9 @@ def change_password(
         return context.refuse("malformed")
     if user.password_hash != command.verified_hash:
         return context.refuse("credentials-changed")
-    end_all_sessions(tables, context, user.id, "password-changed", but=envelope.session_id)
+    revocation.revoke(
+        tables, context, user.id, Cause.PASSWORD_CHANGE, "password-changed", but=envelope.session_id
+    )
     _put(tables, context, user, password_hash=command.new_hash)
     _stand(tables, context, user.id, must_change=False, strange_before_ms=context.now_ms)
     position = context.record(PasswordChanged(user.id, context.now_ms))
@@ -104,8 +106,7 @@ def change_password(
 
 def recover(tables: Tables, context: ApplyContext, user_id: str, new_hash: str) -> None:
     """Set a new password in place of a forgotten one."""
-    end_all_sessions(tables, context, user_id, "password-reset")
-    _drop_own_links(tables, user_id)
+    revocation.revoke(tables, context, user_id, Cause.RESET, "password-reset")
     _put(tables, context, tables.accounts.users[user_id], password_hash=new_hash)
     _stand(tables, context, user_id, must_change=False, strange_before_ms=context.now_ms)
 
@@ -124,9 +125,8 @@ def end_sessions(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     if not command.target_session_id:
         _stand(tables, context, user_id, strange_before_ms=context.now_ms)
-        return Outcome(
-            "ok", context.index, end_all_sessions(tables, context, user_id, "logged-out-everywhere")
-        )
+        position = revocation.revoke(tables, context, user_id, Cause.LOG_OUT, "logged-out-everywhere")
+        return Outcome("ok", context.index, position)
     session = tables.accounts.sessions.get(command.target_session_id)
     if session is None or session.user_id != user_id:
         return context.refuse("session-not-found")
@@ -134,27 +134,30 @@ def end_sessions(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 
 def shut_out_others(tables: Tables, context: ApplyContext, user_id: str, session_id: str) -> None:
-    """End a user's other sessions, access tokens and calendar feeds, and forget known devices."""
+    """End what an intruder may hold, and forget known devices."""
     _stand(tables, context, user_id, strange_before_ms=context.now_ms)
-    end_all_sessions(tables, context, user_id, "ended-by-user", but=session_id)
-    if user_id in tables.accounts.calendars:
-        tables.accounts.drop_calendars(user_id)
-        context.record(CalendarClosed(user_id, context.now_ms))
+    revocation.revoke(tables, context, user_id, Cause.NOT_ME, "ended-by-user", but=session_id)
 
 
 @rule(EndSessionsOf, by_token=True, step_up=False, grows=False)
 def end_sessions_of(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EndSessionsOf
 ) -> Outcome:
-    """Log a user out everywhere. Without sessions this is a no-op and is not audited."""
+    """Log a user out everywhere. With nothing to end this is a no-op and is not audited."""
     user, refusal = _subject(tables, context, envelope, command.user_id)
     if user is None:
         return context.refuse(refusal)
-    if not tables.accounts.sessions_by_user.get(user.id) and not tables.accounts.tokens_by_user.get(user.id):
-        return Outcome("ok", context.index, len(context.events))
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    _stand(tables, context, user.id, strange_before_ms=context.now_ms)
-    position = end_all_sessions(tables, context, user.id, "ended-by-administrator")
+    if not tables.accounts.sessions_by_user.get(user.id) and not tables.accounts.tokens_by_user.get(user.id):
+        position = len(context.events)
+        if tables.version >= REVOCATION_VERSION:  # feeds and push subscriptions outlive sessions
+            revocation.revoke(tables, context, user.id, Cause.LOG_OUT)
+        if position == len(context.events):
+            return Outcome("ok", context.index, position)
+        _stand(tables, context, user.id, strange_before_ms=context.now_ms)
+    else:
+        _stand(tables, context, user.id, strange_before_ms=context.now_ms)
+        position = revocation.revoke(tables, context, user.id, Cause.LOG_OUT)
     audit.record(tables, context.index, position, actor_id, "sessions-ended", user.id)
     return Outcome("ok", context.index, position)
 
@@ -170,9 +173,10 @@ def log_everybody_out(
     sessions = len(accounts.sessions) - (envelope.session_id in accounts.sessions)
     tokens = len(accounts.tokens) if command.tokens else 0
     detail = f"sessions={sessions} tokens={tokens}"
-    accounts.drop_sessions_except(envelope.session_id)
     if command.tokens:
-        accounts.drop_all_tokens()
+        revocation.revoke_all(tables, Cause.LOG_OUT_ALL, but=envelope.session_id)
+    else:
+        accounts.drop_sessions_except(envelope.session_id)
     position = context.record(ActNoted("all-sessions-ended", context.now_ms))
     audit.record(tables, context.index, position, envelope.scope, "all-sessions-ended", "", detail)
     return Outcome("ok", context.index, position)
@@ -189,20 +193,35 @@ def set_blocked(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     if command.blocked and is_last_administrator(tables, user):
         return context.refuse("last-administrator")
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    blocked_at_ms = context.now_ms if command.blocked else 0
     if command.blocked:
-        _put_staff(tables, context, actor_id, user.id, ())
-        end_all_sessions(tables, context, user.id, "blocked")
         tables.idempotency.forget([user.id])  # these keys are never retried, and may be very many
-        _stand(tables, context, user.id, blocked_at_ms=blocked_at_ms)
-        position = context.record(UserBlocked(user.id, actor_id, context.now_ms))
-    else:
-        _stand(tables, context, user.id, blocked_at_ms=blocked_at_ms)
-        position = context.record(UserUnblocked(user.id, actor_id, context.now_ms))
-        serve_again(tables, context, user.id)
-    what = "user-blocked" if command.blocked else "user-unblocked"
-    audit.record(tables, context.index, position, actor_id, what, user.id)
+        return Outcome("ok", context.index, _block(tables, context, actor_id, user.id))
+    _stand(tables, context, user.id, blocked_at_ms=0)
+    revocation.drop_void_invitations(tables, context, user.id)
+    position = context.record(UserUnblocked(user.id, actor_id, context.now_ms))
+    serve_again(tables, context, user.id)
+    audit.record(tables, context.index, position, actor_id, "user-unblocked", user.id)
     return Outcome("ok", context.index, position)
+
+
+def _block(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> int:
+    _put_staff(tables, context, actor_id, user_id, ())
+    revocation.revoke(tables, context, user_id, Cause.BLOCK, "blocked")
+    _stand(tables, context, user_id, blocked_at_ms=context.now_ms)
+    position = context.record(UserBlocked(user_id, actor_id, context.now_ms))
+    audit.record(tables, context.index, position, actor_id, "user-blocked", user_id)
+    return position
+
+
+def drop_link(tables: Tables, context: ApplyContext, identity: LinkedIdentity) -> None:
+    """Delete a link to a provider. A user whom it has deactivated is blocked instead, until an administrator unblocks them."""
+    tables.sso.drop_identity(identity)
+    if (
+        identity.deactivated
+        and tables.version >= REVOCATION_VERSION
+        and not is_blocked(tables, identity.user_id)
+    ):
+        _block(tables, context, "", identity.user_id)
 
 
 @rule(ResetPassword, by_token=True, step_up=True, grows=False)
@@ -218,8 +237,7 @@ def reset_password(
     if user.id in tables.accounts.services:
         return context.refuse("forbidden")
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    end_all_sessions(tables, context, user.id, "password-reset")
-    _drop_own_links(tables, user.id)
+    revocation.revoke(tables, context, user.id, Cause.RESET, "password-reset")
     _put(tables, context, user, password_hash=command.new_hash)
     _stand(
         tables,
@@ -250,10 +268,13 @@ def set_role(tables: Tables, context: ApplyContext, envelope: Envelope, command:
 
 def change_role(tables: Tables, context: ApplyContext, actor_id: str, user: User, role: Role) -> Outcome:
     """Give a user the other role. Without an actor, an identity provider has."""
+    if role != "admin":
+        revocation.revoke(tables, context, user.id, Cause.DEMOTION)
     _put(tables, context, user, role=role)
     _shorten_sessions(tables, context, tables.accounts.users[user.id])
     position = context.record(RoleChanged(user.id, role, actor_id, context.now_ms))
     if role == "admin":
+        revocation.drop_void_invitations(tables, context, user.id)
         serve_again(tables, context, user.id)  # policies no longer apply to them
     what = "user-promoted" if role == "admin" else "user-demoted"
     audit.record(tables, context.index, position, actor_id, what, user.id)
@@ -292,6 +313,8 @@ def _put_staff(
     standing = tables.accounts.standings.get(user_id)
     if staff_of == (() if standing is None else standing.staff_of):
         return
+    if standing is not None and not set(standing.staff_of) <= set(staff_of):
+        revocation.revoke(tables, context, user_id, Cause.STAFF_LOSS)
     _stand(tables, context, user_id, staff_of=staff_of)
     position = context.record(StaffChanged(user_id, staff_of, actor_id, context.now_ms))
     audit.record(tables, context.index, position, actor_id, "staff-changed", user_id, " ".join(staff_of))
@@ -323,11 +346,13 @@ def erase_account(
     return erase(tables, context, user, ERASED, "account-erased")
 
 
-def erase(tables: Tables, context: ApplyContext, user: User, actor_id: str, what: str) -> Outcome:
+def erase(
+    tables: Tables, context: ApplyContext, user: User, actor_id: str, what: str, cause: Cause = Cause.ERASURE
+) -> Outcome:
     """Erase an account that may go; `what` is the act in the audit."""
     scopes = [user.id, f"login:{user.login_key}"]
     scopes += [f"session:{session_id}" for session_id in tables.accounts.sessions_by_user.get(user.id, ())]
-    end_all_sessions(tables, context, user.id, "erased")
+    revocation.revoke(tables, context, user.id, cause, "erased")
     tables.accounts.drop_standing(user.id)
     tables.accounts.put_own_limits(OwnLimits(user.id))
     tables.accounts.drop_choices(user.id, 0 if tables.version >= BOUNDED_VERSION else None)
@@ -438,28 +463,6 @@ def is_last_administrator(tables: Tables, user: User) -> bool:
         other != user.id and other not in tables.accounts.services and is_active_administrator(tables, other)
         for other in counted
     )
-
-
-def _drop_own_links(tables: Tables, user_id: str) -> None:
-    """An attacker who knew the old password may have linked an identity of their own."""
-    for identity in tables.sso.identities_of(user_id):
-        if identity.by_user:
-            tables.sso.drop_identity(identity)
-
-
-def end_all_sessions(
-    tables: Tables, context: ApplyContext, user_id: str, reason: SessionEnd, *, but: str = ""
-) -> int:
-    """End the sessions and access tokens of a user; the position of the last end, or of the next change when there was none to end."""
-    position = len(context.events)
-    tables.accounts.drop_reset(user_id)  # invalidate any reset link already mailed
-    tokens_rules.revoke_all(tables, context, user_id)
-    for session_id in list(tables.accounts.sessions_by_user.get(user_id, ())):
-        if session_id != but:
-            position = sessions_rules.end_session(
-                tables, context, tables.accounts.sessions[session_id], reason
-            )
-    return position
 
 
 def _shorten_sessions(tables: Tables, context: ApplyContext, user: User) -> None:

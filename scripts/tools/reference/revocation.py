@@ -1,0 +1,32 @@
+"""The page that says which event ends which kind of access."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from deskraft.statemachine.accounts.revocation.model import TABLE, Access, Cause, Effect
+from scripts.tools.reference.source import table
+
+MEANINGS = {
+    Effect.ENDS: "It stops working at once, for good. The session that changes the password, adds the factor, reports an intruder or "
+    "runs `logout-all` stays, with its streams.",
+    Effect.NEW: "The same, from version 3 of the rules.",
+    Effect.REVIEW: "From version 3, each passkey logs in alone again only after it has been used together with the password or in a step-up.",
+    Effect.PAUSED: "It is refused until the user is let in again.",
+    Effect.NARROWS: "It goes on with the rights that the user still has.",
+    Effect.DELETED: "It is deleted with the account, or with the factors.",
+    Effect.STAYS: "Nothing changes. Remove it by hand if you do not trust it.",
+}
+KINDS_PER_TABLE = 5
+
+
+def revocation() -> Iterator[str]:
+    """The table, in parts that fit a page."""
+    yield "# What ends which access"
+    yield "Events of a service account end its secrets as they end a person's access tokens."
+    yield table(("Word", "Meaning"), ((effect.value, MEANINGS[effect]) for effect in Effect))
+    kinds = list(Access)
+    for first in range(0, len(kinds), KINDS_PER_TABLE):
+        part = kinds[first : first + KINDS_PER_TABLE]
+        rows = ((cause.value, *(TABLE[each][cause].value for each in part)) for cause in Cause)
+        yield table(("Event", *(each.value for each in part)), rows)

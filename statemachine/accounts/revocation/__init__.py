@@ -1,0 +1,1 @@
+"""What ends which kind of access."""

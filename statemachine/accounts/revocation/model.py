@@ -1,0 +1,103 @@
+"""Every kind of access against every event that may take it away. `rules.py` carries the table out, and the reference prints it.
+
+A kind without a full row, or an event without a cell in every row, fails at import. The cells are part of the rules: those of a released
+version must not change.
+"""
+
+from __future__ import annotations
+
+from enum import Enum
+from functools import cache
+
+from deskraft.statemachine.versions import VERSION
+
+REVOCATION_VERSION = 3  # older versions ignore the cells NEW and REVIEW
+
+
+class Access(Enum):
+    """Something that lets its holder read or act. The value is its description in the reference."""
+
+    SESSION = "Session"
+    STREAM = "Open event stream"
+    TOKEN = "Access token"  # noqa: S105 - a description
+    RESET_LINK = "Mailed reset link"
+    OWN_LINK = "Provider account that the user linked"
+    PASSKEY = "Passkey"
+    RECOVERY_CODE = "Recovery code"
+    FEED = "Calendar feed"
+    INVITATION = "Invitation that the user made"
+    DEPUTY = "Deputy that the user named"
+    FOLLOWER = "Follower of the user"
+    PUSH = "Push subscription"
+    SERVICE_SECRET = "Service account's secret that the user made"  # noqa: S105 - a description
+    KIOSK = "Kiosk that the user added"
+    WEBHOOK = "Webhook that the user added"
+
+
+class Cause(Enum):
+    """An event, in the order of the table's columns. The value is its description in the reference."""
+
+    PASSWORD_CHANGE = "Password change"  # noqa: S105 - a description
+    RESET = "Password reset, by mail or by an administrator"
+    NOT_ME = '"This wasn\'t me"'
+    LOG_OUT = "Log out everywhere, by the user or by an administrator"
+    FACTORS = "First second factor, or `deskraft factor reset`"
+    BLOCK = "Block"
+    DEMOTION = "Demotion"
+    STAFF_LOSS = "Loss of a front desk"
+    DEACTIVATION = "Deactivation by a provider"
+    LAPSE = "Lapse of an unused account"
+    ERASURE = "Erasure"
+    LOG_OUT_ALL = "`deskraft user logout-all --tokens`"
+    RESTORE = "Restore"
+    REVOKE_ACCESS = "Restore with `--revoke-access`"
+    RECOVER = "Recovery from a lost majority"
+
+
+class Effect(Enum):
+    """What an event does to a kind of access. The value is its word in the reference."""
+
+    STAYS = "stays"
+    ENDS = "ends"
+    NEW = "ends (3)"
+    REVIEW = "review (3)"
+    PAUSED = "paused"  # checked at each use, against the account's status
+    NARROWS = "narrows"  # checked at each use, against the user's present rights
+    DELETED = "deleted"  # the event's own rule deletes the record that holds it
+
+
+_ = Effect.STAYS
+END, NEW, REV, PAU, NAR, DEL = (
+    Effect.ENDS, Effect.NEW, Effect.REVIEW, Effect.PAUSED, Effect.NARROWS, Effect.DELETED,
+)  # fmt: skip
+
+# fmt: off
+_ROWS = {
+    #                       pass- re-  not- log- fac- block demo- staff deac- lapse era- out- re-   revoke re-
+    #                       word  set  me   out  tors       tion  loss  tiv.        sure all  store access cover
+    Access.SESSION:        (END,  END, END, END, END, END,  NAR,  NAR,  END,  END,  END, END, END,  END,   END),
+    Access.STREAM:         (END,  END, END, END, END, END,  END,  END,  END,  END,  END, END, END,  END,   END),
+    Access.TOKEN:          (END,  END, END, END, END, END,  NAR,  NAR,  END,  END,  END, END, END,  END,   END),
+    Access.RESET_LINK:     (END,  END, END, END, END, END,  _,    _,    END,  END,  END, END, END,  END,   END),
+    Access.OWN_LINK:       (_,    END, _,   _,   _,   PAU,  _,    _,    PAU,  DEL,  DEL, _,   _,    _,     _),
+    Access.PASSKEY:        (_,    REV, REV, _,   DEL, PAU,  _,    _,    PAU,  DEL,  DEL, _,   _,    _,     _),
+    Access.RECOVERY_CODE:  (_,    _,   _,   _,   DEL, PAU,  _,    _,    PAU,  DEL,  DEL, _,   _,    _,     _),
+    Access.FEED:           (NEW,  NEW, END, NEW, _,   PAU,  NAR,  NAR,  NEW,  DEL,  DEL, _,   _,    END,   _),
+    Access.INVITATION:     (_,    NEW, NEW, _,   _,   NEW,  NEW,  _,    NEW,  NEW,  NEW, _,   END,  END,   END),
+    Access.DEPUTY:         (NEW,  NEW, NEW, _,   _,   NEW,  _,    _,    NEW,  DEL,  DEL, _,   _,    _,     _),
+    Access.FOLLOWER:       (_,    _,   _,   _,   _,   _,    _,    _,    _,    DEL,  DEL, _,   _,    _,     _),
+    Access.PUSH:           (NEW,  NEW, NEW, NEW, _,   NEW,  _,    _,    NEW,  DEL,  DEL, _,   _,    _,     _),
+    Access.SERVICE_SECRET: (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,   END, END,  END,   END),
+    Access.KIOSK:          (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,   _,   _,    END,   _),
+    Access.WEBHOOK:        (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,   _,   _,    _,     _),
+}
+# fmt: on
+
+TABLE = {access: dict(zip(Cause, _ROWS[access], strict=True)) for access in Access}
+
+
+@cache
+def ended_by(cause: Cause, version: int = VERSION) -> frozenset[Access]:
+    """The kinds of access that a rule has to take away at this event."""
+    acting = (END, NEW, REV) if version >= REVOCATION_VERSION else (END,)
+    return frozenset(access for access in Access if TABLE[access][cause] in acting)
