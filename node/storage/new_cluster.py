@@ -39,6 +39,8 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
 from deskraft.node.storage.wal import SegmentedLog
 from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.revocation import rules as revocation
+from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.state import State
 
 INDEX_STRIDE = 100_000_000  # more entries than a cluster writes between a backup and its loss
@@ -54,6 +56,7 @@ class Origin(Struct, frozen=True):
     detail: str
     keeps_sessions: bool = False
     notes: tuple[tuple[str, str, str], ...] = ()  # further audit records: act, subject, detail
+    cause: Cause = Cause.RESTORE  # the column of the revocation table that applies
 
 
 class Made(Struct, frozen=True):
@@ -87,7 +90,7 @@ def make_members(
     last: Entry = (ENTRY_PREFIX[:1] + encode_entry(configuration), index, origin.term + 1)
     begin = SnapshotHead((NO_OP, index - 1, origin.term), last, ConfigurationAt(index, configuration))
     if not origin.keeps_sessions:
-        _end_sessions(state)
+        _end_sessions(state, origin.cause)
     _link_digest(state, founding)
     now_ms = time.time_ns() // 1_000_000  # the time of the log stands still since its last entry
     audit.record(state, index, 0, "", origin.act, config.cluster, origin.detail, now_ms)
@@ -103,16 +106,9 @@ def make_members(
     return Made(founding, index)
 
 
-def _end_sessions(state: State) -> None:
+def _end_sessions(state: State, cause: Cause) -> None:
     """End the sessions and all other credentials that may have been revoked since."""
-    for session in list(state.accounts.sessions.values()):
-        state.accounts.drop_session(session)
-    for token_id in tuple(state.accounts.tokens):
-        state.accounts.drop_token(token_id)
-    for user_id in tuple(state.accounts.resets):
-        state.accounts.drop_reset(user_id)
-    for invitation_id in tuple(state.registration.invitations):
-        state.registration.drop(invitation_id)
+    revocation.revoke_all(state, cause)
     state.registration.unused.clear()  # warned users may have logged in since
     # Only the settings of the signing key stay: the first leader finds it lost, and makes another.
     state.signing_keys = [structs.replace(key, secret=b"") for key in state.signing_keys[-1:]]

@@ -38,6 +38,7 @@ from deskraft.node.storage.new_cluster import Made, Origin, make_members
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.verify import Examined, Failure, Replayed, compare
 from deskraft.node.storage.wal import SEGMENT_BYTES
+from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.state import State
 
 
@@ -227,7 +228,9 @@ def _origin(survivor: Survivor) -> Origin:
     # An exception's text may quote personal data, so only its type is recorded.
     notes = [("step-skipped", each.step.name, f"{each.step.what}: {each.kind}") for each in survivor.skipped]
     notes += [("step-resumed", survivor.cluster, what) for what in survivor.resumed]
-    return Origin(survivor.index, survivor.term, "cluster-recovered", detail, bool(notes), tuple(notes))
+    return Origin(
+        survivor.index, survivor.term, "cluster-recovered", detail, bool(notes), tuple(notes), Cause.RECOVER
+    )
 
 
 def _segments(survivor: Survivor) -> Iterator[bytes]:

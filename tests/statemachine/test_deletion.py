@@ -7,6 +7,7 @@ import pytest
 from deskraft.node.storage.new_cluster import _end_sessions
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing, DeleteAccount
 from deskraft.statemachine.accounts.registration.model import RegisterUser, RegistrationRule, SetRegistration
+from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.tokens.model import MakeToken
 from deskraft.statemachine.accounts.users.model import EndSessions, SetBlocked, SetStaff
@@ -126,6 +127,6 @@ def test_a_booking_between_two_sweeps_is_use(world: World) -> None:
 
 def test_a_restore_voids_a_warning(world: World) -> None:
     assert after(world, 16) == ["ann"]
-    _end_sessions(world.state)
+    _end_sessions(world.state, Cause.RESTORE)
     after(world, 15)
     assert "ann" in logins(world)
