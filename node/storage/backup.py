@@ -38,7 +38,8 @@ from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import ConfigurationAt
 from deskraft.node.storage.backup_key import PROOF_BYTES, BackupKey, RecoveryError, RecoveryKey, seal
 from deskraft.node.storage.new_cluster import Origin, make_members
-from deskraft.node.storage.restored_access import RestoredAccess, access_in, end_feeds_and_kiosks
+from deskraft.node.storage.restored_access import RestoredAccess, access_in
+from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.sso_settings.model import Sealed
 from deskraft.statemachine.archive.rows import ArchiveView
 from deskraft.statemachine.cluster.keys.model import DataKey
@@ -272,9 +273,9 @@ def restore_cluster(path: Path, config: Config, key: RecoveryKey, *, revoke_acce
     detail = f"from a backup of {head.made_at:%Y-%m-%d %H:%M:%S} UTC"
     access = access_in(state)
     if revoke_access:
-        end_feeds_and_kiosks(state)
         detail += f"; feeds ended: {len(access.feeds)}, kiosks ended: {len(access.kiosks)}"
-    origin = Origin(head.index, head.term, "cluster-restored", detail)
+    cause = Cause.REVOKE_ACCESS if revoke_access else Cause.RESTORE
+    origin = Origin(head.index, head.term, "cluster-restored", detail, cause=cause)
     _reseal(state, config, key)
     made = make_members(config, folders, state, origin, archive_of(path, key, state))
     return Restored(head.made_at, made.founding, made.index, list(folders.values()), access)

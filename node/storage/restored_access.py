@@ -64,14 +64,5 @@ def access_in(state: State) -> RestoredAccess:
     )
 
 
-def end_feeds_and_kiosks(state: State) -> None:
-    """Remove every calendar feed and kiosk from a state that no node runs yet."""
-    for user_id in tuple(state.accounts.calendars):
-        state.accounts.drop_calendars(user_id)
-    for space_id, kiosks in tuple(state.spaces.kiosks.items()):
-        for kiosk_id in tuple(kiosks):
-            state.spaces.drop_kiosk(space_id, kiosk_id)
-
-
 def _place(space_id: str, seat_id: str) -> str:
     return f"{space_id}/{seat_id}" if seat_id else space_id

@@ -9,10 +9,14 @@ import pytest
 
 from deskraft.api.app import SERVICES
 from deskraft.node.config.cluster_file import Bootstrap
-from deskraft.node.storage.restored_access import access_in, end_feeds_and_kiosks
+from deskraft.node.storage.restored_access import access_in
 from deskraft.statemachine.accounts.registration.model import RegistrationRule, SeedRegistration
+from deskraft.statemachine.accounts.revocation.model import Cause
+from deskraft.statemachine.accounts.revocation.rules import revoke_all
+from deskraft.statemachine.delivery.notifications.model import ColleagueBooked
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_admin_spaces import DAY, HQ, book, good
+from tests.api.test_colleagues import heard
 from tests.api.test_events import listen, pages
 from tests.api.test_factors import access_token, enrol, next_code
 from tests.api.test_front_desk import id_of
@@ -108,6 +112,21 @@ async def test_a_member_cannot_probe_logins(node: Node, registration: str) -> No
         assert (await node.put(f"{ME}/deputies", {"logins": ["bobby"]}, alice)).status == 204
 
 
+async def test_a_follower_is_not_notified_of_a_hidden_seat(node: Node) -> None:
+    alice, bob = await node.user(), await node.user("bobby")
+    admin = await kept(node, hidden=True)
+    await node.post(f"{GROUPS}/founders/members", {"add": [await id_of(node, alice)]}, admin)
+    await node.put(f"{ME}/visibility", {"shown_to": "everybody"}, admin)
+    for follower in (alice, bob):
+        assert (await node.put(f"{ME}/colleagues", {"logins": ["admin"]}, follower)).ok
+    await good(await book(node, admin), 201)
+    await heard(node, alice, "colleague-booked")
+    events = [each for _, _, each in node.replica.state.feed.after((0, 0), 1_000)]
+    assert [each.user_id for each in events if isinstance(each, ColleagueBooked)] == [
+        await id_of(node, alice)
+    ]
+
+
 async def test_a_restore_lists_access_and_can_end_secret_addresses(node: Node) -> None:
     admin, clerk = await node.admin(), await node.user()
     await node.post(f"/api/v1/admin/users/{await id_of(node, clerk)}/staff", {"staff_of": ["hq"]}, admin)
@@ -116,7 +135,7 @@ async def test_a_restore_lists_access_and_can_end_secret_addresses(node: Node) -
     lines = list(access_in(node.replica.state).lines(revoked=False))
     assert lines[1:8:2] == ["  admin", "  alice: hq", "  alice: hq, with names", "  Lobby: hq"]
     assert "--revoke-access" in lines[-1]
-    end_feeds_and_kiosks(node.replica.state)
+    revoke_all(node.replica.state, Cause.REVOKE_ACCESS)
     assert [(await node.get(path)).status for path in (feed["path"], f"/api/v1/kiosks/{key}")] == [404, 404]
 
 

@@ -11,9 +11,12 @@ nothing is sent.
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.choices.rules import is_shown
-from deskraft.statemachine.booking.policies import is_staff
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.policies import closed_zones, is_staff
 from deskraft.statemachine.delivery.notifications.model import Burst, ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+HIDDEN_ZONES_VERSION = 3
 
 
 def notify(tables: Tables, context: ApplyContext, name: str) -> None:
@@ -41,6 +44,15 @@ def _is_anonymous(tables: Tables, space_id: str) -> bool:
     return rules is not None and rules.anonymous
 
 
+def _is_hidden(tables: Tables, user_id: str, booking: Booking) -> bool:
+    """Whether the seat is in a zone that is hidden from the user. Older versions announce it all the same."""
+    details = tables.spaces.details_of(booking.space_id, booking.seat_id)
+    if tables.version < HIDDEN_ZONES_VERSION or details is None or not details.zone:
+        return False
+    zone = closed_zones(tables, user_id, booking.space_id).get(details.zone)
+    return zone is not None and zone.hidden
+
+
 def _notify_followers(tables: Tables, context: ApplyContext, burst: Burst) -> None:
     ahead = (tables.bookings.by_id[each] for each in tables.bookings.upcoming_of(burst.of_id, context.now_ms))
     new = [
@@ -54,7 +66,9 @@ def _notify_followers(tables: Tables, context: ApplyContext, burst: Burst) -> No
         return
     first = min(new, key=lambda each: (each.start_cell, each.id))
     for follower_id in tables.accounts.followers.get(burst.of_id, ()):
-        if may_see_bookings(tables, follower_id, burst.of_id, first.space_id):
+        if may_see_bookings(tables, follower_id, burst.of_id, first.space_id) and not _is_hidden(
+            tables, follower_id, first
+        ):
             context.record(ColleagueBooked(first, follower_id, len(new) - 1, context.now_ms))
 
 
