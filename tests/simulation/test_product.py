@@ -80,7 +80,7 @@ def test_staff_does_things_for_others_while_it_is_taken_from_the_desk() -> None:
     world.run()
     assert world.product is not None
     acts = list(world.product.acts)
-    for seed in (21, 23):
+    for seed in (24, 25):
         alone = Alone(seed, front_desk=True)
         alone.run(30.0)
         assert alone.product.complaints(alone.state) == []
