@@ -160,13 +160,13 @@ async function person(container, id) {
         sessions: t("sessions_", { count: who.sessions }),
         bookings: t("bookings_", { count: page.items.length }),
       };
-      const act = (name, work, danger) =>
+      const act = (name, work, danger, more = []) =>
         button(
           t(name),
           async () => {
             const done = await form({
               title: t(`${name}Title`, values),
-              content: [el("p", { text: t(`${name}Hint`, values) })],
+              content: [el("p", { text: t(`${name}Hint`, values) }), ...more],
               send: t(name),
               danger,
               work,
@@ -182,6 +182,12 @@ async function person(container, id) {
         );
       const own = who.role === "admin" ? null : await limits(who, draw);
       const post = (name) => async () => (await ask("POST", pathOf(id, name))).body || true;
+      const cancels = el("input", { type: "checkbox" });
+      const block = async () => {
+        await post("block")();
+        if (cancels.checked) await cancelUpcoming(id);
+        return true;
+      };
       fill(
         body,
         el(
@@ -191,7 +197,9 @@ async function person(container, id) {
           el(
             "div",
             { class: "row" },
-            who.blocked_at ? act("unblock", post("unblock")) : act("block", post("block"), true),
+            who.blocked_at
+              ? act("unblock", post("unblock"))
+              : act("block", block, true, [check(t("blockCancels"), cancels)]),
             !who.blocked_at && button(say("desk.title"), () => desks(who, draw)),
             act("reset", post("reset-password")),
             who.factors > 0 && user()?.id !== id && act("resetFactors", post("reset-factors")),
@@ -213,6 +221,19 @@ async function person(container, id) {
       );
     });
   await draw();
+}
+
+/** Cancel all of a user's upcoming bookings, those that wait for approval too. */
+async function cancelUpcoming(id) {
+  const live = [];
+  let cursor = "";
+  do {
+    const after = cursor ? `&cursor=${encodeURIComponent(cursor)}` : "";
+    const { body } = await ask("GET", `${pathOf(id, "bookings")}?when=upcoming&limit=200${after}`);
+    live.push(...body.items.filter((each) => ["confirmed", "requested"].includes(each.status)));
+    cursor = body.next;
+  } while (cursor);
+  for (const each of live) await ask("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`);
 }
 
 /** What somebody may take of each space instead of what others may, and when they cannot have a seat. */

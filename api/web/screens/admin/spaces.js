@@ -130,6 +130,17 @@ function card({ space, retired }) {
   );
 }
 
+/** Settings that are unsafe for real use, as the doctor reports them. */
+async function warnings() {
+  const { body } = await ask("GET", "/api/v1/cluster/diagnosis");
+  const open = body.unlimited_spaces || []; // a node of an earlier release has neither field
+  const texts = [
+    open.length > 0 && t("warnOpen", { spaces: open.join(", ") }),
+    body.lacks_backup_schedule && t("warnBackups"),
+  ];
+  return texts.filter(Boolean).map((text) => el("p", { class: "warn", text }));
+}
+
 export default {
   path: "admin/spaces",
   title: "admin.nav",
@@ -137,8 +148,8 @@ export default {
   show(container) {
     const body = frame(container, "spaces", t("spaces"), button(t("newSpace"), create, "main"));
     load(body, async () => {
-      const { items } = (await ask("GET", "/api/v1/admin/spaces")).body;
-      fill(body, el("ul", { class: "admin-cards" }, items.map(card)));
+      const [listed, unsafe] = await Promise.all([ask("GET", "/api/v1/admin/spaces"), warnings()]);
+      fill(body, unsafe, el("ul", { class: "admin-cards" }, listed.body.items.map(card)));
     });
   },
 };
