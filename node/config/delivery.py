@@ -34,6 +34,7 @@ _SECURITIES: tuple[Security, ...] = ("none", "starttls", "tls")
 DEFAULT_PORTS: dict[Security, int] = {"none": 25, "starttls": 587, "tls": 465}
 SYSLOG_PORTS = {"tcp": 514, "tls": 6514}
 MAX_ALLOWED_HOSTS = 100
+MAX_SMTP_CONNECTIONS = 8  # the outbox makes no more attempts at once
 MAX_NATS_SERVERS = 9
 MAX_NATS_REPLICAS = 5  # JetStream's own limit
 MAX_DUPLICATE_MINUTES = 24 * 60  # the broker keeps the ids of that time in memory
@@ -42,6 +43,7 @@ _ENV_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _ENV_RULE = "the name of an environment variable expected"
 _HOST = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9.:-]{0,252}[A-Za-z0-9])?")
 _HOST_RULE = "a host name or an IP address expected"
+_TOKEN_URL = re.compile(r"https://[^\s/@#?]+(?:/[^\s#]*)?")
 _SUBJECT = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")
 _STREAM = re.compile(r"[A-Za-z0-9_-]{1,64}")
 _SYSLOG_SERVER = re.compile(
@@ -50,11 +52,22 @@ _SYSLOG_SERVER = re.compile(
 
 
 @dataclass(frozen=True)
+class SmtpOAuth:
+    """An OAuth client that gets the access tokens for XOAUTH2 by the client credentials grant."""
+
+    token_url: str
+    client_id: str
+    scope: str
+    client_secret_env: str
+    client_secret: str = field(default="", repr=False)
+
+
+@dataclass(frozen=True)
 class Smtp:
     """A mail server. `sender` is the From header; `page_url` the web page that mails link to, without a final slash ("": no links).
 
     `user` is empty when the server asks for no log-in; `ca_file` names the authorities that may have signed the server's certificate, "" those of
-    the machine.
+    the machine. With `oauth`, `user` logs in by an access token instead of a password.
     """
 
     host: str
@@ -66,6 +79,8 @@ class Smtp:
     password: str = field(default="", repr=False)
     page_url: str = ""
     ca_file: str = ""
+    connections: int = 3  # what Exchange Online allows a mailbox
+    oauth: SmtpOAuth | None = None
 
 
 @dataclass(frozen=True)
@@ -129,14 +144,17 @@ def with_passwords(config: OutboxConfig, environment: Mapping[str, str] = os.env
 
     def password(key: str, name: str) -> str:
         if name and not environment.get(name):
-            raise Mistake(f"{key}.password_env", f"the environment variable {name} is not set")
+            raise Mistake(key, f"the environment variable {name} is not set")
         return environment[name] if name else ""
 
     smtp, nats = config.smtp, config.nats
+    if smtp and smtp.oauth:
+        secret = password("smtp.oauth.client_secret_env", smtp.oauth.client_secret_env)
+        smtp = replace(smtp, oauth=replace(smtp.oauth, client_secret=secret))
     return replace(
         config,
-        smtp=smtp and replace(smtp, password=password("smtp", smtp.password_env)),
-        nats=nats and replace(nats, password=password("nats", nats.password_env)),
+        smtp=smtp and replace(smtp, password=password("smtp.password_env", smtp.password_env)),
+        nats=nats and replace(nats, password=password("nats.password_env", nats.password_env)),
     )
 
 
@@ -146,13 +164,44 @@ def _smtp(key: str, value: object, folder: Path) -> Smtp:
     security = section.optional("security", "starttls", _security)
     port = section.optional("port", DEFAULT_PORTS[security], take_whole, 1, 65535)
     sender = _sender(*section.take("from"))
-    user, password_env = _log_in(section)
+    oauth = section.optional("oauth", None, _oauth)
+    user, password_env = _log_in(section) if oauth is None else (_oauth_user(section), "")
+    connections = section.optional("connections", Smtp.connections, take_whole, 1, MAX_SMTP_CONNECTIONS)
     page_url = section.optional("page_url", "", _page_url)
     ca_file = section.optional("ca_file", "", _authorities, folder)
     section.close()
     if user and security == "none":
         raise Mistake(section.key("security"), "a password is not sent without TLS; use starttls or tls")
-    return Smtp(host, port, security, sender, user, password_env, page_url=page_url, ca_file=ca_file)
+    return Smtp(
+        host,
+        port,
+        security,
+        sender,
+        user,
+        password_env,
+        page_url=page_url,
+        ca_file=ca_file,
+        connections=connections,
+        oauth=oauth,
+    )
+
+
+def _oauth(key: str, value: object) -> SmtpOAuth:
+    section = Section(key, value)
+    oauth = SmtpOAuth(
+        take_text(*section.take("token_url"), _TOKEN_URL, "an https:// address without a password expected"),
+        take_text(*section.take("client_id")),
+        take_text(*section.take("scope")),
+        take_text(*section.take("client_secret_env"), _ENV_NAME, _ENV_RULE),
+    )
+    section.close()
+    return oauth
+
+
+def _oauth_user(section: Section) -> str:
+    if section.optional("password_env", "", take_text):
+        raise Mistake(section.key("password_env"), "use either password_env or oauth, not both")
+    return take_text(*section.take("user"))
 
 
 def _sender(key: str, value: object) -> str:

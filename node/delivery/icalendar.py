@@ -5,6 +5,8 @@ Why here: a program that has a booking from a mail and from a feed must see one 
 What readers rely on.
 - `UID` is the booking's id and the cluster's name: the same for as long as the booking exists, moved or cancelled.
 - `SEQUENCE` is the log index of the booking's revision: it grows with every change. RFC 5545 gives it 31 bits.
+- A booking leaves its owner free for meetings. Only in the calendar of a seat or space does it count as busy. Outlook needs its own two
+  properties for that: without them it shows an invitation as tentative (MS-OXCICAL).
 - Times are UTC, so no `VTIMEZONE` has to be right.
 """
 
@@ -20,6 +22,9 @@ from deskraft.statemachine.spaces.spaces.model import Space
 MAX_SEQUENCE = 2**31 - 1
 MAX_LINE_OCTETS = 75  # without the line break (RFC 5545, 3.1)
 
+_BUSY = ("TRANSP:OPAQUE",)
+_FREE = ("TRANSP:TRANSPARENT", "X-MICROSOFT-CDO-BUSYSTATUS:FREE", "X-MICROSOFT-CDO-INTENDEDSTATUS:FREE")
+
 
 def event_lines(
     booking: Booking,
@@ -29,9 +34,12 @@ def event_lines(
     extra: Iterable[str] = (),
     who: str = "",
     label: str = "",
+    *,
+    busy: bool = False,
 ) -> list[str]:
     """The `VEVENT` of a booking whose last change was at `changed_ms`, not folded; `extra` are properties besides. It is called after
-    `who` has the seat or what it is for, or after the space. Without `label` the seat is searched for in the space.
+    `who` has the seat or what it is for, or after the space. Without `label` the seat is searched for in the space. With `busy`
+    a live booking blocks its time.
     """
     place = text(space.name if space else booking.space_id)
     label = text(label or label_of(space, booking.seat_id))
@@ -49,7 +57,7 @@ def event_lines(
         f"SUMMARY:{label} – {text(who) if who else place}",
         f"LOCATION:{place}\\, {label}",
         f"STATUS:{status}",
-        f"TRANSP:{'TRANSPARENT' if cancelled else 'OPAQUE'}",
+        *(_BUSY if busy and not cancelled else _FREE),
         *extra,
         "END:VEVENT",
     ]

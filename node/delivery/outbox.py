@@ -98,6 +98,7 @@ class Outbox:
         self._month = 0  # for which no reports remain to be sent
         # by sink: until when no other command is made; infinity: one is under way
         self._executing: dict[str, float] = {}
+        self.max_in_flight: dict[SinkKind, int] = {}  # for the kinds that have a limit of their own
 
     def turn(self, leads: bool, state: State, now_ms: int, now: float) -> list[Action]:
         """Return the actions that are due. `leads`: this node leads and has applied an entry of its own term; `now` in seconds."""
@@ -155,7 +156,9 @@ class Outbox:
                     state,
                 ),
             )
-            for flight in dispatch.tick(state, self._through, wants, now_ms, now)
+            for flight in dispatch.tick(
+                state, self._through, wants, now_ms, now, self.max_in_flight.get(sink.kind)
+            )
         ]
         if self._may_execute(sink.id, now):
             settlement = dispatch.settlement(state, now_ms)

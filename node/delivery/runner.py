@@ -18,7 +18,14 @@ from typing import Protocol
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.delivery.cloudevents import Data, cloud_event, story_of
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox, Wants
-from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Result, Retry, SinkTransport
+from deskraft.node.delivery.transports import (
+    DELIVERY_SECONDS,
+    Delivered,
+    LimitedTransport,
+    Result,
+    Retry,
+    SinkTransport,
+)
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
 from deskraft.statemachine.delivery.sinks.model import SinkKind
@@ -95,7 +102,16 @@ class OutboxRunner:
         self._defect: BaseException | None = None  # what a task has died of
 
     def _new_outbox(self) -> Outbox:
-        return Outbox(self._wants(), self._render, self._rng)
+        outbox = Outbox(self._wants(), self._render, self._rng)
+        outbox.max_in_flight = self._max_in_flight()
+        return outbox
+
+    def _max_in_flight(self) -> dict[SinkKind, int]:
+        return {
+            kind: transport.max_in_flight
+            for kind, transport in self._transports.items()
+            if isinstance(transport, LimitedTransport)
+        }
 
     def _wants(self) -> dict[SinkKind, Wants]:
         return {kind: transport.wants for kind, transport in self._transports.items()}
@@ -104,6 +120,7 @@ class OutboxRunner:
         """Deliver by these from now on. Attempts that are under way end as they began."""
         old, self._transports = self._transports, transports
         self.outbox.wants = self._wants()
+        self.outbox.max_in_flight = self._max_in_flight()
         self._spawn(_close_after_use(old))
 
     def _render(self, place: EventPosition, event: Event) -> Data:
@@ -161,12 +178,13 @@ class OutboxRunner:
 
     async def _deliver(self, action: Deliver, transport: SinkTransport) -> None:
         sink, flight = action.delivery.sink, action.flight
+        seconds = transport.attempt_seconds if isinstance(transport, LimitedTransport) else DELIVERY_SECONDS
         result: Result
         try:
-            async with asyncio.timeout(DELIVERY_SECONDS):
+            async with asyncio.timeout(seconds):
                 result = await transport.deliver(dataclasses.replace(action.delivery, archive=self._archive))
         except TimeoutError:
-            result = Retry(f"no end within {DELIVERY_SECONDS:g} s")
+            result = Retry(f"no end within {seconds:g} s")
         except Exception as error:
             log.exception("the transport of %s failed over event %s", sink.id, action.delivery.event_id)
             result = Retry(f"this node failed: {type(error).__name__}")

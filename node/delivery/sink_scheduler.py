@@ -92,7 +92,15 @@ class SinkScheduler:
 
     # --- what to try ----------------------------------------------------------------------------------------
 
-    def tick(self, state: State, through: int, wants: Wants, now_ms: int, now: float) -> list[Flight]:
+    def tick(
+        self,
+        state: State,
+        through: int,
+        wants: Wants,
+        now_ms: int,
+        now: float,
+        max_in_flight: int | None = None,
+    ) -> list[Flight]:
         """Return the deliveries to start now. Events of entries after `through` are left alone: the caller cannot vouch for them yet."""
         sink = state.outbox.sinks[self.sink_id]
         if state.feed.erasures != self._erasures:  # erased users are removed, which changes the subject
@@ -104,6 +112,8 @@ class SinkScheduler:
             return []
         self._examine(state, sink, through, wants)
         starting: list[Flight] = []
+        if max_in_flight is not None:
+            self._width = min(self._width, max_in_flight)
         if self._gone or now < self._quiet_until or len(self._flying) >= self._width:
             return starting
         busy = {flight.subject for flight in self._flying.values()}
@@ -186,9 +196,10 @@ class SinkScheduler:
         if isinstance(result, Retry) and result.away:
             if now >= self._quiet_until:  # else another attempt of the same moment has said so
                 pause = min(self._away_cap_seconds, AWAY_BASE_SECONDS * 2.0 ** min(self._away, 16))
-                pause = max(pause, (result.after_ms or 0) / 1000)
                 self._quiet_until = now + pause * self._rng.uniform(*JITTER)
                 self._away += 1
+            if result.after_ms:
+                self._quiet_until = max(self._quiet_until, now + result.after_ms / 1000)
             self._trouble = _line(result.why) or "away"
             self._width = 1
         elif isinstance(result, PermanentFailure):

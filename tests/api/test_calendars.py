@@ -68,7 +68,8 @@ async def test_a_feed_shows_ones_own_bookings_to_whoever_has_the_address(node: N
     assert event["SUMMARY"] == "Desk A1 – Коворкинг" and event["LOCATION"] == "Коворкинг, Desk A1"
     assert event["DTSTART"].dt == datetime(2026, 12, 1, 7, tzinfo=UTC)
     assert event["DTEND"].dt == datetime(2026, 12, 1, 9, tzinfo=UTC)
-    assert (event["STATUS"], event["TRANSP"]) == ("CONFIRMED", "OPAQUE")
+    assert (event["STATUS"], event["TRANSP"]) == ("CONFIRMED", "TRANSPARENT")
+    assert event["X-MICROSOFT-CDO-BUSYSTATUS"] == event["X-MICROSOFT-CDO-INTENDEDSTATUS"] == "FREE"
     assert event["SEQUENCE"] == int(booking["revision"].split(".")[0])
 
 

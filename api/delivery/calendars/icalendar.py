@@ -60,7 +60,7 @@ async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms
         if not feed.space_id:
             lines = _event(state, booking, cluster, subject_of(booking, state))
         elif feed.names and is_staff(state, feed.user_id, feed.space_id):
-            lines = _event(state, booking, cluster, _name_of(state, booking))
+            lines = _event(state, booking, cluster, _name_of(state, booking), busy=True)
         else:
             lines = _taken(state, booking, cluster)
         parts.append(content(lines))
@@ -82,16 +82,16 @@ def _head(cluster: str) -> tuple[str, ...]:
     )
 
 
-def _event(state: State, booking: Booking, cluster: str, who: str = "") -> list[str]:
+def _event(state: State, booking: Booking, cluster: str, who: str = "", *, busy: bool = False) -> list[str]:
     space = state.spaces.by_id.get(booking.space_id)
     label = "" if space is None else state.spaces.labels_of(space).get(booking.seat_id, booking.seat_id)
-    return event_lines(booking, space, cluster, _changed_ms(state, booking), who=who, label=label)
+    return event_lines(booking, space, cluster, _changed_ms(state, booking), who=who, label=label, busy=busy)
 
 
 def _taken(state: State, booking: Booking, cluster: str) -> list[str]:
     """An anonymous event for a taken seat. The booking id is private, so a hash replaces it."""
     name = hashlib.blake2b(booking.id.encode(), digest_size=16).hexdigest()
-    return _event(state, replace(booking, id=name), cluster)
+    return _event(state, replace(booking, id=name), cluster, busy=True)
 
 
 def _name_of(state: State, booking: Booking) -> str:

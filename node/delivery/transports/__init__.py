@@ -26,7 +26,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.protocol import Event
@@ -91,6 +91,14 @@ class PermanentFailure:
 
 
 Result = Delivered | Retry | Rejected | PermanentFailure
+
+
+@runtime_checkable
+class LimitedTransport(Protocol):
+    """A transport whose service needs other limits than `DELIVERY_SECONDS` and the scheduler's `MAX_WIDTH`."""
+
+    attempt_seconds: float
+    max_in_flight: int
 
 
 class SinkTransport(Protocol):

@@ -29,7 +29,7 @@ from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
 from deskraft.node.delivery.monthly_report import report_of
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
-from deskraft.node.delivery.transports.smtp import MailServer
+from deskraft.node.delivery.transports.smtp import ATTEMPT_SECONDS, MailServer
 from deskraft.node.replica import UnavailableError
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing
 from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorsChanged
@@ -73,9 +73,11 @@ _COMPLETE = (
 
 
 class MailTransport:
-    """See `SinkTransport`."""
+    """See `SinkTransport` and `LimitedTransport`."""
 
     def __init__(self, cluster: str, smtp: Smtp, secret: Keyring) -> None:
+        self.attempt_seconds = ATTEMPT_SECONDS
+        self.max_in_flight = smtp.connections
         name, address = parseaddr(smtp.sender)
         self._sender = Sender(Address(name, addr_spec=address), cluster)
         self._page_url = smtp.page_url

@@ -1,0 +1,83 @@
+"""Access tokens for SMTP's XOAUTH2, by the client credentials grant (RFC 6749, 4.4)."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+import time
+
+import aiohttp
+import msgspec
+
+from deskraft.node.config.delivery import SmtpOAuth
+
+REQUEST_SECONDS = 15.0  # for one request to the token endpoint
+RENEW_EARLY_SECONDS = 120  # before a token expires
+MAX_RESPONSE_BYTES = 64 << 10  # of the token endpoint
+
+
+class TokenError(Exception):
+    """No token was issued. The message says why, and has no secret."""
+
+
+class _Response(msgspec.Struct):
+    access_token: str = ""
+    expires_in: float = 0  # absent: the token is used once
+    error: str = ""
+    error_description: str = ""
+
+
+class AccessTokens:
+    """Keeps one token until shortly before it expires. `ca_file` is trusted in addition to the system's authorities."""
+
+    def __init__(self, oauth: SmtpOAuth, ca_file: str = "") -> None:
+        self._oauth = oauth
+        self._tls = ssl.create_default_context()
+        if ca_file:
+            self._tls.load_verify_locations(ca_file)
+        self._lock = asyncio.Lock()
+        self._token = ""
+        self._renew_at = 0.0
+
+    async def get(self) -> str:
+        """A valid token. Raises TokenError."""
+        async with self._lock:
+            now = time.monotonic()
+            if not self._token or now >= self._renew_at:
+                issued = await self._request()
+                self._token = issued.access_token
+                self._renew_at = now + issued.expires_in - RENEW_EARLY_SECONDS
+            return self._token
+
+    def discard(self) -> None:
+        """Forget a token that the mail server has refused."""
+        self._token = ""
+
+    async def _request(self) -> _Response:
+        oauth = self._oauth
+        form = {
+            "grant_type": "client_credentials",
+            "client_id": oauth.client_id,
+            "client_secret": oauth.client_secret,
+            "scope": oauth.scope,
+        }
+        body = b""
+        try:
+            async with (
+                aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=REQUEST_SECONDS)) as session,
+                session.post(oauth.token_url, data=form, ssl=self._tls, allow_redirects=False) as response,
+            ):
+                while chunk := await response.content.read(MAX_RESPONSE_BYTES - len(body)):
+                    body += chunk
+        except (aiohttp.ClientError, OSError, ValueError) as error:
+            raise TokenError(f"the token endpoint cannot be reached: {str(error) or 'no answer'}") from None
+        try:
+            issued = msgspec.json.decode(body, type=_Response, strict=False)
+        except (msgspec.DecodeError, UnicodeDecodeError):
+            issued = _Response()
+        if response.ok and issued.access_token:
+            return issued
+        reason = f"{issued.error} {issued.error_description}".strip() or "without a token"
+        if oauth.client_secret:
+            reason = reason.replace(oauth.client_secret, "(secret)")
+        raise TokenError(f"the token endpoint answered {response.status} {reason}")

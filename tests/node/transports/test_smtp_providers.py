@@ -1,0 +1,206 @@
+"""SMTP against local servers that behave as mail providers do."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import contextlib
+import random
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestServer
+from aiosmtpd.smtp import AuthResult
+
+from deskraft.node.config.delivery import OutboxConfig, SmtpOAuth, take_outbox, with_passwords
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.config.yaml_source import Mistake, Section
+from deskraft.node.delivery import runner
+from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
+from deskraft.node.delivery.transports import smtp as smtp_module
+from deskraft.node.delivery.transports.mail import MailTransport
+from deskraft.node.delivery.transports.smtp import MailServer as Client
+from scripts.tools.servers.mail_server import PASSWORD, USER, MailServer, authority, mail_server
+from tests.node.test_outbox_runner import FakeGround, book, only_bookings, with_hooks
+from tests.node.transports.test_smtp import MAIL, sent, smtp
+
+
+def is_away(result: Result) -> bool:
+    return isinstance(result, Retry) and result.away
+
+
+@pytest.mark.parametrize("step", ["RCPT", "DATA"])
+@pytest.mark.parametrize(
+    "reply",
+    [
+        "554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException",
+        "554 5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException",
+        "550 5.2.251 Sender throttled due to continuous mailbox full errors.",
+        "432 4.3.2 Concurrent connections limit exceeded.",
+        "550 5.4.5 Daily user sending limit exceeded.",
+    ],
+)
+async def test_a_sending_limit_makes_mail_wait(step: str, reply: str) -> None:
+    async with mail_server() as server:
+        server.refusals = {step: reply}
+        result = await sent(smtp(server))
+    assert is_away(result) and reply in result.why
+
+
+@pytest.mark.parametrize(
+    "refusals",
+    [
+        {"RCPT": "550 no such user"},
+        {"RCPT": "552 5.2.2 mailbox full"},
+        {"DATA": "552 5.3.4 too large"},
+        {"DATA": "554 5.2.0 STOREDRV.Submission.Exception:InvalidRecipientsException"},
+    ],
+)
+async def test_bad_mails_in_a_row_do_not_stop_the_others(refusals: dict[str, str]) -> None:
+    async with mail_server() as server:
+        server.refusals, client = refusals, Client(smtp(server), "desk@example.org")
+        for n in range(4):
+            assert isinstance(await client.send(f"u{n}@example.com", MAIL), Rejected)
+
+
+async def test_a_run_of_unknown_refusals_counts_as_a_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    async with mail_server() as server:
+        refusals = server.refusals = {"DATA": "554 5.7.1 Message rejected under suspicion of SPAM"}
+        client = Client(smtp(server), "desk@example.org")
+        results = [await client.send(f"u{n}@example.com", MAIL) for n in (1, 1, 2, 3, 3)]
+        assert [is_away(each) for each in results] == [False, False, False, True, True]
+        monkeypatch.setattr(smtp_module, "SUSPECTED_LIMIT_SECONDS", 0)
+        assert await client.send("u3@example.com", MAIL) == Retry(results[-1].why)
+        server.refusals = {}
+        assert await client.send("u4@example.com", MAIL) == Delivered()
+        server.refusals = refusals
+        assert isinstance(await client.send("u3@example.com", MAIL), Rejected)
+
+
+async def test_a_server_that_forgets_the_log_in_at_ehlo(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def forget(_: Any, server: Any, session: Any, envelope: Any, name: str, lines: Any) -> Any:
+        session.host_name, session.authenticated = name, False
+        return lines
+
+    monkeypatch.setattr(MailServer, "handle_EHLO", forget, raising=False)
+    ca = authority(tmp_path)
+    async with mail_server(auth=True, starttls=ca.context) as server:
+        assert await sent(smtp(server, "starttls", ca.ca_file, user=USER, password=PASSWORD)) == Delivered()
+
+
+async def test_a_slow_server_gets_each_mail_once_over_three_connections(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    accept, waiting, most, full = MailServer.handle_DATA, 0, 0, asyncio.Event()
+
+    async def slowly(self: MailServer, server: Any, session: Any, envelope: Any) -> str:
+        nonlocal waiting, most
+        waiting += 1
+        most = max(most, waiting)
+        if len(self.received) >= 3:  # the scheduler has widened by now
+            if waiting >= 3:
+                full.set()
+            await full.wait()
+        await asyncio.sleep(0.1)
+        waiting -= 1
+        return await accept(self, server, session, envelope)
+
+    class Transport(MailTransport):
+        wants = staticmethod(only_bookings)
+
+        async def deliver(self, delivery: Delivery) -> Result:
+            return await self._server.send(f"u{delivery.event_id}@example.com", MAIL)
+
+    monkeypatch.setattr(MailServer, "handle_DATA", slowly)
+    monkeypatch.setattr(runner, "DELIVERY_SECONDS", 0.001)
+    monkeypatch.setattr(runner, "POLL_SECONDS", 0.01)
+    world = with_hooks("hook")
+    places = [book(world) for _ in range(12)]
+    async with mail_server() as server:
+        transport = Transport("demo", smtp(server), Keyring(["a line of the secret file, long enough"]))
+        outbox = runner.OutboxRunner(FakeGround(world), {"webhook": transport}, "demo", random.Random(1))
+        task = asyncio.create_task(outbox.run())
+        try:
+            await server.until(lambda _: len(server.received) >= len(places))
+        finally:
+            task.cancel()
+            with contextlib.suppress(asyncio.CancelledError):
+                await task
+    assert len({each.recipient for each in server.received}) == len(places) and most == 3
+
+
+async def test_the_answer_to_data_has_its_own_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def never(_: Any, server: Any, session: Any, envelope: Any) -> None:
+        await asyncio.Event().wait()
+
+    assert smtp_module.ATTEMPT_SECONDS > smtp_module.DATA_SECONDS >= 600
+    monkeypatch.setattr(MailServer, "handle_DATA", never)
+    monkeypatch.setattr(smtp_module, "DATA_SECONDS", 0.05)
+    monkeypatch.setattr(smtp_module, "STEP_SECONDS", 3600)
+    async with mail_server() as server, asyncio.timeout(20):
+        assert isinstance(await sent(smtp(server)), Retry)
+
+
+async def test_xoauth2_by_client_credentials(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    issued: list[str] = []
+    revoked: set[str] = set()
+
+    async def token(request: web.Request) -> web.Response:
+        form = dict(await request.post())
+        secret = form.pop("client_secret")
+        assert form == {"grant_type": "client_credentials", "client_id": "app", "scope": "mail"}
+        if secret != "s3cret":
+            error = {"error": "invalid_client", "error_description": f"AADSTS7000215: {secret} is invalid"}
+            return web.json_response(error, status=401)
+        issued.append(f"token-{len(issued)}")
+        return web.json_response({"token_type": "Bearer", "expires_in": 3599, "access_token": issued[-1]})
+
+    async def xoauth2(_: Any, server: Any, arguments: list[str]) -> AuthResult:
+        valid = [f"user={USER}\x01auth=Bearer {each}\x01\x01" for each in issued if each not in revoked]
+        return AuthResult(success=base64.b64decode(arguments[1]).decode() in valid, handled=False)
+
+    monkeypatch.setattr(MailServer, "auth_XOAUTH2", xoauth2, raising=False)
+    ca, app = authority(tmp_path), web.Application()
+    app.router.add_post("/token", token)
+    provider = TestServer(app)
+    await provider.start_server(ssl=ca.context)
+    async with provider, mail_server(auth=True, starttls=ca.context) as server:
+        oauth = SmtpOAuth(str(provider.make_url("/token")), "app", "mail", "SECRET", "s3cret")
+        given = replace(smtp(server, "starttls", ca.ca_file, user=USER), oauth=oauth)
+        client = Client(given, "desk@example.org")
+        for _ in range(2):
+            assert await client.send("ann@example.com", MAIL) == Delivered()
+        assert (len(issued), server.logged_in) == (1, 2)
+        revoked.update(issued)
+        assert is_away(await client.send("ann@example.com", MAIL))
+        assert await client.send("ann@example.com", MAIL) == Delivered()
+        wrong = await sent(replace(given, oauth=replace(oauth, client_secret="expired-one")))
+        assert is_away(wrong) and "401 invalid_client AADSTS7000215" in wrong.why
+        assert "expired-one" not in wrong.why
+
+
+def test_the_settings_of_oauth(tmp_path: Path) -> None:
+    oauth = {"token_url": "https://a.test/t", "client_id": "app", "scope": "mail", "client_secret_env": "S"}
+
+    def read(**changes: object) -> OutboxConfig:
+        given = {"host": "a.test", "from": "d@example.org", "user": "d", "oauth": oauth} | changes
+        return take_outbox(Section("", {"smtp": given}), tmp_path)
+
+    ready = with_passwords(read(connections=1), {"S": "s3cret"})
+    assert (ready.smtp.oauth.client_secret, ready.smtp.connections) == ("s3cret", 1)
+    assert "s3cret" not in repr(ready)
+    with pytest.raises(Mistake, match="S is not set"):
+        with_passwords(read(), {})
+    for wrong in (
+        {"password_env": "P"},
+        {"security": "none"},
+        {"connections": 0},
+        {"oauth": oauth | {"token_url": "http://a.test/t"}},
+    ):
+        with pytest.raises(Mistake):
+            read(**wrong)
