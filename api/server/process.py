@@ -52,6 +52,7 @@ from deskraft.node.member import Member
 from deskraft.node.runtime import logs
 from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.heap import trimmed_heap
+from deskraft.node.runtime.machine import prefer_newer_timezone_data
 from deskraft.node.runtime.uncaught_exceptions import fail_on_uncaught, raise_from_task
 from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.storage.loading import Progress
@@ -108,6 +109,7 @@ async def serve(
     `only_check`: read the files and variables that it is given, and begin nothing.
     """
     logs.configure(config.web, node_id)
+    prefer_newer_timezone_data()
     try:
         secret = Keyring.load(config.secret_file)
     except SecretError as error:

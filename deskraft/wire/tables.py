@@ -40,7 +40,13 @@ class HolidayView(Struct, frozen=True):
 
 
 class HolidaysView(Struct, frozen=True):
-    """The holidays of a country in a year; without a country, which ones there are."""
+    """The holidays of a country in a year; without a country, which ones there are.
+
+    `working_days` are weekend days that are worked in exchange for a day off. `warning` is set if the country moves days by decree and
+    none are known for that year.
+    """
 
     countries: list[CountryView]
     days: list[HolidayView]
+    working_days: list[HolidayView] = []
+    warning: str = ""

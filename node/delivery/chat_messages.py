@@ -71,8 +71,8 @@ def payload_of(chat: Chat, line: str, url: str) -> dict[str, Any]:
     match chat:
         case "slack":
             return {"text": line.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")}
-        case "mattermost":
-            return {"text": _MARKS.sub(r"\\\1", line)}
+        case "mattermost":  # it finds mentions after unescaping, so the word has to be broken
+            return {"text": _MARKS.sub(r"\\\1", line).replace("@", "@\N{ZERO WIDTH SPACE}")}
         case "telegram":
             chats = parse_qs(urlsplit(url).query).get("chat_id", [""])
             return {"chat_id": chats[0], "text": line}
@@ -80,7 +80,8 @@ def payload_of(chat: Chat, line: str, url: str) -> dict[str, Any]:
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",
         "version": "1.2",
-        "body": [{"type": "TextBlock", "text": _MARKS.sub(r"\\\1", line), "wrap": True}],
+        # A TextRun is not Markdown. A TextBlock is, and phones show most of its escapes as backslashes.
+        "body": [{"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": line}]}],
     }
     attachment = {"contentType": "application/vnd.microsoft.card.adaptive", "content": card}
     return {"type": "message", "attachments": [attachment]}

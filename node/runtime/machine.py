@@ -7,6 +7,7 @@ import resource
 import zoneinfo
 from contextlib import suppress
 from importlib.metadata import version
+from importlib.resources import files
 from pathlib import Path
 
 _UNLIMITED = 1 << 60  # cgroup values from here up mean "no limit"
@@ -37,8 +38,19 @@ def timezone_data() -> str:
                 return file.readline().rpartition(" ")[2].strip()
         if (folder / "UTC").exists():
             return ""
-    year, _, release = version("tzdata").partition(".")  # the package is for machines without one
+    return _bundled_version()
+
+
+def _bundled_version() -> str:
+    year, release = version("tzdata").split(".")[:2]
     return f"{year}{chr(ord('a') + int(release) - 1)}"
+
+
+def prefer_newer_timezone_data() -> None:
+    """Search the package `tzdata` first if the system's database is older. An explicit `PYTHONTZPATH` is left alone."""
+    if "PYTHONTZPATH" not in os.environ and "" < timezone_data() < _bundled_version():
+        zoneinfo.reset_tzpath([str(files("tzdata") / "zoneinfo"), *zoneinfo.TZPATH])
+        zoneinfo.ZoneInfo.clear_cache()
 
 
 def knows_timezone(name: str) -> bool:

@@ -149,6 +149,7 @@ async def test_a_place_has_a_feed_without_names_but_for_its_staff(node: Node) ->
     plain = (await made(node, await node.user("bob"), place))["path"]
     text = await (await node.get(plain)).text()
     assert "alice" not in text and "Vera" not in text and booking["id"] not in text
+    assert text.count("TRANSP:OPAQUE") == 2 and "FREE" not in text
     assert [str(each["SUMMARY"]) for each in (await events(node, plain)).values()] == [
         "Desk A1 – Коворкинг"
     ] * 2

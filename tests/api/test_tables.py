@@ -204,6 +204,27 @@ async def test_days_of_a_table_and_holidays_close_a_space(node: Node) -> None:
         await expect_problem(await node.post(path, wrong, admin), 422, "invalid-body")
 
 
+async def test_a_working_saturday_is_opened(node: Node) -> None:
+    admin, token = await node.admin(), await node.user("ada")
+    changed = await node.patch("/api/v1/admin/spaces/hq", {"hours": {"sat": None, "sun": None}}, admin)
+    assert changed.status == 200, await changed.text()
+    body = {"space_id": "hq", "seat_id": "A1", "starts_at": "2027-02-20T10:00:00+03:00"}
+    await expect_problem(await node.post("/api/v1/bookings", body, token), 422, "closed")
+    answer = await node.post("/api/v1/admin/spaces/hq/closures", {"country": "RU", "year": 2027}, admin)
+    assert answer.status == 200, await answer.text()
+    assert (await node.post("/api/v1/bookings", body, token)).status == 201
+
+
+async def test_a_year_without_moved_days_has_a_warning(node: Node) -> None:
+    admin, path = await node.admin(), "/api/v1/admin/holidays"
+    known, unknown, never = [
+        await (await node.get(f"{path}?{query}", admin)).json()
+        for query in ("country=RU&year=2027", "country=RU&year=2090", "country=DE&year=2090")
+    ]
+    assert known["working_days"] == [{"date": "2027-02-20", "name": "Working day"}]
+    assert "RU in 2090" in unknown["warning"] and known["warning"] == never["warning"] == ""
+
+
 async def test_the_holidays_that_are_known(node: Node) -> None:
     admin, path = await node.admin(), "/api/v1/admin/holidays"
     countries = (await (await node.get(path, admin)).json())["countries"]

@@ -70,10 +70,11 @@ def test_a_table_is_exported(deskraft: Shell, node: FakeNode, tmp_path: Path) ->
 def test_public_holidays(deskraft: Shell, node: FakeNode, dry_run: bool) -> None:
     node.on(f"POST {HQ}/closures", ok(change()))
     days = [{"date": "2027-01-01", "name": "New Year"}]
-    node.on("GET /api/v1/admin/holidays", ok({"countries": [], "days": days}))
+    node.on("GET /api/v1/admin/holidays", ok({"countries": [], "days": days, "warning": "No moved days"}))
     result = deskraft("space", "holidays", "hq", "ru", "2027", *(["--dry-run"] if dry_run else []))
     good(result)
     assert ("2027-01-01  New Year" in result.stderr) == dry_run
+    assert "No moved days" in result.stderr
     (asked,) = node.asked(f"POST {HQ}/closures")
     assert asked.body | {"country": "RU", "year": 2027, "region": "", "language": "en"} == asked.body
     node.on("GET /api/v1/admin/holidays", ok({"countries": [{"code": "RU", "regions": []}], "days": []}))

@@ -218,7 +218,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     try:
         async with asyncio.timeout(max(context.remaining_seconds() - ANSWER_SECONDS, 0)):
             answer = await services.features[WebhookTools].poster.post(webhook.url, message, keys)
-        status, result = answer.status, result_of(answer)
+        status, result = answer.status, result_of(answer, webhook)
         why = None if isinstance(result, Delivered) else result.why
     except PostFailedError as error:
         why = str(error)

@@ -19,7 +19,7 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.closing_days.public_holidays import (
-    Holiday,
+    HolidayYear,
     countries,
     holidays_of,
     rules_with_holidays,
@@ -78,7 +78,7 @@ def _parse_year(text: str) -> int:
 )
 async def close_days(context: RequestContext, body: ClosuresBody) -> web.Response:
     """Takes CSV with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
-    remaining public holidays. Holidays do not replace special hours.
+    remaining public holidays. Holidays do not replace special hours. Weekend days that are worked in exchange are opened.
     """
     await require_admin(context)
     if (body.csv is None) == (body.country is None):
@@ -98,7 +98,7 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     return await shape(context, body, _with_holidays(days, now_cell))
 
 
-def _with_holidays(days: list[Holiday], now_cell: int) -> Change:
+def _with_holidays(days: HolidayYear, now_cell: int) -> Change:
     def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:
         fresh = rules_with_holidays(days, rules, local_date(space, now_cell))
         special = sorted([*rules.special_days, *fresh], key=lambda each: each.first_day)
@@ -182,6 +182,6 @@ async def holidays(context: RequestContext, _: None) -> web.Response:
     days = await holidays_of(country, query.get("region", ""), year, query.get("language", "en"))
     if days is None:
         raise parameter_refusal("country", _UNKNOWN)
-    return json_answer(
-        HolidaysView([], [HolidayView(on.isoformat(), name) for on, name in days]), context.index
-    )
+    off = [HolidayView(on.isoformat(), name) for on, name in days.days]
+    worked = [HolidayView(on.isoformat(), name) for on, name in days.working_days]
+    return json_answer(HolidaysView([], off, worked, days.warning), context.index)

@@ -1,8 +1,8 @@
 """The Web Push transport: sends reminders, and changes by others to a user's bookings, to each of the user's devices.
 
-Push services relay a message without being able to read it. They fail independently, so no failure affects the whole sink. If one device
-fails, the message is resent to all of the user's devices; its `tag` makes it replace the first copy. A device that is gone (404, 410) is
-skipped until its user removes it or the page registers it again.
+Push services relay a message without being able to read it. They fail independently, so no failure affects the whole sink. A retry goes only
+to the devices that failed. The leader remembers them in memory, so after a failover all get the message again; its `tag` makes it replace
+the first copy. A device that is gone (404, 410) is skipped until its user removes it or the page registers it again.
 """
 
 from __future__ import annotations
@@ -12,18 +12,22 @@ import asyncio
 import msgspec
 
 from deskraft.node.delivery import mail_content
-from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
+from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.push_encryption import PushKeys, encrypted, to_bytes
 from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookPoster
 from deskraft.statemachine.accounts.choices.model import Device
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.delivery.notifications.model import BookingReminded
 from deskraft.statemachine.delivery.notifications.rules import devices_to_notify
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
 
-KEPT_SECONDS = 12 * 3600  # for a device that is switched off
+KEPT_SECONDS = 12 * 3600  # for a device that is switched off; less if the booking ends earlier
+MAX_REMEMBERED = 2_000  # events that reached only some of their devices
 GONE = frozenset({404, 410})
+REFUSED = frozenset({400, 401, 403, 413})  # the same request would be refused again
 
 
 class PushTransport:
@@ -33,45 +37,61 @@ class PushTransport:
         self._keys = keys
         self._contact = contact
         self._poster = poster
+        self._reached: dict[EventPosition, set[str]] = {}  # endpoints, by unfinished event
 
     def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
         """Whether any device is to be notified."""
         return bool(devices_to_notify(state, place, event))
 
     async def deliver(self, delivery: Delivery) -> Result:
-        """Notify all devices concurrently."""
-        devices = devices_to_notify(delivery.state, delivery.place, delivery.event)
-        messages = [(device, self._message(delivery, device)) for device in devices]
-        sent = await asyncio.gather(
-            *(
-                self._send(device, message, delivery.now_ms, delivery.state)
-                for device, message in messages
-                if message is not None
-            )
+        """Concurrently notify the devices that do not have the message yet."""
+        reached = self._reached.pop(delivery.place, set())
+        messages = [
+            (device, message)
+            for device in devices_to_notify(delivery.state, delivery.place, delivery.event)
+            if device.endpoint not in reached and (message := self._message(delivery, device)) is not None
+        ]
+        results = await asyncio.gather(
+            *(self._send(device, message, delivery) for device, message in messages)
         )
-        failed = next(filter(None, sent), "")
-        return Retry(failed) if failed else Delivered()
+        failures = [result for result in results if not isinstance(result, Delivered)]
+        if not failures:
+            return Delivered()
+        self._reached[delivery.place] = reached | {
+            device.endpoint
+            for (device, _), result in zip(messages, results, strict=True)
+            if isinstance(result, Delivered)
+        }
+        if len(self._reached) > MAX_REMEMBERED:
+            del self._reached[next(iter(self._reached))]
+        retries = [failure for failure in failures if isinstance(failure, Retry)]
+        return max(retries, key=lambda retry: retry.after_ms or 0) if retries else failures[0]
 
-    async def _send(self, device: Device, message: bytes, now_ms: int, state: State) -> str:
-        """Why delivery to a device failed; "" if it succeeded or the device is gone."""
+    async def _send(self, device: Device, message: bytes, delivery: Delivery) -> Result:
+        """One attempt for one device. One that is gone counts as delivered."""
+        now_ms, state = delivery.now_ms, delivery.state
         try:
             signed = self._keys.authorization(
                 device.kid, device.endpoint, self._contact, now_ms / 1000, state
             )
         except KeyError:  # its key is lost; the page registers the device again
-            return ""
+            return Delivered()
         headers = {
             "Authorization": signed,
             "Content-Encoding": "aes128gcm",
             "Content-Type": "application/octet-stream",
-            "TTL": str(KEPT_SECONDS),
+            "TTL": str(_time_to_live(delivery)),
+            "Urgency": "high",  # a dozing Android device delays anything less
         }
         payload = encrypted(message, to_bytes(device.public_key), to_bytes(device.auth))
         try:
             answer = await self._poster.send(device.endpoint, payload, headers, now_ms)
         except PostFailedError as error:
-            return str(error)
-        return f"answered {answer.status}" if answer.status > 299 and answer.status not in GONE else ""
+            return Retry(str(error))
+        if answer.status <= 299 or answer.status in GONE:
+            return Delivered()
+        why = f"answered {answer.status}"
+        return Rejected(why) if answer.status in REFUSED else Retry(why, answer.retry_after_ms)
 
     def _message(self, delivery: Delivery, device: Device) -> bytes | None:
         event, state = delivery.event, delivery.state
@@ -87,3 +107,10 @@ class PushTransport:
     async def close(self) -> None:
         """Let connections go."""
         await self._poster.close()
+
+
+def _time_to_live(delivery: Delivery) -> int:
+    """Seconds until the booking ends, or the one it was moved from. 0 means now or never (RFC 8030, 5.2)."""
+    bookings = (getattr(delivery.event, name, None) for name in ("booking", "before"))
+    end_ms = max(each.end_cell for each in bookings if isinstance(each, Booking)) * CELL_MS
+    return max(0, min(KEPT_SECONDS, (end_ms - delivery.now_ms) // 1000))

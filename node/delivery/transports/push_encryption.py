@@ -27,6 +27,8 @@ AUTH_BYTES = 16
 SALT_BYTES = 16
 RECORD_BYTES = 4096  # a message is one record
 SIGNED_SECONDS = 12 * 3600
+REUSE_SECONDS = 6 * 3600  # of a signed token; Apple asks for at most one new one an hour
+MAX_TOKENS = 256  # that are kept for reuse
 _ORDER = int("ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551", 16)  # of the curve
 
 
@@ -45,6 +47,7 @@ class PushKeys:
 
     def __init__(self, secret: Keyring) -> None:
         self._secret = secret
+        self._tokens: dict[tuple[str, str, str], tuple[float, str]] = {}  # when signed, and the token
 
     @property
     def active_kid(self) -> str:
@@ -60,13 +63,17 @@ class PushKeys:
     ) -> str:
         """The header that signs a message to an endpoint; `contact` is whom its operator can ask. Raises KeyError."""
         target = urlsplit(endpoint)
-        claims = {
-            "aud": f"{target.scheme}://{target.netloc}",
-            "exp": int(now) + SIGNED_SECONDS,
-            "sub": contact,
-        }
+        audience = f"{target.scheme}://{target.netloc}"
         key = self._private(kid, state)
-        return f"vapid t={jwt.encode(claims, key, 'ES256')}, k={to_text(_point(key.public_key()))}"
+        public = to_text(_point(key.public_key()))
+        signed_at, token = self._tokens.pop((public, audience, contact), (now, ""))
+        if not token or not 0 <= now - signed_at < REUSE_SECONDS:
+            claims = {"aud": audience, "exp": int(now) + SIGNED_SECONDS, "sub": contact}
+            signed_at, token = now, jwt.encode(claims, key, "ES256")
+        self._tokens[public, audience, contact] = signed_at, token
+        if len(self._tokens) > MAX_TOKENS:
+            del self._tokens[next(iter(self._tokens))]
+        return f"vapid t={token}, k={public}"
 
     def _private(self, kid: str, state: State | None = None) -> ec.EllipticCurvePrivateKey:
         key = unwrap(self._secret, state, "push", kid)

@@ -7,7 +7,7 @@
 - A chat gets a line of text in the form that it takes (`chat_messages.py`), and only about what there is one for.
 - The body is otherwise a CloudEvent in structured mode (CloudEvents HTTP binding 1.0, section 3.2).
 - The receiver cannot cost more than one attempt: total time, headers and body of an answer are bounded, nothing is decompressed, no
-  cookie is kept, and nothing of the body is kept or shown.
+  cookie is kept, and nothing of the body is shown but the reason that a chat gives for a refusal (`chat_errors.py`).
 - Addresses are checked on connect (`ssrf_guard.py`). There are two pools of connections: one that connects to the public
   internet only, and one for the hosts that the operator allows by name.
 """
@@ -20,7 +20,7 @@ import re
 import socket
 import ssl
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 import aiohttp
@@ -28,6 +28,7 @@ import msgspec
 from aiohttp.abc import AbstractResolver
 from standardwebhooks.webhooks import Webhook as Signer
 
+from deskraft.node.delivery.chat_errors import chat_error
 from deskraft.node.delivery.chat_messages import has_message, line_about, payload_of
 from deskraft.node.delivery.cloudevents import story_of
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Result, Retry
@@ -42,7 +43,7 @@ CONNECT_SECONDS = 4.0
 BODY_SECONDS = 1.0
 # An idle connection; less than usual servers keep one, so that none is closed as it is used again.
 KEEP_SECONDS = 2.0
-MAX_BODY_BYTES = 16 << 10  # read and thrown away, so that the connection can be used again
+MAX_BODY_BYTES = 16 << 10  # read, so that the connection can be used again
 MAX_RETRY_AFTER_SECONDS = 24 * 3600
 MAX_WHY_CHARACTERS = 200
 CONTENT_TYPE = "application/cloudevents+json; charset=utf-8"
@@ -50,6 +51,7 @@ PLAIN_JSON = "application/json"  # for chats, which know nothing of events
 USER_AGENT = "Deskraft-Webhooks/1"
 GONE = 410
 SERVES_NOBODY = frozenset({429, 502, 503, 504})  # another event would fare no better
+CHAT_SERVES_NOBODY = frozenset({401, 403, 404})  # the token is revoked, or the channel is gone
 
 _DELTA_SECONDS = re.compile(r"[0-9]{1,10}")
 
@@ -79,10 +81,11 @@ class WebhookMessage:
 
 @dataclass(frozen=True)
 class WebhookResponse:
-    """A receiver's response, without its body."""
+    """A receiver's response. `body` is empty if it was long or slow."""
 
     status: int
     retry_after_ms: int | None = None
+    body: bytes = field(default=b"", repr=False, compare=False)
 
 
 class PostFailedError(Exception):
@@ -157,8 +160,7 @@ class WebhookPoster:
                 target.url, data=payload, headers=headers, allow_redirects=False
             ) as response:
                 waits_ms = _retry_after_ms(response.headers.get("Retry-After"), now_ms)
-                await _throw_body_away(response)
-                return WebhookResponse(response.status, waits_ms)
+                return WebhookResponse(response.status, waits_ms, await _short_body(response))
         except TimeoutError as error:
             reached = not isinstance(error, aiohttp.ConnectionTimeoutError)
             seconds = self._limits.total if reached else self._limits.connect
@@ -209,7 +211,7 @@ class WebhookTransport:
             answer = await self._poster.post(sink.webhook.url, message, keys)
         except PostFailedError as error:
             return Retry(str(error), away=not error.reached)
-        return result_of(answer)
+        return result_of(answer, sink.webhook)
 
     async def close(self) -> None:
         """Let connections go."""
@@ -222,7 +224,7 @@ def chat_message(webhook: Webhook, event_id: str, now_ms: int, line: str) -> Web
     return WebhookMessage(event_id, now_ms, payload, PLAIN_JSON)
 
 
-def result_of(answer: WebhookResponse) -> Result:
+def result_of(answer: WebhookResponse, webhook: Webhook | None = None) -> Result:
     """Classify a response."""
     status = answer.status
     if 200 <= status <= 299:
@@ -230,7 +232,14 @@ def result_of(answer: WebhookResponse) -> Result:
     if status == GONE:
         return PermanentFailure("answered 410 Gone")
     redirect = ", a redirect, which is not followed" if 300 <= status <= 399 else ""
-    return Retry(f"answered {status}{redirect}", answer.retry_after_ms, away=status in SERVES_NOBODY)
+    why, after_ms, away = f"answered {status}{redirect}", answer.retry_after_ms, status in SERVES_NOBODY
+    if webhook is not None and webhook.chat:
+        error = chat_error(answer.body, webhook.url)
+        why += f": {error.reason}" if error.reason else ""
+        if after_ms is None and error.retry_after_ms:
+            after_ms = min(error.retry_after_ms, MAX_RETRY_AFTER_SECONDS * 1000)
+        away = away or status in CHAT_SERVES_NOBODY or error.chat_is_gone
+    return Retry(why, after_ms, away=away)
 
 
 def _is_of(kind: str, wanted: Sequence[str]) -> bool:
@@ -238,17 +247,20 @@ def _is_of(kind: str, wanted: Sequence[str]) -> bool:
     return not wanted or any(kind == each or kind.startswith(f"{each}.") for each in wanted)
 
 
-async def _throw_body_away(response: aiohttp.ClientResponse) -> None:
-    """Drain a short body, so that the connection can be reused; abort a long or slow one. The status has already decided the result."""
-    left = MAX_BODY_BYTES
+async def _short_body(response: aiohttp.ClientResponse) -> bytes:
+    """Read a short body, so that the connection can be reused; abort a long or slow one. The status has already decided the result."""
+    left, body = MAX_BODY_BYTES, bytearray()
     try:
         async with asyncio.timeout(BODY_SECONDS):
             while left > 0 and (chunk := await response.content.read(left)):
                 left -= len(chunk)
+                body += chunk
     except (TimeoutError, aiohttp.ClientError, OSError):
         left = 0
     if left <= 0:
         response.close()
+        return b""
+    return bytes(body)
 
 
 def _retry_after_ms(text: str | None, now_ms: int) -> int | None:

@@ -8,11 +8,12 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import jwt
+import msgspec
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
+from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.push import PushTransport
 from deskraft.node.delivery.transports.push_encryption import (
     CURVE,
@@ -32,6 +33,7 @@ from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, World
 from scripts.tools.servers.receiver import Receiver, answering, receiving
 from tests.statemachine.test_choices import book_for
@@ -153,3 +155,28 @@ async def test_a_browser_that_is_gone_and_a_service_that_is_away() -> None:
         assert await told.of_last() == [Delivered()]
         told.receiver.behave = answering(503)
         assert await told.of_last() == [Retry("answered 503")]
+
+
+async def test_a_message_is_urgent_and_expires_with_its_booking() -> None:
+    async with telling() as told:
+        assert book_for(told.world).ok
+        (booking,) = told.world.state.bookings.by_id.values()
+        for seconds_left in (86_400, 900, -60):
+            told.world.now_ms = booking.end_cell * CELL_MS - seconds_left * 1000
+            assert await told.of_last() == [Delivered()]
+        headers = [each.headers for each in told.receiver.received]
+        assert [each["ttl"] for each in headers] == ["43200", "900", "0"]
+        assert {each["urgency"] for each in headers} == {"high"}
+        tokens = [each["authorization"] for each in headers]
+        assert tokens[0] != tokens[1] == tokens[2]
+
+
+async def test_a_failing_device_does_not_repeat_the_message_for_the_others() -> None:
+    async with telling() as told, receiving() as failing:
+        told.do(AddDevice(msgspec.structs.replace(device(failing), id="d2")), "ann")
+        assert book_for(told.world).ok
+        failing.behave = answering(429, Retry_After="30")
+        assert await told.of_last() == [Retry("answered 429", 30_000)]
+        failing.behave = answering(403)
+        assert await told.of_last() == [Rejected("answered 403")]
+        assert (len(told.receiver.received), len(failing.received)) == (1, 2)

@@ -389,9 +389,56 @@ async def test_a_chat_gets_a_line_in_its_own_form(chat: Chat, query: str, payloa
 
 
 def test_a_card_for_teams() -> None:
-    (attachment,) = payload_of("teams", "Booked: A1", "https://a.test/")["attachments"]
+    (attachment,) = payload_of("teams", "Booked: A-1 (UTC+3)", "https://a.test/")["attachments"]
     assert attachment["contentType"] == "application/vnd.microsoft.card.adaptive"
-    assert attachment["content"]["body"] == [{"type": "TextBlock", "text": "Booked: A1", "wrap": True}]
+    assert attachment["content"]["body"] == [
+        {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": "Booked: A-1 (UTC+3)"}]}
+    ]
+
+
+def test_a_seat_name_mentions_nobody_in_mattermost() -> None:
+    assert "@channel" not in payload_of("mattermost", "Booked: @channel", "https://a.test/")["text"]
+
+
+@pytest.mark.parametrize(
+    ("chat", "status", "body", "expected"),
+    [
+        ("slack", 404, "no_service", Retry("answered 404: no_service", away=True)),
+        ("slack", 400, "invalid_payload", Retry("answered 400: invalid_payload")),
+        ("slack", 500, "<html>oops</html>", Retry("answered 500")),
+        ("mattermost", 403, '{"message": "Locked."}', Retry("answered 403: Locked.", away=True)),
+        (
+            "teams",
+            401,
+            '{"error": {"message": "Bad 0123456789abcdef"}}',
+            Retry("answered 401: Bad (secret)", away=True),
+        ),
+        (
+            "telegram",
+            429,
+            '{"description": "Wait", "parameters": {"retry_after": 5}}',
+            Retry("answered 429: Wait", 5_000, away=True),
+        ),
+        (
+            "telegram",
+            400,
+            '{"description": "Upgraded", "parameters": {"migrate_to_chat_id": -1007}}',
+            Retry("answered 400: Upgraded; the new chat_id is -1007", away=True),
+        ),
+        ("", 404, "no_service", Retry("answered 404")),
+    ],
+)
+async def test_the_reason_of_a_chat_is_shown(chat: Chat, status: int, body: str, expected: Retry) -> None:
+    async def refuse(_: web.Request) -> web.Response:
+        return web.Response(status=status, text=body)
+
+    transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
+    async with receiving() as receiver:
+        receiver.behave = refuse
+        sink = sink_of(f"{receiver.url}?sig=0123456789abcdef", chat=chat)
+        result = await transport.deliver(delivery_to(sink, int(time.time() * 1000)))
+        await transport.close()
+    assert result == expected
 
 
 def test_a_chat_is_told_of_bookings_alone() -> None:

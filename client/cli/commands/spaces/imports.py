@@ -161,7 +161,7 @@ def holidays(
 ) -> None:
     """Close SPACE on the public holidays of COUNTRY in YEAR.
 
-    Days that have hours of their own already keep them. Without arguments you see the countries.
+    Days that have hours of their own already keep them. Working Saturdays are opened. Without arguments you see the countries.
 
     \b
     Examples:
@@ -176,12 +176,15 @@ def holidays(
     if country is None or year is None:
         raise click.UsageError("name a country and a year, as RU 2027")
     code = country.upper()
-    if terms["dry_run"] and not context.wants_json():
+    if not context.wants_json():
         days = context.run(
             lambda client: client.holidays(code, year, region=region, language=language), explain_change
         )
-        for each in days.days:
-            terminal.echo(f"  {each.date}  {each.name}", err=True)
+        if terms["dry_run"]:
+            for each in sorted([*days.days, *days.working_days], key=lambda each: each.date):
+                terminal.echo(f"  {each.date}  {each.name}", err=True)
+        if days.warning:
+            terminal.echo(days.warning, err=True)
     carry_out(
         lambda premises, how: premises.close_days(
             space_id, country=code, year=year, region=region, language=language, **how

@@ -1,0 +1,37 @@
+"""Which time zone database a node uses."""
+
+import zoneinfo
+from datetime import datetime, timedelta
+from importlib.resources import files
+from pathlib import Path
+
+import pytest
+
+from deskraft.node.runtime.machine import prefer_newer_timezone_data, timezone_data
+
+
+@pytest.mark.parametrize(
+    ("system", "explicit", "uses_system"),
+    [("2011a", False, False), ("2999a", False, True), ("2011a", True, True)],
+)
+def test_the_newer_database_is_used(
+    system: str, explicit: bool, uses_system: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The system's database puts Tokyo at UTC, and has a zone of its own."""
+    (tmp_path / "tzdata.zi").write_text(f"# version {system}\n", encoding="utf-8")
+    (tmp_path / "Asia").mkdir()
+    for name in ("Asia/Tokyo", "Asia/Own"):
+        (tmp_path / name).write_bytes((files("tzdata") / "zoneinfo" / "UTC").read_bytes())
+    monkeypatch.delenv("PYTHONTZPATH", raising=False)
+    if explicit:
+        monkeypatch.setenv("PYTHONTZPATH", str(tmp_path))
+    before = zoneinfo.TZPATH
+    zoneinfo.reset_tzpath([tmp_path])
+    try:
+        prefer_newer_timezone_data()
+        assert (timezone_data() == system) == uses_system
+        offset = datetime(2027, 1, 1, tzinfo=zoneinfo.ZoneInfo.no_cache("Asia/Tokyo")).utcoffset()
+        assert offset == timedelta(hours=0 if uses_system else 9)
+        assert zoneinfo.ZoneInfo.no_cache("Asia/Own").key == "Asia/Own"
+    finally:
+        zoneinfo.reset_tzpath(before)
