@@ -58,8 +58,6 @@ class SmtpOAuth:
     token_url: str
     client_id: str
     scope: str
-    client_secret_env: str
-    client_secret: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True)
@@ -67,7 +65,7 @@ class Smtp:
     """A mail server. `sender` is the From header; `page_url` the web page that mails link to, without a final slash ("": no links).
 
     `user` is empty when the server asks for no log-in; `ca_file` names the authorities that may have signed the server's certificate, "" those of
-    the machine. With `oauth`, `user` logs in by an access token instead of a password.
+    the machine. With `oauth`, `user` logs in by an access token, and `password` is the OAuth client's secret.
     """
 
     host: str
@@ -144,17 +142,14 @@ def with_passwords(config: OutboxConfig, environment: Mapping[str, str] = os.env
 
     def password(key: str, name: str) -> str:
         if name and not environment.get(name):
-            raise Mistake(key, f"the environment variable {name} is not set")
+            raise Mistake(f"{key}.password_env", f"the environment variable {name} is not set")
         return environment[name] if name else ""
 
     smtp, nats = config.smtp, config.nats
-    if smtp and smtp.oauth:
-        secret = password("smtp.oauth.client_secret_env", smtp.oauth.client_secret_env)
-        smtp = replace(smtp, oauth=replace(smtp.oauth, client_secret=secret))
     return replace(
         config,
-        smtp=smtp and replace(smtp, password=password("smtp.password_env", smtp.password_env)),
-        nats=nats and replace(nats, password=password("nats.password_env", nats.password_env)),
+        smtp=smtp and replace(smtp, password=password("smtp", smtp.password_env)),
+        nats=nats and replace(nats, password=password("nats", nats.password_env)),
     )
 
 
@@ -165,7 +160,9 @@ def _smtp(key: str, value: object, folder: Path) -> Smtp:
     port = section.optional("port", DEFAULT_PORTS[security], take_whole, 1, 65535)
     sender = _sender(*section.take("from"))
     oauth = section.optional("oauth", None, _oauth)
-    user, password_env = _log_in(section) if oauth is None else (_oauth_user(section), "")
+    user, password_env = _log_in(section)
+    if oauth is not None and not user:
+        raise Mistake(section.key("user"), "the key is missing; oauth needs user and password_env")
     connections = section.optional("connections", Smtp.connections, take_whole, 1, MAX_SMTP_CONNECTIONS)
     page_url = section.optional("page_url", "", _page_url)
     ca_file = section.optional("ca_file", "", _authorities, folder)
@@ -192,16 +189,9 @@ def _oauth(key: str, value: object) -> SmtpOAuth:
         take_text(*section.take("token_url"), _TOKEN_URL, "an https:// address without a password expected"),
         take_text(*section.take("client_id")),
         take_text(*section.take("scope")),
-        take_text(*section.take("client_secret_env"), _ENV_NAME, _ENV_RULE),
     )
     section.close()
     return oauth
-
-
-def _oauth_user(section: Section) -> str:
-    if section.optional("password_env", "", take_text):
-        raise Mistake(section.key("password_env"), "use either password_env or oauth, not both")
-    return take_text(*section.take("user"))
 
 
 def _sender(key: str, value: object) -> str:

@@ -68,7 +68,7 @@ class MailServer:
         self._tls = (
             None if smtp.security == "none" else ssl.create_default_context(cafile=smtp.ca_file or None)
         )
-        self._tokens = None if smtp.oauth is None else AccessTokens(smtp.oauth, smtp.ca_file)
+        self._tokens = None if smtp.oauth is None else AccessTokens(smtp.oauth, smtp.password, smtp.ca_file)
         self._refused: dict[str, float] = {}  # recipients since the last accepted mail, and since when
 
     async def send(self, recipient: str, data: bytes) -> Result:

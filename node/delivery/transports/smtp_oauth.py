@@ -30,8 +30,9 @@ class _Response(msgspec.Struct):
 class AccessTokens:
     """Keeps one token until shortly before it expires. `ca_file` is trusted in addition to the system's authorities."""
 
-    def __init__(self, oauth: SmtpOAuth, ca_file: str = "") -> None:
+    def __init__(self, oauth: SmtpOAuth, client_secret: str, ca_file: str = "") -> None:
         self._oauth = oauth
+        self._client_secret = client_secret
         self._tls = ssl.create_default_context()
         if ca_file:
             self._tls.load_verify_locations(ca_file)
@@ -58,7 +59,7 @@ class AccessTokens:
         form = {
             "grant_type": "client_credentials",
             "client_id": oauth.client_id,
-            "client_secret": oauth.client_secret,
+            "client_secret": self._client_secret,
             "scope": oauth.scope,
         }
         body = b""
@@ -78,6 +79,6 @@ class AccessTokens:
         if response.ok and issued.access_token:
             return issued
         reason = f"{issued.error} {issued.error_description}".strip() or "without a token"
-        if oauth.client_secret:
-            reason = reason.replace(oauth.client_secret, "(secret)")
+        if self._client_secret:
+            reason = reason.replace(self._client_secret, "(secret)")
         raise TokenError(f"the token endpoint answered {response.status} {reason}")

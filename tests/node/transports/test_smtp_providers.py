@@ -170,8 +170,8 @@ async def test_xoauth2_by_client_credentials(tmp_path: Path, monkeypatch: pytest
     provider = TestServer(app)
     await provider.start_server(ssl=ca.context)
     async with provider, mail_server(auth=True, starttls=ca.context) as server:
-        oauth = SmtpOAuth(str(provider.make_url("/token")), "app", "mail", "SECRET", "s3cret")
-        given = replace(smtp(server, "starttls", ca.ca_file, user=USER), oauth=oauth)
+        oauth = SmtpOAuth(str(provider.make_url("/token")), "app", "mail")
+        given = replace(smtp(server, "starttls", ca.ca_file, user=USER, password="s3cret"), oauth=oauth)
         client = Client(given, "desk@example.org")
         for _ in range(2):
             assert await client.send("ann@example.com", MAIL) == Delivered()
@@ -179,28 +179,28 @@ async def test_xoauth2_by_client_credentials(tmp_path: Path, monkeypatch: pytest
         revoked.update(issued)
         assert is_away(await client.send("ann@example.com", MAIL))
         assert await client.send("ann@example.com", MAIL) == Delivered()
-        wrong = await sent(replace(given, oauth=replace(oauth, client_secret="expired-one")))
+        wrong = await sent(replace(given, password="expired-one"))
         assert is_away(wrong) and "401 invalid_client AADSTS7000215" in wrong.why
         assert "expired-one" not in wrong.why
 
 
 def test_the_settings_of_oauth(tmp_path: Path) -> None:
-    oauth = {"token_url": "https://a.test/t", "client_id": "app", "scope": "mail", "client_secret_env": "S"}
+    oauth = {"token_url": "https://a.test/t", "client_id": "app", "scope": "mail"}
 
     def read(**changes: object) -> OutboxConfig:
-        given = {"host": "a.test", "from": "d@example.org", "user": "d", "oauth": oauth} | changes
+        given = {"host": "a.test", "from": "d@example.org", "oauth": oauth} | changes
         return take_outbox(Section("", {"smtp": given}), tmp_path)
 
-    ready = with_passwords(read(connections=1), {"S": "s3cret"})
-    assert (ready.smtp.oauth.client_secret, ready.smtp.connections) == ("s3cret", 1)
+    log_in = {"user": "d", "password_env": "S"}
+    ready = with_passwords(read(**log_in, connections=1), {"S": "s3cret"})
+    assert (ready.smtp.password, ready.smtp.connections) == ("s3cret", 1)
     assert "s3cret" not in repr(ready)
-    with pytest.raises(Mistake, match="S is not set"):
-        with_passwords(read(), {})
+    with pytest.raises(Mistake, match="oauth needs user"):
+        read()
     for wrong in (
-        {"password_env": "P"},
         {"security": "none"},
         {"connections": 0},
         {"oauth": oauth | {"token_url": "http://a.test/t"}},
     ):
         with pytest.raises(Mistake):
-            read(**wrong)
+            read(**log_in, **wrong)

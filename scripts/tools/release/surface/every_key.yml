@@ -28,7 +28,7 @@ bootstrap:
       required_group: staff
       first_login: create
       session_hours: 12
-smtp: {host: mail.example.org, port: 587, security: starttls, from: "Desks <desks@example.org>", user: desks, password_env: SMTP_PASSWORD, page_url: "https://desks.example.org", ca_file: ca.pem, connections: 2}
+smtp: {host: mail.example.org, port: 587, security: starttls, from: "Desks <desks@example.org>", user: desks, password_env: SMTP_PASSWORD, page_url: "https://desks.example.org", ca_file: ca.pem, connections: 2, oauth: {token_url: "https://login.example.org/token", client_id: desks, scope: mail}}
 nats:
   servers: ["tls://nats.example.org:4222", "nats://127.0.0.1:4222"]
   stream: DESKS
@@ -65,7 +65,7 @@ bootstrap.backup.every: [1m, 31d]
 bootstrap.backup.to: ["s3://bucket/prefix"]
 bootstrap.oidc.0.first_login: [by-registration, approve]
 bootstrap.oidc.0.scopes: [openid email]
-smtp: [{host: localhost, security: none, from: desks@example.org}, {host: mail.example.org, from: desks@example.org}, {host: mail.example.org, from: desks@example.org, user: desks@example.org, oauth: {token_url: "https://login.example.org/token", client_id: desks, client_secret_env: SMTP_PASSWORD, scope: mail}}]
+smtp: [{host: localhost, security: none, from: desks@example.org}, {host: mail.example.org, from: desks@example.org}]
 smtp.security: [tls]
 nats: [{servers: ["nats://nats.example.org:4222"]}]
 syslog: [{server: "tcp://127.0.0.1:514"}, {server: "tls://siem.example.org"}]
