@@ -397,6 +397,12 @@ def _facts(state: State, language: Language, booking: Booking) -> tuple[Fact, ..
     )
 
 
+def place_and_time(state: State, language: Language, booking: Booking) -> tuple[str, str]:
+    """Where and when a booking is, in words."""
+    place, time, *_ = _facts(state, language, booking)
+    return place.value, time.value
+
+
 def _zone_of(state: State, booking: Booking) -> str:
     space = state.spaces.by_id.get(booking.space_id)
     return space.timezone if space else "UTC"

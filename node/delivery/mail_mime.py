@@ -77,9 +77,11 @@ def mail_of(
     *,
     thread: str = "",
     calendar: CalendarPart | None = None,
+    series: Sequence[CalendarPart] = (),
 ) -> bytes:
     """The bytes of the mail. `event_name` and `thread` are names without spaces that make the ids of the mail and of what it belongs to.
 
+    The bookings of a `series` are attached as one file to import, since an invitation has one `UID`.
     Raises ValueError for a recipient that is no address.
     """
     message = EmailMessage(policy=POLICY)
@@ -98,6 +100,9 @@ def mail_of(
             data, maintype="text", subtype="calendar", params=_CALENDAR_PARAMS | {"method": calendar.method}
         )
         message.add_attachment(data, maintype="application", subtype="ics", filename="booking.ics")
+    if series:
+        data = _calendar("PUBLISH", series, sender)
+        message.add_attachment(data, maintype="application", subtype="ics", filename="series.ics")
     message["Content-Language"] = letter.language  # set at last: it would have gone into the first part
     phrase = sender.address.display_name
     shown = (
@@ -140,21 +145,26 @@ def _message_id(name: str, sender: Sender) -> str:
 
 def calendar_of(part: CalendarPart, sender: Sender, recipient: str) -> bytes:
     """The iTIP message."""
-    organizer = f"ORGANIZER;CN={parameter(sender.address.display_name or sender.addr_spec)}:{_mailto(sender.addr_spec)}"
     attendee = (
         f"ATTENDEE;CUTYPE=INDIVIDUAL;ROLE=REQ-PARTICIPANT;PARTSTAT=ACCEPTED;RSVP=FALSE:{_mailto(recipient)}"
     )
-    return content(
-        [
-            "BEGIN:VCALENDAR",
-            "VERSION:2.0",
-            f"PRODID:-//Deskraft//{text(sender.cluster)}//EN",
-            "CALSCALE:GREGORIAN",
-            f"METHOD:{part.method}",
-            *event_lines(part.booking, part.space, sender.cluster, part.changed_ms, (organizer, attendee)),
-            "END:VCALENDAR",
-        ]
-    )
+    return _calendar(part.method, (part,), sender, attendee)
+
+
+def _calendar(method: str, parts: Sequence[CalendarPart], sender: Sender, *attendees: str) -> bytes:
+    organizer = f"ORGANIZER;CN={parameter(sender.address.display_name or sender.addr_spec)}:{_mailto(sender.addr_spec)}"
+    lines = [
+        "BEGIN:VCALENDAR",
+        "VERSION:2.0",
+        f"PRODID:-//Deskraft//{text(sender.cluster)}//EN",
+        "CALSCALE:GREGORIAN",
+        f"METHOD:{method}",
+    ]
+    for part in parts:
+        lines += event_lines(
+            part.booking, part.space, sender.cluster, part.changed_ms, (organizer, *attendees)
+        )
+    return content([*lines, "END:VCALENDAR"])
 
 
 def _mailto(address: str) -> str:

@@ -28,6 +28,7 @@ from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLin
 from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
 from deskraft.node.delivery.monthly_report import report_of
+from deskraft.node.delivery.series_mail import is_mailed_with_another, series_bookings, series_letter
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.smtp import ATTEMPT_SECONDS, MailServer
 from deskraft.node.replica import UnavailableError
@@ -88,8 +89,8 @@ class MailTransport:
         self._server = MailServer(smtp, self._sender.addr_spec)
 
     def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
-        """Whether the event has a recipient."""
-        return addressee(state, place, event) is not None
+        """Whether the event has a recipient, and a mail of its own."""
+        return addressee(state, place, event) is not None and not is_mailed_with_another(event, state)
 
     async def deliver(self, delivery: Delivery) -> Result:
         """Make one attempt. An event without a current recipient counts as delivered."""
@@ -122,7 +123,11 @@ class MailTransport:
             None if isinstance(event, ColleagueBooked) else getattr(event, "booking", None)
         )
         calendar = None
-        if booking is not None and isinstance(event, _CHANGING):
+        series = [
+            CalendarPart(each, delivery.state.spaces.by_id.get(each.space_id), event.at_ms)
+            for each in series_bookings(event, delivery.state)
+        ]
+        if booking is not None and not series and isinstance(event, _CHANGING):
             calendar = CalendarPart(booking, delivery.state.spaces.by_id.get(booking.space_id), event.at_ms)
         if not isinstance(event, _COMPLETE):
             letter = mail_content.with_footer(letter, cluster, self._page_url)
@@ -135,6 +140,7 @@ class MailTransport:
             delivery.now_ms,
             thread="" if booking is None else f"booking.{booking.id}",
             calendar=calendar,
+            series=series,
         )
 
     def _letter(self, delivery: Delivery, settings: Notifications) -> MailContent | None:
@@ -167,6 +173,8 @@ class MailTransport:
                 )
             case BookingReminded(booking=booking):
                 return mail_content.reminding(booking, delivery.state, settings.language, delivery.now_ms)
+            case event if bookings := series_bookings(event, delivery.state):
+                return series_letter(event, bookings, delivery.state, settings.language)
             case event:
                 return mail_content.about(event, delivery.state, settings.language)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
 
+import icalendar
 import pytest
 
 from deskraft.node.config.delivery import Smtp
@@ -28,6 +29,7 @@ from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.servers.mail_server import MailServer, Received, mail_server
+from tests.statemachine.test_series import plan
 
 SECRET = Keyring(["a secret of the tests that is long enough to be one"])
 SINK = Sink("mail", "mail", "active", None, (0, 0), 0, 0, "1.0")
@@ -224,3 +226,28 @@ async def test_what_is_no_longer_wanted_is_done(post: Post) -> None:
     delivery = Delivery(SINK, place, event, {}, 1, world.now_ms, state)
     assert await post.transport.deliver(delivery) == Delivered()
     assert [each.has_event for each in post.server.received] == [False]
+
+
+async def test_a_series_is_one_mail(post: Post) -> None:
+    await post.listens("ann")
+    assert plan(post.world).ok
+    (mail,) = await post.carry()
+    assert mail.message["Subject"] == "Booked: A1, HQ · 15 January 2027, 13:00 (UTC+3) and 3 more"
+    assert mail.body("plain").count(": HQ, A1") == 4 and "5 February 2027" in mail.body("plain")
+    (file,) = mail.message.iter_attachments()
+    events = icalendar.Calendar.from_ical(file.get_content()).walk("VEVENT")
+    assert [event["UID"] for event in events] == [f"s1-{week}@demo.deskraft" for week in range(4)]
+    assert {event["TRANSP"] for event in events} == {"TRANSPARENT"}
+    (cancelled,) = await post.do(CancelBooking("s1-2"))
+    assert cancelled.event["UID"] == events[2]["UID"] and cancelled.event["SEQUENCE"] > events[2]["SEQUENCE"]
+
+
+async def test_a_late_mail_about_a_series_omits_what_was_cancelled(post: Post) -> None:
+    await post.listens("ann")
+    assert plan(post.world).ok
+    world, (position, event) = post.world, post.world.applied.events[0]
+    place = (world.state.index, position)
+    await post.do(CancelBooking("s1-0"))
+    await post.transport.deliver(Delivery(SINK, place, event, {}, 2, world.now_ms, world.state))
+    subject = post.server.received[-1].message["Subject"]
+    assert subject == "Booked: A1, HQ · 22 January 2027, 13:00 (UTC+3) and 2 more"
