@@ -6,6 +6,7 @@ another of them may overtake it. Later changes are mailed booking by booking: an
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import replace
 
 import msgspec
@@ -62,7 +63,11 @@ def series_letter(
 
 
 def _series_ids(event: SeatBooked | BookingRequested, state: State) -> tuple[str, ...]:
-    for series in state.bookings.series_by_user.get(event.booking.user_id, ()):
-        if series.created_at_ms == event.at_ms and event.booking.id in series.booking_ids:
+    every = state.bookings.series_by_user.get(event.booking.user_id)
+    if every is None:
+        return ()
+    first, end = (bisect_left(every, event.at_ms + ms, key=lambda each: each.created_at_ms) for ms in (0, 1))
+    for series in every[first:end]:
+        if event.booking.id in series.booking_ids:
             return series.booking_ids
     return ()
