@@ -110,11 +110,12 @@ class Nats:
 
 @dataclass(frozen=True)
 class Syslog:
-    """The server that gets the security log. Without `tls`: plain TCP."""
+    """The server that gets the security log. Without `tls`: plain TCP. With `newline_framing` a line break ends each message."""
 
     host: str
     port: int
     tls: NatsTls | None = None
+    newline_framing: bool = False
 
 
 @dataclass(frozen=True)
@@ -275,6 +276,7 @@ def _syslog(key: str, value: object, folder: Path) -> Syslog:
     section = Section(key, value)
     server_key, given = section.take("server")
     files = _nats_tls(section, folder)
+    newline_framing = section.optional("newline_framing", False, _flag)
     section.close()
     found = _SYSLOG_SERVER.fullmatch(take_text(server_key, given))
     if found is None or not 0 < (port := int(found[3] or SYSLOG_PORTS[found[1]])) <= 65535:
@@ -284,7 +286,7 @@ def _syslog(key: str, value: object, folder: Path) -> Syslog:
         )
     if found[1] == "tcp" and files != NatsTls():
         raise Mistake(server_key, "certificates need tls://")
-    return Syslog(found[2].strip("[]"), port, files if found[1] == "tls" else None)
+    return Syslog(found[2].strip("[]"), port, files if found[1] == "tls" else None, newline_framing)
 
 
 def _nats_tls(section: Section, folder: Path) -> NatsTls:

@@ -38,6 +38,7 @@ CONNECT_SECONDS = 4.0  # to all servers in turn, and to see the stream
 ACKNOWLEDGE_SECONDS = 4.0
 CLOSE_SECONDS = 2.0
 TYPE_PREFIX = "deskraft."
+MESSAGE_TOO_LARGE = 10054  # JetStream's error code for a message above `max_msg_size`
 MESSAGE_ID = "Nats-Msg-Id"
 CONTENT_TYPE = "application/cloudevents+json"
 
@@ -110,6 +111,8 @@ class NatsTransport:
         except errors.MaxPayloadError:
             return Rejected("larger than the broker takes")
         except APIError as error:  # the stream itself said no: it is full, sealed, or another one by now
+            if error.err_code == MESSAGE_TOO_LARGE:
+                return Rejected("larger than the stream takes")
             await self._drop(client)
             return Retry(f"the stream refused: {error.description or error.code}", away=True)
         except (errors.Error, OSError, TimeoutError) as error:

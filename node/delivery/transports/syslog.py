@@ -1,4 +1,4 @@
-"""The security log to a syslog server: RFC 5424 messages, framed by octet counting, over TCP (RFC 6587) or TLS (RFC 5425).
+"""The security log to a syslog server: RFC 5424 messages, framed by octet counting or newlines, over TCP (RFC 6587) or TLS (RFC 5425).
 
 Syslog has no acknowledgements, and what is written to a connection that has died is lost unnoticed. So each record has a connection of its own, and
 counts as delivered when the server has answered our end of the stream with its own: it has read everything then.
@@ -28,13 +28,13 @@ MAX_MSGID_CHARS = 32
 WARNINGS = ("-failed", "-reused", "-omitted", "-throttled", "factor-refused", "not-me")
 
 
-def message_of(cluster: str, cloud: Mapping[str, Any]) -> bytes:
+def message_of(cluster: str, cloud: Mapping[str, Any], *, newline: bool = False) -> bytes:
     """One framed message. Its text is the record as JSON in ASCII, so nothing that people typed can begin another."""
     what = cloud["type"].removeprefix(f"{SECURITY_TYPE}.")
     severity = WARNING if what.endswith(WARNINGS) else NOTICE
     head = f"<{AUTHPRIV * 8 + severity}>1 {cloud['time']} {cluster} deskraft - {what[:MAX_MSGID_CHARS]} -"
     message = f"{head} {json.dumps(cloud['data'], separators=(',', ':'))}".encode("ascii", "replace")
-    return b"%d %s" % (len(message), message)
+    return message + b"\n" if newline else b"%d %s" % (len(message), message)
 
 
 class SyslogTransport:
@@ -53,9 +53,10 @@ class SyslogTransport:
 
     async def deliver(self, delivery: Delivery) -> Result:
         """One attempt."""
+        message = message_of(self._cluster, delivery.cloud, newline=self._config.newline_framing)
         try:
             async with self._turn:
-                await asyncio.to_thread(self._send, message_of(self._cluster, delivery.cloud))
+                await asyncio.to_thread(self._send, message)
         except OSError as error:
             return Retry(f"{self._config.host}:{self._config.port}: {error}", away=True)
         return Delivered()

@@ -21,7 +21,7 @@ from nats.js.api import StreamConfig
 from deskraft.node.config.delivery import Nats, NatsTls
 from deskraft.node.config.yaml_source import Mistake
 from deskraft.node.delivery.cloudevents import cloud_event, story_of
-from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
+from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.nats import NatsTransport, covers, message_id
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.state import State
@@ -155,6 +155,16 @@ async def test_a_full_stream_holds_events_up(tmp_path: Path) -> None:
         assert "maximum messages" in await why_of(publisher)
         await stream.purge_stream("S")
         assert await publisher.deliver(delivery(1)) == Delivered()
+
+
+async def test_an_event_too_large_for_the_stream_is_rejected(tmp_path: Path) -> None:
+    async with (
+        nats_server(tmp_path) as server,
+        transport(Nats((server.url,), stream="S")) as publisher,
+        looking(server) as stream,
+    ):
+        await stream.add_stream(name="S", subjects=["deskraft.>"], duplicate_window=3600, max_msg_size=50)
+        assert await publisher.deliver(delivery(0)) == Rejected("larger than the stream takes")
 
 
 async def test_a_server_without_jetstream_is_away(tmp_path: Path) -> None:

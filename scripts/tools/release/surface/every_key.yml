@@ -42,7 +42,7 @@ nats:
   key_file: key.pem
   security_log: true
 outbox: {webhook_allow: [hooks.example.org, 10.0.0.0/8]}
-syslog: {server: "tls://siem.example.org:6514", ca_file: ca.pem, cert_file: cert.pem, key_file: key.pem}
+syslog: {server: "tls://siem.example.org:6514", newline_framing: true, ca_file: ca.pem, cert_file: cert.pem, key_file: key.pem}
 public_url: https://desks.example.org
 trusted_proxies: [10.0.0.0/8, 10.0.0.7]
 metrics: "127.0.0.1:9101"
