@@ -15,6 +15,7 @@ from scripts.tools.cluster.cluster import ADMIN_LOGIN
 from scripts.tools.release import kept, used_cluster
 from scripts.tools.release.used_cluster import PASSWORD, Caller, differences
 
+BUSY_STATUS = ("TRANSP:", "X-MICROSOFT-CDO-")
 each_release = pytest.mark.parametrize("release", kept.releases(), ids=lambda folder: folder.name)
 
 
@@ -24,7 +25,12 @@ async def changed(call, reads):
         now = (await call.read(before.user, before.path)).answer
         if before.path == "/admin/audit":  # newest first; an upgrade or a restore adds records
             now["items"] = now["items"][-len(before.answer["items"]) :]
-        found += differences(before.answer, now, f"{before.user} {before.path}")
+        then = before.answer
+        if before.path.endswith(".ics"):  # those releases wrongly showed a desk's owner as busy
+            then, now = (
+                [line for line in lines if not line.startswith(BUSY_STATUS)] for lines in (then, now)
+            )
+        found += differences(then, now, f"{before.user} {before.path}")
     return found
 
 
