@@ -62,7 +62,11 @@ _TYPES = {
 _PAGES = {"/": ("index.html", "The web page"), "/docs": ("docs.html", "A reader of the API document")}
 _READER = ("docs.js", "docs.css")  # the reader's alone; the page does without
 # The other styles come with `others.js`.
-_FIRST_STYLES = ("base.css", "screens/bell/style.css", "screens/book/style.css")
+_FIRST_STYLES = (
+    "base.css",
+    "screens/bell/style.css",
+    *(f"screens/book/{name}.css" for name in ("bar", "grid", "plan", "style")),
+)
 _ANONYMOUS_PROBLEMS = frozenset({
     "invalid-login", "login-taken", "outcome-unknown", "overloaded", "password-change-needed", "too-many-attempts", "unauthenticated", "unavailable",
     "unreachable", "user-blocked", "weak-password", "wrong-credentials",
