@@ -11,7 +11,7 @@ import { keepUpToDate } from "./lib/renewal.js";
 import { go, hash, route } from "./lib/route.js";
 import { isKnown, logInBy, logOut, needLogIn, onUser, renew, resume, user } from "./lib/session.js";
 import { isDark, onTheme, useTheme } from "./lib/theme.js";
-import { busy, menu, toast } from "./lib/ui.js";
+import { busy, mayLeave, menu, onNavigation, toast } from "./lib/ui.js";
 import { bell } from "./screens/bell/index.js";
 import book from "./screens/book/index.js";
 import { openLogIn } from "./screens/login/index.js";
@@ -137,7 +137,12 @@ function drawHeader() {
       {
         id: "language",
         "aria-label": say("app.language"),
-        on: { change: ({ target }) => busy(target, () => switchLanguage(target.value)) },
+        on: {
+          change: async ({ target }) => {
+            if (await mayLeave()) busy(target, () => switchLanguage(target.value));
+            else target.value = language();
+          },
+        },
       },
       languages().map(([code, text]) =>
         el("option", { value: code, lang: code, text, selected: code === language() }),
@@ -209,6 +214,7 @@ function accountMenu() {
 }
 
 async function leave() {
+  if (!(await mayLeave())) return;
   await logOut();
   toast(say("app.bye"));
 }
@@ -276,7 +282,7 @@ async function start() {
     show();
   });
   onTheme(drawHeader);
-  addEventListener("hashchange", show);
+  onNavigation(show);
   drawHeader();
   drawConnection(byId("connection").dataset.state);
   await show();

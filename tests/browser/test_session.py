@@ -171,11 +171,8 @@ async def test_a_choice_outlives_the_session(cluster: ProcessCluster, open_page:
     await expect(page.get_by_role("alert")).to_contain_text("session has ended")
     await expect(bar(page)).to_contain_text("A2 · 10:00–11:00")
     await page.locator("#login").click()
-    toast, submit = page.locator("dialog .toast"), page.locator("dialog button[type=submit]")
-    above, below = await toast.bounding_box(), await submit.bounding_box()
-    assert above is not None
-    assert below is not None
-    assert above["y"] + above["height"] <= below["y"], "it lies over no button"
+    await expect(page.locator("dialog button[type=submit]")).to_be_visible()
+    await expect(page.locator("dialog .toast")).to_have_count(0)
     await page.keyboard.press("Escape")
     await log_in(page, "ada-chooses", PASSWORD)
     await expect(page.get_by_role("alert")).to_have_count(0)

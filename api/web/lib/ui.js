@@ -1,18 +1,20 @@
 // Pieces that every view uses: what is said to people, and asked of them.
 
 import { Problem } from "./api.js";
-import { byId, el, find, icon } from "./dom.js";
+import { byId, el, find, findAll, icon } from "./dom.js";
 import { knows, say } from "./i18n.js";
 import { Dismissed } from "./session.js";
 import { localMoment } from "./time.js";
+import { guardFields, unsavedIn } from "./unsaved.js";
 
 const TOAST_MS = 6_000;
-const ACTING_MS = 12_000; // there is something to decide
+const ACTING_MS = 12_000; // there is something to decide, or an error to read
 const MAX_TOASTS = 3;
 
 /**
- * Say something in the corner. `kind`: "ok" or "bad" (stays until it is closed); `undo`: what the button
- * "Undo" does; `actions`: [{text, act}]. Returns how to take it away.
+ * Show a short message. `kind`: "ok" or "bad"; `undo`: what the button "Undo" does, and then `text` must name
+ * whose booking it is; `actions`: [{text, act}]. It goes after some seconds, or on navigation. Returns a
+ * function that removes it.
  *
  * @param {string} text
  * @param {{
@@ -35,7 +37,8 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
     box.remove();
   };
   const later = () => {
-    if (kind !== "bad") timer = setTimeout(away, all.length ? ACTING_MS : TOAST_MS);
+    clearTimeout(timer);
+    timer = setTimeout(away, all.length || kind === "bad" ? ACTING_MS : TOAST_MS);
   };
   for (const each of all)
     box.append(
@@ -61,7 +64,7 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
   // Nothing goes away while it is read.
   for (const event of ["mouseenter", "focusin"]) box.addEventListener(event, () => clearTimeout(timer));
   for (const event of ["mouseleave", "focusout"]) box.addEventListener(event, later);
-  const toasts = byId("toasts");
+  const toasts = trayFor(kind, all.length > 0);
   if (kind === "bad")
     // The same trouble is told once.
     for (const each of [...toasts.children]) if (each.querySelector("p").textContent === text) each.remove();
@@ -69,22 +72,29 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
   for (const each of [...toasts.querySelectorAll(".toast.ok")])
     if (!each.querySelector("button:not(.only)")) each.remove();
   toasts.append(box);
-  raiseToasts();
+  // Noted a moment later, so that a toast survives the navigation or the closing that it reports.
+  setTimeout(() => {
+    box.dataset.shownAt = location.hash;
+  });
   while (toasts.children.length > MAX_TOASTS) toasts.firstChild.remove();
   later();
   return away;
 }
 
 /**
- * Where they are seen and can be reached: a modal dialog covers all that is not inside of it. There they stand below
- * its title and lie over nothing.
+ * A modal dialog covers the page's toasts, so it has a tray for its own: errors, and the results of its buttons.
+ * A toast with actions stays on the page: under a dialog's title, its Undo would seem to belong to that dialog.
  */
-function raiseToasts() {
-  const dialog = [...document.querySelectorAll("dialog:modal")].at(-1);
-  if (byId("toasts").parentNode === (dialog ?? document.body)) return;
-  if (dialog) find(dialog, "header").after(byId("toasts"));
-  else document.body.append(byId("toasts"));
+function trayFor(kind, hasActions) {
+  const top = findAll(document, "dialog:modal").at(-1);
+  const isOwn = top && !hasActions && (kind === "bad" || "used" in top.dataset);
+  return (isOwn && find(top, ".toasts")) || byId("toasts");
 }
+
+addEventListener("hashchange", () => {
+  for (const each of findAll(document, ".toast[data-shown-at]"))
+    if (each.dataset.shownAt !== location.hash) each.remove();
+});
 
 /**
  * Let a button open and close a panel beside it: Escape, a choice and a tap elsewhere close it. `onOpen()` is
@@ -165,15 +175,17 @@ let dialogs = 0;
 
 /**
  * A native dialog. `actions`: [{text, kind, act(dialog)}]: the dialog closes unless `act` returns false.
- * Returns the element; its "close" event comes when it goes.
+ * Returns the element; its "close" event comes when it goes. `guarded`: ask before changed fields are lost to
+ * Escape, the cross or a click outside.
  *
  * @param {{
  *   title: string,
  *   content: any,
+ *   guarded?: boolean,
  *   actions?: { text: string, kind?: string, act?: (dialog: HTMLDialogElement) => unknown }[],
  * }} parts
  */
-export function dialog({ title, content, actions = [] }) {
+export function dialog({ title, content, actions = [], guarded = false }) {
   dialogs += 1;
   const heading = el("h2", { text: title, id: `dialog-${dialogs}` });
   const buttons = actions.map(({ text, kind = "", act = () => true }) => {
@@ -183,13 +195,17 @@ export function dialog({ title, content, actions = [] }) {
     });
     return button;
   });
+  const dismiss = async () => {
+    if (await mayLeave(box)) box.close();
+  };
+  const tray = el("div", { class: "toasts", "aria-live": "polite" });
   const shut = el(
     "button",
     {
       type: "button",
       class: "quiet only shut",
       "aria-label": say("ui.close"),
-      on: { click: () => box.close() },
+      on: { click: dismiss },
     },
     icon("close"),
   );
@@ -197,21 +213,64 @@ export function dialog({ title, content, actions = [] }) {
     "dialog",
     { "aria-labelledby": heading.id },
     el("header", {}, heading, shut),
+    tray,
     content,
     buttons.length ? el("footer", {}, buttons) : null,
   );
+  if (guarded) guardFields(content);
   box.addEventListener("close", () => {
-    raiseToasts();
+    // What the closing action reported is still to be read; older messages go with the dialog.
+    byId("toasts").append(...findAll(tray, ".toast:not([data-shown-at])"));
     box.remove();
   });
-  // Outside of it.
-  box.addEventListener("click", (event) => {
-    if (event.target === box) box.close();
+  box.addEventListener("cancel", (event) => {
+    if (event.target !== box || !event.cancelable || !unsavedIn(box).length) return;
+    event.preventDefault();
+    dismiss();
   });
+  // Browsers let a page refuse only one "cancel" in a row, so Escape is taken before it becomes one.
+  box.addEventListener("keydown", (event) => {
+    if (event.key !== "Escape" || event.defaultPrevented || !unsavedIn(box).length) return;
+    event.preventDefault();
+    dismiss();
+  });
+  let pressed = null; // selecting text and letting go outside is no click outside
+  box.addEventListener("pointerdown", (event) => {
+    pressed = event.target;
+  });
+  box.addEventListener("click", (event) => event.target === box && pressed === box && dismiss());
+  box.addEventListener("click", () => box.setAttribute("data-used", ""), true);
   document.body.append(box);
   box.showModal();
-  raiseToasts();
   return box;
+}
+
+/** Whether `scope` may be closed or redrawn. Asks first when it holds unsaved changes. */
+export async function mayLeave(scope = document.body) {
+  if (!unsavedIn(scope).length) return true;
+  return confirmDialog(say("ui.unsavedHint"), {
+    danger: true,
+    title: say("ui.unsaved"),
+    confirm: say("ui.discard"),
+    refuse: say("ui.keepEditing"),
+  });
+}
+
+/** Call `show` for each new address, unless the user chooses to stay with their unsaved changes. */
+export function onNavigation(show) {
+  let asking = false;
+  addEventListener("hashchange", async ({ oldURL }) => {
+    if (asking) return;
+    // A form that is being sent may itself lead on.
+    if (unsavedIn().some((each) => !find(each, "[aria-busy=true]"))) {
+      asking = true;
+      const leaves = await mayLeave();
+      asking = false;
+      if (!leaves) return history.pushState(null, "", oldURL);
+      for (const each of unsavedIn()) each.closest("dialog")?.close();
+    }
+    show();
+  });
 }
 
 /**
@@ -220,14 +279,20 @@ export function dialog({ title, content, actions = [] }) {
  */
 export function confirmDialog(
   text,
-  { danger = false, title = say("ui.sure"), confirm = say("ui.yes"), content = null } = {},
+  {
+    danger = false,
+    title = say("ui.sure"),
+    confirm = say("ui.yes"),
+    refuse = say("ui.no"),
+    content = null,
+  } = {},
 ) {
   return new Promise((resolve) => {
     let yes = false;
     const act = () => {
       yes = true;
     };
-    const actions = [{ text: say("ui.no") }, { text: confirm, kind: danger ? "danger" : "main", act }];
+    const actions = [{ text: refuse }, { text: confirm, kind: danger ? "danger" : "main", act }];
     const box = dialog({ title, content: el("div", {}, el("p", { text }), content), actions });
     box.addEventListener("close", () => resolve(yes));
   });

@@ -13,25 +13,20 @@ import { ask, Problem } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { locale, say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
+import { Dismissed } from "../../lib/session.js";
 import { fieldsOf, fieldTexts } from "../../lib/spaces.js";
 import { clock, dayName, localText, spanName } from "../../lib/time.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
+import { guardFields } from "../../lib/unsaved.js";
 
-const PAGES = [
-  "spaces",
-  "people",
-  "groups",
-  "registration",
-  "factors",
-  "sso",
-  "audit",
-  "security",
-  "reports",
-  "tables",
-  "mails",
-  "programs",
-  "webhooks",
-];
+/** The five groups of the administration, and the pages of each. A page's address is #/admin/<page>. */
+const SECTIONS = {
+  spaces: ["spaces"],
+  people: ["people", "groups", "registration"],
+  reports: ["reports", "tables"],
+  integrations: ["mails", "webhooks", "programs"],
+  security: ["factors", "sso", "audit", "security"],
+};
 const MAX_NAMED = 12; // people of a list of bookings whose logins are looked up; the others are counted
 export const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 export const ATTRIBUTES = ["monitor", "window", "quiet", "accessible"];
@@ -57,7 +52,7 @@ export const href = (path, parameters) => hash(`admin/${path}`, parameters);
 /** A mistake in what was typed, told in its own words. */
 export class Mistake extends Error {}
 
-function told(error) {
+export function told(error) {
   if (error instanceof Mistake) return error.message;
   if (!(error instanceof Problem)) console.error(error);
   const places = (error.body?.errors || []).map(({ pointer, detail }) => `${pointer.slice(1)}: ${detail}`);
@@ -72,12 +67,23 @@ export const fill = (node, ...children) => {
 
 /** The frame of a view: where one may go, what this is, what can be done. Answers the part to draw in. */
 export function frame(container, here, title, ...actions) {
-  const links = PAGES.map((page) =>
-    el("a", { href: href(page), text: t(page), "aria-current": page === here ? "page" : null }),
+  const sections = Object.entries(SECTIONS).map(([name, pages]) =>
+    el("a", {
+      href: href(pages[0]),
+      text: t(`section.${name}`),
+      "aria-current": pages.includes(here) && "true",
+    }),
+  );
+  const [section, pages = []] = Object.entries(SECTIONS).find(([, each]) => each.includes(here)) ?? [];
+  const links = pages.map((page) =>
+    el("a", { href: href(page), text: t(page), "aria-current": page === here && "page" }),
   );
   const body = el("div", { class: "admin-body", tabindex: -1 });
-  container.replaceChildren(
-    el("nav", { class: "admin-nav", "aria-label": t("nav") }, ...links),
+  fill(
+    container,
+    el("nav", { class: "admin-nav admin-sections", "aria-label": t("nav") }, sections),
+    links.length > 1 &&
+      el("nav", { class: "admin-nav admin-tabs", "aria-label": t(`section.${section}`) }, links),
     el("header", { class: "admin-head" }, el("h1", { text: title }), el("div", { class: "row" }, ...actions)),
     body,
   );
@@ -211,7 +217,8 @@ export function form({ title, content, send, danger = false, leave = true, work 
         pressed,
       ),
     );
-    const box = dialog({ title, content: shape });
+    shape.addEventListener("invalid", unfold, true);
+    const box = dialog({ title, content: shape, guarded: true });
     box.addEventListener("close", () => resolve(answer), { once: true });
     shape.addEventListener("submit", (event) => {
       event.preventDefault();
@@ -223,6 +230,7 @@ export function form({ title, content, send, danger = false, leave = true, work 
           answer = made;
           box.close();
         } catch (problem) {
+          if (problem instanceof Dismissed) return;
           bad.textContent = told(problem);
           bad.hidden = false;
         }
@@ -231,21 +239,51 @@ export function form({ title, content, send, danger = false, leave = true, work 
   });
 }
 
-/** A form that stays on the page. */
-export function settings(content, work, more = [], send_ = t("save")) {
-  const pressed = el("button", { class: "main", text: send_ });
-  const send = (event) => {
-    event.preventDefault();
-    busy(pressed, () => work(shape));
-  };
+/**
+ * The one form of a screen, with its one Save. It shows when it has unsaved changes and warns before they are
+ * lost. `work` saves them; they stay unsaved when it throws or resolves with null. A form whose button has
+ * another `label` saves nothing, and does not warn.
+ */
+export function settings(content, work, more = [], label = "") {
+  const pressed = el("button", { class: "main", text: label || t("save") });
+  const bad = el("p", { class: "bad", role: "alert", hidden: true });
+  const state = el("span", { class: "note admin-unsaved", "aria-live": "polite" });
   const shape = el(
     "form",
-    { class: "admin-form card", on: { submit: send } },
+    { class: "admin-form card" },
     content,
-    el("div", { class: "row" }, pressed, more),
+    el("div", { class: "admin-save" }, bad, el("div", { class: "row" }, pressed, more, state)),
   );
+  const fields = label ? null : guardFields(shape);
+  const mark = () => {
+    const text = fields?.isChanged() ? say("ui.unsaved") : "";
+    if (state.textContent !== text) state.textContent = text;
+  };
+  for (const type of ["input", "change", "click"]) shape.addEventListener(type, mark);
+  // The browser cannot point at a wrong field that is folded away.
+  shape.addEventListener("invalid", unfold, true);
+  shape.addEventListener("submit", (event) => {
+    event.preventDefault();
+    busy(pressed, async () => {
+      bad.hidden = true;
+      try {
+        if ((await work(shape)) !== null) fields?.saved();
+      } catch (problem) {
+        if (problem instanceof Dismissed) return;
+        bad.textContent = told(problem);
+        bad.hidden = false;
+      }
+      mark();
+    });
+  });
   return shape;
 }
+
+const unfold = ({ target }) => target.closest("details")?.setAttribute("open", "");
+
+/** Rare settings, folded away unless `open`. */
+export const folded = (title, content, open = false) =>
+  el("details", { class: "admin-more", open }, el("summary", { text: title }), el("div", {}, content));
 
 /**
  * What of `after` differs from `before`: only that is sent, so that what somebody else has changed besides
@@ -256,14 +294,20 @@ export const changedOf = (before, after) =>
     Object.entries(after).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(before[key])),
   );
 
-/** Carry out a change when there is one, say so, and draw the space anew. */
+/**
+ * Carry out a change when there is one, say so, and redraw the space. Resolves with null when the administrator
+ * backed out: what they typed stays, unless somebody else has changed the space meanwhile.
+ */
 export async function save(held, wish, redraw) {
   if (!Object.keys(wish.body).length) {
     toast(t("nothingChanged"));
-    return;
+    return true;
   }
-  if (await change(held, wish)) toast(t("saved"));
-  await redraw();
+  const { etag } = held;
+  const done = await change(held, wish);
+  if (done) toast(t("saved"));
+  if (done || held.etag !== etag) await redraw();
+  return done;
 }
 
 /** Something that is shown this once: a password, a secret. */

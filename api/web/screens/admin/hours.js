@@ -49,7 +49,7 @@ export default function hours(body, held, redraw) {
     );
   const send = async () => {
     const changed = changedOf(held.space.hours, wish());
-    await save(
+    return save(
       held,
       { body: Object.keys(changed).length ? { hours: changed } : {}, title: t("tab.hours") },
       redraw,

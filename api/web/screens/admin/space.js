@@ -2,6 +2,7 @@
 // draws from the space as it was read (`held`), which carries the revision that the next change names.
 
 import { el } from "../../lib/dom.js";
+import { mayLeave } from "../../lib/ui.js";
 import {
   button,
   changedOf,
@@ -49,7 +50,7 @@ function general(body, held, redraw) {
     ],
     async () => {
       const { name, timezone, slot } = Object.fromEntries(new FormData(shape));
-      await save(
+      return save(
         held,
         {
           body: changedOf(space, {
@@ -66,7 +67,8 @@ function general(body, held, redraw) {
     },
   );
   const words = retired ? "restore" : "retire";
-  const retire = () =>
+  const retire = async () =>
+    (await mayLeave()) &&
     save(
       held,
       { body: { retired: !retired }, title: t(words), says: t(`${words}Hint`), look: !retired },

@@ -225,7 +225,7 @@ export async function bookFor(view, at = -1, seat = "") {
   });
   view.again();
   if (made)
-    toast(say("book.done", { what: placeName(made) }), {
+    toast(say("book.done", { what: `${who.value.trim()}, ${placeName(made)}` }), {
       undo: () => done(view, ask("POST", path(made, "/cancel"), { body: {} })),
     });
 }
