@@ -2,7 +2,8 @@
 
 A booking counts on the local day on which it begins. What was given back is counted apart, and so is what was released because nobody had checked
 in: a no-show. What staff has not approved is not counted. Zones, groups and their members are those of today. People are counted once in each row,
-a guest for each booking, and whoever has erased their account not at all.
+and a guest for each booking. An anonymised booking (retention period, erased account, forgotten guest) keeps its count and hours but names
+nobody, so its row has `people_incomplete`.
 
 The work is done in slices between other tasks, a batch of `node.archive.columns` at a time.
 """
@@ -51,6 +52,7 @@ class Figures(NamedTuple):
     cancelled: int = 0
     no_shows: int = 0
     median_lead_hours: int | None = None  # None without any booking
+    people_incomplete: bool = False  # `people` is a lower bound
 
 
 class _Part:
@@ -79,7 +81,7 @@ class _Sum:
     def __init__(self) -> None:
         self.cells = 0
         self.leads: Counter[int] = Counter()
-        self.people = {NO_PERSON}
+        self.people: set[int] = set()
         self.others: Counter[str] = Counter()
 
     @classmethod
@@ -105,7 +107,9 @@ class _Sum:
             if (left := left - self.leads[median]) <= 0:
                 break
         cancelled, no_shows = self.others["cancelled"], self.others["released"]
-        return Figures(bookings, len(self.people) - 1, self.cells * CELL_MINUTES, cancelled, no_shows, median)
+        anonymised = NO_PERSON in self.people
+        people = len(self.people) - anonymised
+        return Figures(bookings, people, self.cells * CELL_MINUTES, cancelled, no_shows, median, anonymised)
 
 
 class _Parts:

@@ -106,6 +106,7 @@ ERASED_DEPUTIES_PER_ENTRY = (
 )
 REPORTS_PER_ENTRY = 2_000  # subscribers to the monthly report; the leader sends another command for the rest
 MAX_GRACE_MINUTES = 24 * 60  # before a booking is released: invalid-body
+LATE_MS = 60_000  # a check-in or approval deadline that fires later than this starts again, once
 MAX_SERIES_BOOKINGS = 60  # of one series: invalid-body
 # Changes of one booking that its history keeps; cancelling is always possible: too-many-changes.
 MAX_STEPS_PER_BOOKING = 100

@@ -13,6 +13,7 @@ from deskraft.statemachine.accounts.login_throttle import rules as login_throttl
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import settling
+from deskraft.statemachine.booking import deadlines
 from deskraft.statemachine.booking.approval.rules import lapse
 from deskraft.statemachine.booking.checkin.rules import nobody_came
 from deskraft.statemachine.booking.front_desk.rules import forget_guest
@@ -125,12 +126,13 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
         elif due == LAPSE_DUE:
             deletion.sweep(tables, context)
         elif due.startswith(REQUEST_DUE):
-            lapse(tables, context, subject_id)
+            if not deadlines.restart_approval(tables, subject_id):
+                lapse(tables, context, subject_id)
         elif due.startswith(BURST_DUE):
             bursts.notify(tables, context, subject_id)
         elif due.startswith(POSTPONED_DUE):
             serve_postponed(tables, context, tables.waitlist.by_id[subject_id])
         elif due.startswith(RECHECK_DUE):
             rechecks.resume(tables, context, subject_id)
-        else:
+        elif not deadlines.restart_grace(tables, subject_id):
             nobody_came(tables, context, subject_id)

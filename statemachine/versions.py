@@ -220,6 +220,8 @@ SINCE: dict[str, int] = {
     "busy": 3,
     "rechecks": 3,
     "refits": 3,
+    "PendingCheckIn.restarted": 3,
+    "OpenRequest.restarted": 3,
     "Factor.needs_review": 3,
     "factor-review-needed": 3,
 }

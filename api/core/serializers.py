@@ -12,6 +12,7 @@ from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.statemachine.accounts.users.model import GUEST, User
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import is_retired as is_seat_retired
+from deskraft.statemachine.booking.deadlines import check_in_due_ms
 from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Hours, Policy, Seat, Space, SpecialDays
@@ -39,7 +40,7 @@ Status = Literal["confirmed", "cancelled", "completed", "released", "requested",
 
 MAX_REMEMBERED_TEXTS = 6_000
 
-_TextKey = tuple[str, str, str, str, bool]
+_TextKey = tuple[str, str, str, str, bool, int]
 
 
 def user_view(user: User) -> UserView:
@@ -189,7 +190,8 @@ def _hours_view(hours: Hours) -> HoursView | None:
 
 class BookingTexts:
     """Bookings as JSON text. A booking is rendered once for each of its revisions and what it depends on besides: the rules
-    of its space, whether it is completed, and whether its own user reads it. Two generations of at most MAX_REMEMBERED_TEXTS each are kept.
+    of its space, whether it is completed, its check-in deadline, and whether its own user reads it.
+    Two generations of at most MAX_REMEMBERED_TEXTS each are kept.
     """
 
     def __init__(self) -> None:
@@ -206,6 +208,7 @@ class BookingTexts:
             status,
             space.revision if space else "",
             reader_id == booking.user_id,
+            check_in_due_ms(state, booking),
         )
         text = self._young.get(key)
         return text if text is not None else self._made(key, booking, state, status, reader_id)
@@ -229,6 +232,7 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
     space = state.spaces.by_id.get(booking.space_id)
     zone = zone_of(space.timezone if space else "UTC")
     details = state.bookings.details_of(booking)
+    due_ms = check_in_due_ms(state, booking)
     return BookingView(
         id=booking.id,
         space_id=booking.space_id,
@@ -246,6 +250,7 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
         note=details.note or None if details is not None else None,
         seat_unavailable=status == "confirmed" and is_seat_unavailable(state, booking),
         subject=subject_of(booking, state) or None if reader_id == booking.user_id else None,
+        check_in_by=instant_of_ms(due_ms, zone) if due_ms else None,
     )
 
 
@@ -300,9 +305,8 @@ def booking_etag(booking: Booking, state: State, status: Status, reader_id: str)
     changed_since = space is not None and _place(space.revision) > _place(booking.revision)
     derived = "" if status == booking.status else status
     withheld = reader_id != booking.user_id and bool(subject_of(booking, state))
-    return etag(
-        booking.revision, derived, space.revision if space is not None and changed_since else "", withheld
-    )
+    rules_revision = space.revision if space is not None and changed_since else ""
+    return etag(booking.revision, derived, rules_revision, withheld, check_in_due_ms(state, booking))
 
 
 def space_etag(view: SpaceView, *, more_seats: Iterable[SeatView] = ()) -> tuple[str, str]:

@@ -59,6 +59,12 @@ class BookingView(Struct, frozen=True):
     subject: Annotated[
         str | None, Meta(description="What one wrote for oneself; null to everybody else.")
     ] = None
+    check_in_by: Annotated[
+        Instant | None,
+        Meta(
+            description="Without a check-in it is released then. Null: checked in, or no check-in is needed."
+        ),
+    ] = None
 
 
 class BookingsView(Struct, frozen=True):

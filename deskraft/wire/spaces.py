@@ -325,6 +325,9 @@ class BookingFiguresView(Struct, frozen=True):
         int | None,
         Meta(description="How long before its start a booking was made: the median, in whole hours."),
     ]
+    people_incomplete: Annotated[
+        bool, Meta(description="Some of the bookings are anonymised, so `people` is a lower bound.")
+    ] = False
 
 
 class BookingReportView(Struct, frozen=True):

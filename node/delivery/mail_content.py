@@ -28,6 +28,7 @@ from deskraft.statemachine.booking.bookings.model import (
 )
 from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.checkin.rules import EARLY_MS
+from deskraft.statemachine.booking.deadlines import check_in_due_ms
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
 from deskraft.statemachine.delivery.mail_texts.model import MailText, TextKind
@@ -303,13 +304,19 @@ def reminding(booking: Booking, state: State, language: Language, now_ms: int) -
     subject, opening = words.reminder
     minutes = -(-(start_ms - now_ms) // 60_000)
     opening = opening.format(in_time=localization.from_now(language, minutes)) if minutes > 0 else words.begun
-    remarks: tuple[str, ...] = ()
-    due = state.check_ins.expected.get(booking.id)
-    if due is not None:
-        zone = _zone_of(state, booking)
-        window = localization.span(language, start_ms - EARLY_MS, due.due_ms, zone)
-        remarks = (words.check_in.format(when=window),)
-    return _letter(state, language, booking, "reminder", subject, opening, remarks=remarks)
+    return _letter(state, language, booking, "reminder", subject, opening)
+
+
+def _check_in_remark(state: State, language: Language, booking: Booking) -> tuple[str, ...]:
+    """When to check in; empty if that is not needed, or the booking has been moved since."""
+    current = state.bookings.by_id.get(booking.id)
+    due_ms = check_in_due_ms(state, booking)
+    if not due_ms or current is None or current.start_cell != booking.start_cell:
+        return ()
+    window = localization.span(
+        language, booking.start_cell * CELL_MS - EARLY_MS, due_ms, _zone_of(state, booking)
+    )
+    return (_WORDS[language].check_in.format(when=window),)
 
 
 def usual_words(language: Language, kind: TextKind) -> tuple[str, str]:
@@ -369,6 +376,7 @@ def _letter(
         values = {"seat": label, "space": place, "when": at, "reason": plain(reason)}
         subject = filled(own.subject, {**values, "usual": subject}) or subject
         opening = filled(own.opening, {**values, "usual": opening}) or opening
+    remarks = (*remarks, *_check_in_remark(state, language, booking))
     return MailContent(language, subject, opening, facts, struck, remarks)
 
 

@@ -61,7 +61,7 @@ async def report_of(
 def _describe(line: str, figures: Figures, language: Language) -> str:
     return line.format(
         bookings=figures.bookings,
-        people=figures.people,
+        people=f"{figures.people}+" if figures.people_incomplete else figures.people,
         time=length(language, figures.minutes),
         no_shows=figures.no_shows,
         cancelled=figures.cancelled,

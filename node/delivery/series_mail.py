@@ -16,10 +16,15 @@ from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_content import Fact, MailContent
 from deskraft.statemachine.booking.approval.model import BookingRequested
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, SeatBooked
+from deskraft.statemachine.booking.deadlines import check_in_due_ms
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 _SUBJECT: dict[Language, str] = {"en": "{usual} and {more} more", "ru": "{usual} и ещё {more}"}
+_EACH_DAY: dict[Language, str] = {
+    "en": "The same check-in time applies on each day of the series.",
+    "ru": "В это же время нужно отмечаться в каждый день серии.",
+}
 _REMARK: dict[Language, str] = {
     "en": "Open the attached file to add the series to your calendar.",
     "ru": "Откройте вложенный файл, чтобы добавить серию в календарь.",
@@ -54,11 +59,12 @@ def series_letter(
         return None
     more = len(bookings) - 1
     rows = (mail_content.place_and_time(state, language, booking) for booking in bookings)
+    each_day = (_EACH_DAY[language],) if more and check_in_due_ms(state, bookings[0]) else ()
     return replace(
         letter,
         subject=_SUBJECT[language].format(usual=letter.subject, more=more) if more else letter.subject,
         facts=tuple(Fact(time, place) for place, time in rows),
-        remarks=(*letter.remarks, _REMARK[language]),
+        remarks=(*letter.remarks, *each_day, _REMARK[language]),
     )
 
 

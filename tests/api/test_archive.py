@@ -248,6 +248,9 @@ async def test_people_are_forgotten_at_once_and_statistics_stay(past: Past, how:
     past.settle()
     node.replica.store_archive()
     before = await past.read(report, past.admin)
+    figures = "/api/v1/admin/reports/bookings?space_id=hq&from=2026-12-01&to=2026-12-10"
+    counted = (await past.read(figures, past.admin))["total"]
+    assert not counted["people_incomplete"]
     if how == "erasure":
         headers = {"Authorization": f"Bearer {past.alice}"}
         assert (
@@ -272,6 +275,9 @@ async def test_people_are_forgotten_at_once_and_statistics_stay(past: Past, how:
     assert (booking["user_id"], booking.get("note")) == ("erased", None)
     assert "alice" not in str(await past.read("/api/v1/spaces/hq/day?date=2026-12-01", past.admin))
     assert await past.read(report, past.admin) == before
+    total = (await past.read(figures, past.admin))["total"]
+    assert total["people"] < counted["people"]
+    assert total == counted | {"people": total["people"], "people_incomplete": True}
 
 
 async def test_a_report_reads_no_row_of_a_full_segment(past: Past) -> None:

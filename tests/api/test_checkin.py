@@ -33,3 +33,20 @@ async def test_check_in_and_release(node: Node) -> None:
     assert [booking["id"] for booking in page["items"]] == [two["id"]]
     steps = (await (await node.get(f"/api/v1/bookings/{two['id']}/history", alice)).json())["items"]
     assert [(step["kind"], step["by_user_id"]) for step in steps][1:] == [("released", None)]
+
+
+async def test_a_booking_states_its_check_in_deadline_while_there_is_one(node: Node) -> None:
+    alice = await node.user()
+    assert (await (await node.post("/api/v1/bookings", PLACE, alice)).json())["check_in_by"] is None
+    await node.post("/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 15}, await node.admin())
+    made = await (await node.post("/api/v1/bookings", PLACE | {"seat_id": "A2"}, alice)).json()
+    assert made["check_in_by"] == "2026-12-01T10:15:00.000+03:00"
+    node.replica.set_clock("2026-12-01T10:20:00+03:00")  # no entry for five minutes after the deadline
+    alice = (await node.tokens("alice"))["access_token"]
+
+    async def listed() -> str | None:
+        return (await (await node.get("/api/v1/bookings", alice)).json())["items"][0]["check_in_by"]
+
+    assert await listed() == "2026-12-01T10:35:00.000+03:00"
+    assert (await node.post(f"/api/v1/bookings/{made['id']}/checkin", None, alice)).status == 200
+    assert await listed() is None

@@ -188,7 +188,7 @@ async def test_bookings_people_and_who_did_not_come(node: Node) -> None:
     await book(node, bob, "hq", "A3", "2026-12-01T10:00:00+03:00")  # and does not come
     await book(node, bob, "hq", "A3", "2026-12-02T10:00:00+03:00")
     await book(node, bob, "hq", "B1", "2026-12-03T10:00:00+03:00")  # on a day that is not asked for
-    node.replica.set_clock("2026-12-01T07:30:00+00:00")
+    node.replica.set_clock("2026-12-01T07:15:00+00:00")
     await node.tokens("ann")  # any entry brings the time
 
     view = await numbers(node, "space_id=hq")
@@ -207,7 +207,7 @@ async def test_bookings_people_and_who_did_not_come(node: Node) -> None:
             "/api/v1/admin/reports/bookings?from=2026-12-01&to=2026-12-01&format=csv", await node.admin()
         )
     ).text()
-    assert text.splitlines()[1] == "2026-12-01,2026-12-01,1,1,120,1,1,211"
+    assert text.splitlines()[1] == "2026-12-01,2026-12-01,1,1,120,1,1,211,False"
 
 
 async def test_what_staff_has_not_approved_is_not_counted(node: Node) -> None:

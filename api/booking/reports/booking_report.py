@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date, timedelta
 
 from aiohttp import web
+from msgspec.structs import replace
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
@@ -41,7 +42,7 @@ CALLS = Routes()
 )
 async def booking_report(context: RequestContext, _: None) -> web.Response:
     """`cancelled` and `no_shows` are not part of `bookings`. `people` counts each user once and a guest per booking. `lead_hours` is
-    the median. Zones and groups are today's.
+    the median. Zones and groups are today's. Anonymised bookings keep their counts and minutes, and set `people_incomplete`.
     """
     state, _user = await require_admin(context)
     query = context.query
@@ -63,6 +64,8 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
     names = _names(state, spaces, first, last, by)
     rows = [_row(key, label, found.get(key, Figures())) for key, label in names.items()]
     rows += [_row(key, key, found[key]) for key in sorted(found.keys() - names.keys())]
+    if by == "group" and total.people_incomplete:  # an anonymised booking may have been of any group
+        rows = [replace(row, people_incomplete=True) for row in rows]
     view = BookingReportView(space_id, first.isoformat(), last.isoformat(), by, _row("", "", total), rows)
     if query.get("format") == "csv":
         columns = BookingFiguresView.__struct_fields__
@@ -98,4 +101,5 @@ def _row(key: str, label: str, figures: Figures) -> BookingFiguresView:
         figures.cancelled,
         figures.no_shows,
         figures.median_lead_hours,
+        figures.people_incomplete,
     )

@@ -220,7 +220,8 @@ async def get(context: RequestContext, _: None) -> web.Response:
     items = [booking_view(booking, state, status_at(booking, now_ms), user.id) for booking in bookings]
     view = SeriesView(series.id, series.user_id, series.rule, items)
     shown = [
-        (item.revision, item.status, item.timezone, item.seat_label, item.subject is None) for item in items
+        (item.revision, item.status, item.timezone, item.seat_label, item.subject is None, item.check_in_by)
+        for item in items
     ]
     return json_answer(view, context.index, extra=(etag(series.revision, shown),))
 

@@ -7,10 +7,11 @@ from deskraft.statemachine.record import Record
 
 
 class OpenRequest(Record, frozen=True):
-    """A booking that staff has to approve before `due_ms`."""
+    """A booking that staff has to approve before `due_ms`. `restarted`: the deadline was renewed after an outage."""
 
     booking_id: str
     due_ms: int
+    restarted: bool = False
 
 
 class AnswerRequest(Record, frozen=True, tag=76):

@@ -16,7 +16,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking import deadlines, policies
 from deskraft.statemachine.booking.approval.model import AnswerRequest, BookingApproved
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, decline, why_not_found
@@ -52,6 +52,7 @@ def answer_request(
         audit.record_for_another(tables, context, position, actor_id, "request-declined", booking)
         return Outcome("ok", context.index, position, booking)
     booking = structs.replace(before, status="confirmed", revision=context.revision)
+    restarted = tables.requests.open[booking.id].restarted
     tables.requests.drop(booking.id)
     tables.bookings.move(booking)
     schedule_follow_ups(tables, context, booking)
@@ -61,7 +62,12 @@ def answer_request(
     position = context.record(BookingApproved(booking, actor_id, context.now_ms))
     audit.record_for_another(tables, context, position, actor_id, "request-approved", booking)
     if booking.start_cell * CELL_MS <= context.now_ms:
-        checkin.arrive(tables, context, booking, actor_id)
+        if restarted and history.placed_at_ms(tables, booking) < booking.start_cell * CELL_MS:
+            deadlines.grant_grace(
+                tables, booking
+            )  # it began during an outage: nobody has been seen at the seat
+        else:
+            checkin.arrive(tables, context, booking, actor_id)
     return Outcome("ok", context.index, position, booking)
 
 

@@ -61,6 +61,16 @@ def is_checked_in(tables: Tables, booking: Booking) -> bool:
     return False
 
 
+def placed_at_ms(tables: Tables, booking: Booking) -> int:
+    """When the booking got its present start."""
+    at_ms = booking.created_at_ms
+    for step in reversed(tables.bookings.steps_of(booking)):
+        if step.start_cell != booking.start_cell:
+            break
+        at_ms = step.at_ms
+    return at_ms
+
+
 def _step(booking: Booking, kind: StepKind, at_ms: int, by_user_id: str, reason: str) -> BookingChange:
     return BookingChange(
         booking.id,

@@ -15,10 +15,11 @@ class CheckInRule(Record, frozen=True, tag="check-in"):
 
 
 class PendingCheckIn(Record, frozen=True):
-    """A booking whose user has to check in before `due_ms`."""
+    """A booking whose user has to check in before `due_ms`. `restarted`: the deadline was renewed after an outage."""
 
     booking_id: str
     due_ms: int
+    restarted: bool = False
 
 
 class SetCheckIn(Record, frozen=True, tag=37):

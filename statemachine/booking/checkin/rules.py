@@ -25,6 +25,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 EARLY_MS = 15 * 60_000  # before the start, from when on one can check in
@@ -40,6 +41,7 @@ def set_check_in(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("malformed")
     rule = CheckInRule(command.space_id, command.grace_minutes, context.revision)
     tables.check_ins.put_rule(rule)
+    tables.changes.note(SPACES)  # bookings show their check-in deadline
     position = context.record(CheckInSet(rule, actor_id, context.now_ms))
     detail = f"{rule.grace_minutes} minutes"
     audit.record(tables, context.index, position, actor_id, "check-in-set", rule.space_id, detail)
@@ -70,6 +72,7 @@ def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command:
 def arrive(tables: Tables, context: ApplyContext, booking: Booking, by_user_id: str) -> int:
     """Note that the user of a booking is there; the position of that change."""
     tables.check_ins.drop_expected(booking.id)
+    tables.changes.note(booking.user_id)
     history.note(tables, context, booking, booking, "checked-in", by_user_id)
     return context.record(BookingCheckedIn(booking, by_user_id, context.now_ms))
 

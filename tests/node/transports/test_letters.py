@@ -26,7 +26,12 @@ from deskraft.statemachine.booking.bookings.model import (
     BookingCancelled,
     SeatBooked,
 )
-from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, PendingCheckIn
+from deskraft.statemachine.booking.checkin.model import (
+    BookingCheckedIn,
+    BookingReleased,
+    CheckInRule,
+    PendingCheckIn,
+)
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
 from deskraft.statemachine.protocol import Event
@@ -285,12 +290,14 @@ def test_reminders_count_the_minutes_and_say_until_when_to_check_in() -> None:
         ):
             letter = mail_content.reminding(BOOKING, state, language, now_ms)  # type: ignore[arg-type]  # one of the two
             assert letter is not None and letter.opening == said and not letter.remarks
+    state.check_ins.put_rule(CheckInRule(BOOKING.space_id, 20, "1.0"))
     state.check_ins.expected[BOOKING.id] = PendingCheckIn(BOOKING.id, START_MS + 20 * 60_000)
     letter = mail_content.reminding(BOOKING, state, "en", START_MS + 1)
     assert letter is not None and letter.opening == "Your booking has started."
     assert letter.remarks == (
         "Check in on time, or your booking will be released: Monday, 2 December 2030, 09:45–10:20 (Moscow, UTC+3)",
     )
+    assert told(SeatBooked(BOOKING, START_MS - 1), "en", state).remarks == letter.remarks
 
 
 def test_nobody_is_reminded_of_what_is_no_more() -> None:

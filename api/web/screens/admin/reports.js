@@ -93,7 +93,7 @@ function counted(rows, by) {
             el("meter", { min: 0, max: most, value: row.bookings, "aria-label": nameOf(row, by) }),
             el("span", { text: String(row.bookings) }),
           ),
-          el("td", { text: String(row.people) }),
+          el("td", { text: row.people_incomplete ? `${row.people}+` : String(row.people) }),
           el("td", { text: hoursOf(row.minutes) }),
           el("td", { text: String(row.no_shows) }),
           el("td", { text: String(row.cancelled) }),
@@ -196,16 +196,17 @@ export default {
           if (!from.value || !to.value) return;
           const report = (await ask("GET", `${REPORTS}${what.value}?${query()}`)).body;
           if (what.value === "bookings") {
-            const { bookings, people, no_shows: missed } = report.total;
+            const { bookings, people, people_incomplete: incomplete, no_shows: missed } = report.total;
             fill(
               shown,
               el("p", {
                 text: t("totalBookings", {
                   count: bookings,
-                  people: t("people_", { count: people }),
+                  people: t(incomplete ? "peopleAtLeast" : "people_", { count: people }),
                   missed,
                 }),
               }),
+              incomplete ? el("p", { class: "quiet", text: t("peopleIncomplete") }) : "",
               el(
                 "div",
                 { class: "admin-wide", tabindex: 0, role: "region", "aria-label": t("reports") },

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints, render, terminal
-from deskraft.client.cli.commands.booking.bookings import describe_booking, print_each, wish_of
+from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking, print_each, wish_of
 from deskraft.client.errors import Refused
 from deskraft.client.models import Booking, Space
 
@@ -67,9 +67,12 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
     bookings = context.run(
         work, explain=lambda refused: _offer_basket(refused, [each[0] for each in places], spaces, space_id)
     )
-    context.show(
-        {"items": bookings}, *(describe_booking(render.booked(each), each, spaces) for each in bookings)
-    )
+    lines = [
+        line
+        for each in bookings
+        for line in (describe_booking(render.booked(each), each, spaces), *check_in_hint(each))
+    ]
+    context.show({"items": bookings}, *lines)
 
 
 def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], space_id: str | None) -> None:

@@ -227,8 +227,17 @@ def book(
     context.show(
         booking,
         f"{render.booked(booking)} {booking.seat_id} in {space.name if space else booking.space_id}: {when}",
+        *check_in_hint(booking),
         f"Cancel it with: deskraft cancel {booking.id}{context.server_option()}",
     )
+
+
+def check_in_hint(booking: Booking) -> list[str]:
+    """The line that states a booking's check-in deadline, if it has one."""
+    if booking.check_in_by is None:
+        return []
+    command = f"deskraft checkin {booking.id}{context.server_option()}"
+    return [f"Check in by {booking.check_in_by:%Y-%m-%d %H:%M}, or the booking is released: {command}"]
 
 
 async def _whom(client: Client, login: str) -> str:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints, terminal
-from deskraft.client.cli.commands.booking.bookings import describe_booking
+from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Booking, Space
 
@@ -61,4 +61,4 @@ def move(booking_id: str, seat: str | None, date: str | None, time: str | None, 
 
     booking = context.run(work, explain=explain)
     waits = ["It waits for approval there."] if booking.status == "requested" else []
-    context.show(booking, describe_booking("Moved to", booking, spaces), *waits)
+    context.show(booking, describe_booking("Moved to", booking, spaces), *waits, *check_in_hint(booking))

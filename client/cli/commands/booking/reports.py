@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 DEFAULT_DAYS = 30
+INCOMPLETE = "+: incomplete. Anonymised bookings count as bookings and time, but not as people."
 WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 SHADES = " ░▒▓█"
 BY = ("day", "hour", "seat", "zone", "group", "space", "weekday-hour")
@@ -119,11 +120,13 @@ def _bookings(answer: BookingReport) -> list[RenderableType]:
     )
     for row in [*answer.rows, answer.total]:
         name = "In all" if row is answer.total else LEADS.get(row.label, row.label) or "–"
-        numbers = (row.bookings, row.people, _hours(row.minutes), row.no_shows, row.cancelled)
+        people = f"{row.people}+" if row.people_incomplete else row.people
+        numbers = (row.bookings, people, _hours(row.minutes), row.no_shows, row.cancelled)
         table.add_row(name, *map(str, numbers), "–" if row.lead_hours is None else f"{row.lead_hours} h")
     return [
         table,
         f"{answer.first_date} to {answer.last_date}. Ahead: half of them booked earlier than that.",
+        *([INCOMPLETE] if answer.total.people_incomplete else []),
     ]
 
 

@@ -8,6 +8,7 @@ import click
 
 from deskraft.client.cli import completion, context, hints, render, terminal
 from deskraft.client.cli.commands.booking.bookings import (
+    check_in_hint,
     describe_booking,
     format_refusal,
     print_each,
@@ -109,6 +110,7 @@ def series_book(
         for item in planned.items
     ]
     lines += [f"Not {day}: the clocks skip that time" for day in planned.passed_over]
+    lines += next((check_in_hint(item.booking) for item in planned.items if item.booking), [])
     rest = f"Cancel the rest with: deskraft series cancel {planned.id}{context.server_option()}"
     context.show(planned, *lines, rest)
 

@@ -53,6 +53,7 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.imports.model import ImportBookings, Imported, ImportPeople
 from deskraft.statemachine.spaces.spaces.model import SeatRevised, SpaceRevised
 from deskraft.statemachine.state import State
+from scripts.tools.simulator.workloads.deadlines import deadline_complaints
 from scripts.tools.simulator.workloads.people import ANNEX, HEAD, HOURS, closed_days, opening_of
 from scripts.tools.simulator.workloads.quotas import Quotas, Range
 
@@ -70,7 +71,8 @@ def complaints(acts: list[Act], state: State, bookings: Container[str]) -> list[
     for place, event in events:
         replay.see(place, event)
     replay.end(state)
-    return [*replay.found, *_kept(acts, state, bookings), *_sessions(acts, events)]
+    late = deadline_complaints(event for _, event in events)
+    return [*replay.found, *late, *_kept(acts, state, bookings), *_sessions(acts, events)]
 
 
 class Replay:

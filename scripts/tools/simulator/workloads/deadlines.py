@@ -1,0 +1,33 @@
+"""Checks from the event feed that no-shows are released neither early nor straight after an outage."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.booking.checkin.model import BookingReleased, CheckInSet
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.record import CELL_MS
+
+MINUTE_MS = 60_000
+
+
+def deadline_complaints(events: Iterable[Event]) -> list[str]:
+    """From version 3 on, a release comes within a minute of the deadline, or a whole further grace period after that minute.
+
+    Assumes that a space's grace period is set once.
+    """
+    found = []
+    version, graces = 1, {}
+    for event in events:
+        if isinstance(event, ActNoted) and event.what == "version-raised":
+            version += 1
+        elif isinstance(event, CheckInSet):
+            graces[event.rule.space_id] = event.rule.grace_minutes * MINUTE_MS
+        elif isinstance(event, BookingReleased) and (grace_ms := graces.get(event.booking.space_id)):
+            late_ms = event.at_ms - event.booking.start_cell * CELL_MS - grace_ms
+            if late_ms < 0:
+                found.append(f"{event.booking.id} was released before its deadline")
+            elif version >= 3 and MINUTE_MS < late_ms <= MINUTE_MS + grace_ms:
+                found.append(f"{event.booking.id} was released late, without a new grace period")
+    return found
