@@ -153,7 +153,8 @@ def seat_view(seat_id: str, label: str, space: Space, state: State) -> SeatView:
     zone_name, place = details.zone or None, (details.x, details.y)
     fields = {each.field_id: each.value for each in details.values}
     return SeatView(
-        seat_id, details.label, zone_name, details.attributes, *place, outages, fields, details.floor or None, details.turn
+        seat_id, details.label, zone_name, details.attributes, *place, outages, fields, details.floor or None, details.turn,
+        details.width, details.height, details.offset_x, details.offset_y,
     )  # fmt: skip
 
 

@@ -24,6 +24,8 @@ from deskraft.wire import spaces
 if TYPE_CHECKING:
     from deskraft.client._session import BaseClient
 
+_PART_BYTES = 192 * 1024  # of an image in one request
+_MAX_PARTS = 32
 _ALL = "/api/v1/admin/spaces"
 
 ManagedSpace = spaces.ManagedSpaceView
@@ -185,9 +187,12 @@ class Premises:
         place: tuple[int, int] | None = None,
         floor: str | None = None,
         turn: int | None = None,
+        size: tuple[int, int] | None = None,
+        offset: tuple[int, int] | None = None,
         key: str | None = None,
     ) -> SpaceChange:
-        """Add a seat; `turn` is its rotation on the plan of its `floor`: clockwise, in degrees.
+        """Add a seat; `turn` is its rotation on the plan of its `floor`: clockwise, in degrees. `size` and `offset` (from `place`) are
+        in hundredths of the plan's unit.
 
         Raises Refused: "seat-exists", "too-many-seats".
         """
@@ -197,8 +202,7 @@ class Premises:
             "attributes": list(attributes),
             **_given(label=label, fields=fields, floor=floor, turn=turn),
         }
-        if place is not None:
-            body |= {"x": place[0], "y": place[1]}
+        body |= _geometry(place, size, offset)
         return await self._client.send("POST", _path(space_id) + "/seats", body, SpaceChange, key=key)
 
     async def revise_seat(
@@ -213,6 +217,8 @@ class Premises:
         place: tuple[int, int] | None = None,
         floor: str | None = None,
         turn: int | None = None,
+        size: tuple[int, int] | None = None,
+        offset: tuple[int, int] | None = None,
         retired: bool | None = None,
         outages: Sequence[Outage] | None = None,
         reason: str = "",
@@ -231,8 +237,7 @@ class Premises:
             turn=turn,
             retired=retired,
         )
-        if place is not None:
-            body |= {"x": place[0], "y": place[1]}
+        body |= _geometry(place, size, offset)
         if outages is not None:
             body["outages"] = [
                 {"starts_at": each.starts_at.isoformat(), "ends_at": each.ends_at.isoformat(), "reason": each.reason or ""}
@@ -244,14 +249,31 @@ class Premises:
     async def set_picture(
         self, space_id: str, picture: bytes, *, units: int, floor: str = "", key: str | None = None
     ) -> None:
-        """Lay a PNG, JPEG or WebP of at most 192 KiB behind the plan of a floor, `units` of it wide.
+        """Lay a PNG, JPEG or WebP of at most 4 MiB behind the plan of a floor, `units` of it wide.
 
-        Raises Refused: "invalid-body", "too-many-pictures"; "not-yet" while the cluster is being upgraded.
+        Raises Refused: "invalid-body", "too-many-pictures"; "not-yet" while the cluster is being upgraded. Raises ValueError
+        for a file far above the limit.
         """
-        body = {"content": b64encode(picture).decode(), "units": units}
+        body: dict[str, Any] = {"units": units}
+        if len(picture) > _PART_BYTES * _MAX_PARTS:
+            raise ValueError(f"the image has {len(picture)} bytes; the limit is 4 MiB")
+        if len(picture) <= _PART_BYTES:
+            body["content"] = b64encode(picture).decode()
+        else:
+            starts = range(0, len(picture), _PART_BYTES)
+            body["parts"] = [await self.add_picture_part(picture[at : at + _PART_BYTES]) for at in starts]
         await self._client.send_no_content(
             "PUT", _path(space_id) + "/picture", body, query={"floor": floor}, key=key
         )
+
+    async def add_picture_part(self, content: bytes, *, key: str | None = None) -> str:
+        """Upload up to 192 KiB of an image and return the part's id. `set_picture` does this for a large image."""
+        body = {"content": b64encode(content).decode()}
+        return (
+            await self._client.send(
+                "POST", "/api/v1/admin/picture-parts", body, spaces.PicturePartView, key=key
+            )
+        ).id
 
     async def remove_picture(self, space_id: str, *, floor: str = "", key: str | None = None) -> None:
         """Remove a floor's picture, if any."""
@@ -289,11 +311,21 @@ class BlockingPremises(Blocking):
     add_seat = call(Premises.add_seat)
     revise_seat = call(Premises.revise_seat)
     set_picture = call(Premises.set_picture)
+    add_picture_part = call(Premises.add_picture_part)
     remove_picture = call(Premises.remove_picture)
 
 
 def _path(space_id: str) -> str:
     return f"{_ALL}/{quote(space_id, safe='')}"
+
+
+def _geometry(
+    place: tuple[int, int] | None, size: tuple[int, int] | None, offset: tuple[int, int] | None
+) -> dict[str, Any]:
+    pairs = {("x", "y"): place, ("width", "height"): size, ("offset_x", "offset_y"): offset}
+    return {
+        name: value for names, pair in pairs.items() if pair for name, value in zip(names, pair, strict=True)
+    }
 
 
 def _given(**fields: Any) -> dict[str, Any]:

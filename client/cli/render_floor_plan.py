@@ -2,7 +2,8 @@
 
 Seats have whole numbers for places (`x` to the right, `y` downwards), in whatever unit the administrator had in mind. The
 smallest distance between two columns (or rows) becomes one column of the picture, so that aisles stay visible; where that
-would not fit, columns only keep their order. Seats without a place stand below the plan.
+would not fit, columns only keep their order. Freely placed seats count by their centres, and those that are nearly in line share a
+column or row. Seats without a place stand below the plan.
 
 A glyph carries the state and colour only repeats it: pipes, `NO_COLOR` and colour-blind eyes lose nothing.
 """
@@ -43,22 +44,33 @@ class Plan(Struct, frozen=True):
 def arrange(seats: Sequence[Seat], columns: int) -> Plan:
     """The position of each seat within the given number of columns."""
     placed = [seat for seat in seats if seat.x is not None and seat.y is not None]
-    column_of = _places([seat.x for seat in placed if seat.x is not None], columns)
-    row_of = _places([seat.y for seat in placed if seat.y is not None], MAX_ROWS)
+    sides = [min(seat.width, seat.height) for seat in placed if seat.width and seat.height]
+    near = min(sides, default=0) // 2
+    xs = _aligned([100 * (seat.x or 0) + seat.offset_x + seat.width // 2 for seat in placed], near)
+    ys = _aligned([100 * (seat.y or 0) + seat.offset_y + seat.height // 2 for seat in placed], near)
+    column_of, row_of = _places(xs, columns), _places(ys, MAX_ROWS)
     unplaced = [seat.id for seat in seats if seat.x is None or seat.y is None]
     if not placed or max(column_of.values()) >= columns:
         return Plan([], [seat.id for seat in seats])
     width, height = max(column_of.values()) + 1, max(row_of.values()) + 1
     rows: list[list[str | None]] = [[None] * width for _ in range(height)]
-    for seat in placed:
-        assert seat.x is not None
-        assert seat.y is not None
-        row, column = rows[row_of[seat.y]], column_of[seat.x]
+    for seat, x, y in zip(placed, xs, ys, strict=True):
+        row, column = rows[row_of[y]], column_of[x]
         if row[column] is None:
             row[column] = seat.id
         else:
             unplaced.append(seat.id)
     return Plan(rows, unplaced)
+
+
+def _aligned(values: Sequence[int], near: int) -> list[int]:
+    """The coordinates, with those that lie within `near` of a smaller one moved onto it."""
+    line_of: dict[int, int] = {}
+    line = None
+    for value in sorted(values):
+        line = value if line is None or value - line > near else line
+        line_of[value] = line
+    return [line_of[value] for value in values]
 
 
 def _places(values: Sequence[int], most: int) -> dict[int, int]:

@@ -14,6 +14,8 @@ from deskraft.wire.groups import GroupNameView
 Clock = Annotated[str, Meta(description="Local time of day; the end may be 24:00.", examples=["08:00"])]
 Date = Annotated[str, Meta(description="Local date.", examples=["2026-12-01"])]
 SlotState = Annotated[str, known("free", "taken", "mine", "closed", "reserved", "past")]
+PlanSize = Annotated[int, Meta(description="In hundredths of the plan's unit; 0: the usual size.")]
+PlanOffset = Annotated[int, Meta(description="Added to `x` or `y`, in hundredths of the plan's unit.")]
 WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 
@@ -186,7 +188,7 @@ class OutageView(Struct, frozen=True):
 
 
 class SeatView(Struct, frozen=True):
-    """One desk. `x` and `y` are its place on the plan."""
+    """One desk. `x` and `y` are its upper left corner on the plan, before it is turned around its centre."""
 
     id: str
     label: str
@@ -201,6 +203,10 @@ class SeatView(Struct, frozen=True):
     ] = {}
     floor: Annotated[str | None, Meta(description="On whose plan it stands.")] = None
     turn: Annotated[int, Meta(description="How it stands there: clockwise, in degrees.")] = 0
+    width: PlanSize = 0
+    height: PlanSize = 0
+    offset_x: PlanOffset = 0
+    offset_y: PlanOffset = 0
 
 
 class FloorPictureView(Struct, frozen=True):
@@ -211,6 +217,12 @@ class FloorPictureView(Struct, frozen=True):
     height: int
     units: int
     revision: str
+
+
+class PicturePartView(Struct, frozen=True):
+    """An uploaded part of a floor plan image."""
+
+    id: str
 
 
 class SpaceView(Struct, frozen=True):

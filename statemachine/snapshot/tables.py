@@ -50,7 +50,7 @@ from deskraft.statemachine.outcomes import Outcome, Remembered
 from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
-from deskraft.statemachine.spaces.pictures.model import FloorPicture
+from deskraft.statemachine.spaces.pictures.model import FloorPicture, PicturePart
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, named_groups
 from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.statemachine.store.bookings import intern_fields
@@ -294,6 +294,12 @@ def _load_kiosk(tables: Tables, kiosk: Kiosk) -> None:
     tables.spaces.add_kiosk(kiosk)
 
 
+@_table("picture_parts", PicturePart, lambda tables, _: one_by_one(tables.spaces.picture_parts.values()))
+def _load_picture_part(tables: Tables, part: PicturePart) -> None:
+    require(part.id not in tables.spaces.picture_parts, "a part of a picture twice")
+    tables.spaces.put_picture_part(part)
+
+
 @_table(
     "pictures",
     FloorPicture,
@@ -304,6 +310,7 @@ def _load_kiosk(tables: Tables, kiosk: Kiosk) -> None:
 def _load_picture(tables: Tables, picture: FloorPicture) -> None:
     require(picture.floor not in tables.spaces.pictures.get(picture.space_id, {}), "two pictures of a floor")
     require(picture.space_id in tables.spaces.by_id, "a picture of no space")
+    require(tables.spaces.picture_parts.keys() >= set(picture.parts), "a picture without its parts")
     tables.spaces.put_picture(picture)
 
 

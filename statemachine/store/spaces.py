@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
-from deskraft.statemachine.spaces.pictures.model import FloorPicture
+from deskraft.statemachine.spaces.pictures.model import FloorPicture, PicturePart
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, seat_name
 from deskraft.statemachine.store.last_changes import SPACES, LastChanges
 from deskraft.statemachine.store.seat_index import SeatIndex
@@ -21,6 +23,7 @@ class SpaceStore:
         self.kiosks_by_hash: dict[bytes, Kiosk] = {}  # derived
         # By space and floor; no space has an empty one.
         self.pictures: dict[str, dict[str, FloorPicture]] = {}
+        self.picture_parts: dict[str, PicturePart] = {}  # by id, oldest upload first
         # Derived: the spaces whose people sit in no other one meanwhile.
         self.exclusive: set[str] = set()
         self._labels: dict[str, tuple[Space, dict[str, str]]] = {}  # derived when asked for
@@ -79,17 +82,48 @@ class SpaceStore:
     def put_picture(self, picture: FloorPicture) -> None:
         """Lay a picture behind a floor."""
         self._changes.note(SPACES)
-        self.pictures.setdefault(picture.space_id, {})[picture.floor] = picture
+        there = self.pictures.setdefault(picture.space_id, {})
+        before = there.get(picture.floor)
+        there[picture.floor] = picture
+        if before is not None:
+            self.drop_unused_parts(before.parts)
 
     def drop_picture(self, space_id: str, floor: str) -> bool:
         """Take the picture of a floor away; whether there was one."""
         self._changes.note(SPACES)
         there = self.pictures.get(space_id, {})
-        if there.pop(floor, None) is None:
+        picture = there.pop(floor, None)
+        if picture is None:
             return False
         if not there:
             del self.pictures[space_id]
+        self.drop_unused_parts(picture.parts)
         return True
+
+    def all_pictures(self) -> list[FloorPicture]:
+        """The images of all spaces."""
+        return [picture for floors in self.pictures.values() for picture in floors.values()]
+
+    def pieces_of(self, picture: FloorPicture) -> list[bytes]:
+        """The file of an image, in pieces."""
+        return [self.picture_parts[each].content for each in picture.parts] or [picture.content]
+
+    def put_picture_part(self, part: PicturePart) -> None:
+        """Store a part as the newest one."""
+        self.picture_parts.pop(part.id, None)
+        self.picture_parts[part.id] = part
+
+    def unused_parts(self) -> list[PicturePart]:
+        """The parts that belong to no image, oldest first."""
+        used = {each for picture in self.all_pictures() for each in picture.parts}
+        return [part for part in self.picture_parts.values() if part.id not in used]
+
+    def drop_unused_parts(self, ids: Iterable[str]) -> None:
+        """Delete these parts, except those that belong to an image."""
+        if wanted := set(ids):
+            for part in self.unused_parts():
+                if part.id in wanted:
+                    del self.picture_parts[part.id]
 
     def details_of(self, space_id: str, seat_id: str) -> SeatDetails | None:
         """The configured details of a seat, or None."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 import struct
 import zlib
 from base64 import b64encode
@@ -11,7 +12,7 @@ from typing import Any
 import pytest
 
 from deskraft.api.spaces.pictures.files import NotAPictureError, cleaned
-from deskraft.statemachine.limits import MAX_PICTURE_BYTES
+from deskraft.statemachine.limits import MAX_LARGE_PICTURE_BYTES, MAX_PICTURE_BYTES
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_admin_spaces import HQ, good, space
 
@@ -96,7 +97,7 @@ def test_what_is_cut_short_is_refused(whole: bytes) -> None:
 
 
 @pytest.mark.parametrize(
-    "data", [b"", b"<svg onload='alert(1)'/>", b"GIF89a", png(5_000, 1), png(0, 1), riff((b"ANIM", b"x"), LOSSY), riff(CANVAS)]
+    "data", [b"", b"<svg onload='alert(1)'/>", b"GIF89a", png(9_000, 1), png(0, 1), riff((b"ANIM", b"x"), LOSSY), riff(CANVAS)]
 )  # fmt: skip
 def test_what_is_no_picture_of_ours(data: bytes) -> None:
     with pytest.raises(NotAPictureError):
@@ -129,10 +130,18 @@ async def test_a_plan_gets_a_picture_and_loses_it(node: Node) -> None:
     assert not (await space(node))["pictures"]
 
 
+@pytest.mark.filterwarnings("ignore:Sending a large body directly")
 async def test_pictures_that_are_not_taken(node: Node) -> None:
     admin = await node.admin()
-    large = png(2, 3, *[chunk(b"IDAT", bytes(MAX_PICTURE_BYTES))])
-    for wrong in (body(b"<svg/>"), body(png(), units=0), {"content": "?", "units": 1}, body(large)):
+    large = png(2, 3, *[chunk(b"IDAT", bytes(MAX_LARGE_PICTURE_BYTES))])
+    for wrong in (
+        body(b"<svg/>"),
+        body(png(), units=0),
+        {"content": "?", "units": 1},
+        {"units": 1},
+        {"parts": ["x"], "units": 1},
+        body(large),
+    ):
         await expect_problem(await node.put(HQ + "/picture", wrong, admin), 422, "invalid-body")
     await expect_problem(await node.put(HQ + "/picture", body(large * 2), admin), 413, "body-too-large")
     whole = body(png(2, 3, chunk(b"IDAT", bytes(MAX_PICTURE_BYTES - 200))))
@@ -156,3 +165,42 @@ async def test_a_seat_stands_turned_on_its_floor(node: Node) -> None:
     ]
     await good(await node.patch(HQ + "/seats/A1", {"floor": ""}, admin))
     assert (await space(node))["seats"][0]["floor"] is None
+
+
+def large_png(*more: bytes) -> bytes:
+    return png(6_000, 4_000, *more, chunk(b"IDAT", random.Random(1).randbytes(3 * MAX_PICTURE_BYTES)))
+
+
+async def test_a_large_image_is_taken_in_one_request(node: Node) -> None:
+    admin = await node.admin()
+    assert (await node.put(HQ + "/picture", body(large_png()), admin)).status == 204
+    assert await (await node.get(PICTURE)).read() == large_png()
+    assert len(node.replica.state.spaces.picture_parts) == 4
+    assert (await node.put(HQ + "/picture", body(png(8_000, 2)), admin)).status == 204
+    assert await (await node.get(PICTURE)).read() == png(8_000, 2)
+    assert len(node.replica.state.spaces.picture_parts) == 1
+
+
+async def test_an_image_uploaded_in_parts_loses_its_metadata_and_can_be_retried(node: Node) -> None:
+    admin, data, parts = await node.admin(), large_png(chunk(b"tEXt", SECRET)), []
+    for at in range(0, len(data), MAX_PICTURE_BYTES):
+        part = {"content": b64encode(data[at : at + MAX_PICTURE_BYTES]).decode()}
+        parts.append((await good(await node.post("/api/v1/admin/picture-parts", part, admin)))["id"])
+    await expect_problem(
+        await node.post("/api/v1/admin/picture-parts", part, await node.user()), 403, "forbidden"
+    )
+    headers = {"Authorization": f"Bearer {admin}", "Idempotency-Key": "upload-1"}
+    for _ in range(2):
+        answer = await node.client.put(HQ + "/picture", json={"parts": parts, "units": 16}, headers=headers)
+        assert answer.status == 204
+    assert await (await node.get(PICTURE)).read() == large_png()
+    assert not any(SECRET in part.content for part in node.replica.state.spaces.picture_parts.values())
+
+
+async def test_a_program_that_knows_only_x_and_y_keeps_the_size(node: Node) -> None:
+    admin = await node.admin()
+    shape = {"width": 160, "height": 80, "offset_x": 25, "offset_y": 50}
+    await good(await node.patch(HQ + "/seats/A1", {"x": 1, "y": 1, **shape}, admin))
+    await good(await node.patch(HQ + "/seats/A1", {"x": 3, "y": 4}, admin))
+    assert (await space(node))["seats"][0].items() >= {"x": 3, "y": 4, **shape}.items()
+    await expect_problem(await node.patch(HQ + "/seats/A1", {"width": -1}, admin), 422, "invalid-body")

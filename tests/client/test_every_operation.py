@@ -176,6 +176,7 @@ METHODS = {
     "POST /api/v1/admin/spaces/{space_id}/seats": how("premises.add_seat", "hq", "N1", command="space seat add"),
     "PATCH /api/v1/admin/spaces/{space_id}/seats/{seat_id}": how("premises.revise_seat", "hq", "N1", command="space seat set"),
     "PUT /api/v1/admin/spaces/{space_id}/picture": how("premises.set_picture", "hq", b"PNG", command="space picture"),
+    "POST /api/v1/admin/picture-parts": how("premises.add_picture_part", b"PNG", command="space picture"),
     "DELETE /api/v1/admin/spaces/{space_id}/picture": how("premises.remove_picture", "hq", command="space picture"),
     "GET /api/v1/spaces/{space_id}/picture": how("picture", "hq", command="space picture"),
     "POST /api/v1/bookings": how("book", "hq", "A1", STARTS, command="book"),

@@ -33,6 +33,16 @@ def test_what_is_too_wide_keeps_its_order() -> None:
     assert arrange(wide, 2) == arrange([_seat(name) for name in "ABC"], 2)
 
 
+def test_freely_placed_seats_line_up() -> None:
+    """A and B have the same `x` and `y`; B is a little lower than A, and C a little further right."""
+    corners = {"A": (0, 0), "B": (50, 3), "C": (4, 60)}
+    seats = [
+        Seat(name, name, x=0, y=0, width=40, height=40, offset_x=x, offset_y=y)
+        for name, (x, y) in corners.items()
+    ]
+    assert arrange(seats, 20).rows == [["A", "B"], ["C", None]]
+
+
 def test_two_seats_at_one_place() -> None:
     """The second stands below the plan, with those that have no place."""
     plan = arrange([_seat("A", 1, 1), _seat("B", 1, 1), _seat("C"), _seat("D", 1, None)], 5)

@@ -7,12 +7,20 @@ from typing import Any
 import pytest
 
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from deskraft.statemachine.limits import MAX_PICTURE_BYTES
+from deskraft.statemachine.limits import MAX_PICTURE_BYTES, MAX_UNUSED_PICTURE_PARTS, UNUSED_PICTURE_PART_MS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.snapshot.frames import MAX_BODY_BYTES
 from deskraft.statemachine.spaces.pictures import rules as pictures
-from deskraft.statemachine.spaces.pictures.model import PictureChanged, PutPicture, RemovePicture
+from deskraft.statemachine.spaces.pictures.model import (
+    AddPicturePart,
+    PictureChanged,
+    PutPicture,
+    RemovePicture,
+    part_id,
+)
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, PutSeat, SeatDetails
 from deskraft.statemachine.state import restore
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import NOW_MS
 from scripts.tools.model.derived import differences
 from tests.statemachine.test_spaces import Premises
@@ -88,3 +96,55 @@ def test_a_seat_stands_turned_on_its_floor() -> None:
     assert world.seat(floor="2", turn=359).ok
     for wrong in ({"turn": 360}, {"turn": -1}, {"floor": "x" * 600}):
         assert world.seat(**wrong).code == "malformed"
+
+
+def with_parts(*pieces: bytes) -> Premises:
+    world = upgraded()
+    assert world.do(RaiseVersion(3)).ok
+    for piece in pieces:
+        assert world.do(AddPicturePart(piece), session="s-root").ok
+    return world
+
+
+def test_parts_live_as_long_as_an_image_uses_them() -> None:
+    world = with_parts(b"a", b"b", b"raw")
+    a, b, raw = map(part_id, (b"a", b"b", b"raw"))
+    assert world.do(AddPicturePart(b"c"), session="s-ann").code == "forbidden"
+    assert put(world, content=b"", parts=(a, "gone")).code == "rules-changed"
+    assert put(world, parts=(a,)).code == "malformed"
+    assert put(world, content=b"", parts=(b, a, b), discard=(raw, a), width=8_000).ok
+    assert put(world, content=b"", parts=(a,), floor="3").ok
+    spaces = restore(world.state.freeze().chunks()).spaces
+    assert spaces.pieces_of(spaces.pictures["hq"]["2"]) == [b"b", b"a", b"b"]
+    assert list(spaces.picture_parts) == [a, b]
+    assert put(world).ok
+    assert list(world.state.spaces.picture_parts) == [a]
+    assert world.do(RemovePicture("hq", "3"), session="s-root").ok
+    assert not world.state.spaces.picture_parts
+
+
+def test_abandoned_uploads_are_bounded_and_expire() -> None:
+    pieces = [bytes([number]) for number in range(MAX_UNUSED_PICTURE_PARTS + 2)]
+    world = with_parts(*pieces)
+    assert [part.content for part in world.state.spaces.unused_parts()] == pieces[2:]
+    assert put(world, content=b"", parts=(part_id(pieces[2]),)).ok
+    world.now_ms += UNUSED_PICTURE_PART_MS
+    assert world.do(AddPicturePart(b"new"), session="s-root").ok
+    assert [part.content for part in world.state.spaces.picture_parts.values()] == [pieces[2], b"new"]
+
+
+def test_the_total_size_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pictures, "MAX_ALL_PICTURES_BYTES", 10)
+    world, parts = with_parts(b"123456"), (part_id(b"123456"),)
+    assert put(world, content=b"", parts=parts).ok
+    assert put(world, content=b"", parts=parts, floor="3").code == "too-many-pictures"
+    assert put(world, content=b"", parts=parts).ok, "the image that is replaced does not count"
+
+
+def test_parts_and_sizes_wait_for_version_3() -> None:
+    world = upgraded()
+    assert world.do(AddPicturePart(b"a"), session="s-root").code == "malformed"
+    sized = PutSeat("1.0", False, SeatDetails("hq", "A1", "A1", width=100), ChangeConsent("", "keep", ""))
+    assert needed(sized, 2) == 3
+    assert with_parts().seat(width=100, height=50, offset_x=1).ok
+    assert with_parts().seat(offset_y=-1).code == "malformed"

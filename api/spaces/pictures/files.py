@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from deskraft.statemachine.limits import MAX_PICTURE_PIXELS
+from deskraft.statemachine.limits import MAX_LARGE_PICTURE_PIXELS
 from deskraft.statemachine.spaces.pictures.model import PictureType
 
 _PNG = b"\x89PNG\r\n\x1a\n"
@@ -50,8 +50,8 @@ def cleaned(data: bytes) -> Picture:
             raise NotAPictureError("is no PNG, JPEG or WebP")
     except (IndexError, StopIteration):
         raise NotAPictureError("is cut short or damaged") from None
-    if not all(0 < side <= MAX_PICTURE_PIXELS for side in (picture.width, picture.height)):
-        raise NotAPictureError(f"has a side of no or more than {MAX_PICTURE_PIXELS} pixels")
+    if not all(0 < side <= MAX_LARGE_PICTURE_PIXELS for side in (picture.width, picture.height)):
+        raise NotAPictureError(f"has a side of no or more than {MAX_LARGE_PICTURE_PIXELS} pixels")
     return picture
 
 

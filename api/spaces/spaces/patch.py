@@ -230,6 +230,7 @@ def new_details(body: NewSeatBody, rules: SpaceRules) -> SeatDetails:
     return SeatDetails(
         rules.space_id, body.id, body.label or body.id, body.zone, _attributes(body.attributes), body.x, body.y,
         values=_values(body.fields, (), rules), floor=body.floor, turn=body.turn,
+        width=body.width, height=body.height, offset_x=body.offset_x, offset_y=body.offset_y,
     )  # fmt: skip
 
 
@@ -249,9 +250,7 @@ def details_after(body: SeatChangeBody, state: State, space: Space, seat_id: str
     values = before.values
     if isinstance(body.fields, dict):
         values = _values(body.fields, values, rules_of(state, space.id))
-    return SeatDetails(
-        space.id, seat_id, given.label, given.zone, attributes, given.x, given.y, given.retired, outages, values, given.floor, given.turn
-    )  # fmt: skip
+    return msgspec.structs.replace(given, attributes=attributes, outages=outages, values=values)
 
 
 def _outages(bodies: list[OutageBody]) -> tuple[Outage, ...]:

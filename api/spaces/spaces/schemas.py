@@ -17,6 +17,7 @@ from deskraft.statemachine.limits import (
     MAX_HISTORY_MONTHS,
     MAX_OUTAGES,
     MAX_PLACE,
+    MAX_PLAN_SIZE,
     MAX_REASON_CHARS,
     MAX_SEAT_FIELDS,
     MAX_SEATS_PER_SPACE,
@@ -55,6 +56,12 @@ Floor = Annotated[
     str, Meta(max_length=MAX_TITLE_CHARACTERS, description="On whose plan it stands.", examples=["2"])
 ]
 Turn = Annotated[int, Meta(ge=0, lt=360, description="How it stands on the plan: clockwise, in degrees.")]
+PlanSize = Annotated[
+    int, Meta(ge=0, le=MAX_PLAN_SIZE, description="In hundredths of the plan's unit; 0: the usual size.")
+]
+PlanOffset = Annotated[
+    int, Meta(ge=0, le=MAX_PLAN_SIZE, description="Added to `x` or `y`, in hundredths of the plan's unit.")
+]
 Attributes = Annotated[tuple[Attribute, ...], Meta(max_length=4)]
 FieldValues = Annotated[
     dict[str, bool | int | str | None],
@@ -85,6 +92,10 @@ class NewSeatBody(Body, frozen=True, omit_defaults=True):
     fields: FieldValues = field(default_factory=dict)
     floor: Floor = ""
     turn: Turn = 0
+    width: PlanSize = 0
+    height: PlanSize = 0
+    offset_x: PlanOffset = 0
+    offset_y: PlanOffset = 0
 
 
 class PlainSeatBody(Body, frozen=True, omit_defaults=True):
@@ -254,3 +265,7 @@ class SeatChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     fields: FieldValues | UnsetType = UNSET
     floor: Floor | UnsetType = UNSET
     turn: Turn | UnsetType = UNSET
+    width: PlanSize | UnsetType = UNSET
+    height: PlanSize | UnsetType = UNSET
+    offset_x: PlanOffset | UnsetType = UNSET
+    offset_y: PlanOffset | UnsetType = UNSET

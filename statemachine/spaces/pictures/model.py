@@ -1,15 +1,30 @@
 """A floor plan image: the record, the commands and their event.
 
-The log and the snapshots hold the picture itself, so every member has it. A node has taken out of it before whatever is not needed to see it.
+The log and the snapshots hold the picture itself, so every member has it. The node that took the upload has removed its metadata.
+An image that does not fit into one command is stored in parts, so no log entry or snapshot frame is large.
 """
 
 from __future__ import annotations
 
+from hashlib import blake2b
 from typing import Literal
 
 from deskraft.statemachine.record import Record
 
 PictureType = Literal["image/png", "image/jpeg", "image/webp"]
+
+
+def part_id(content: bytes) -> str:
+    """A part is named by its hash, so a repeated upload stores nothing twice."""
+    return blake2b(content, digest_size=16).hexdigest()
+
+
+class PicturePart(Record, frozen=True, tag="picture-part"):
+    """A piece of an image file, uploaded at `at_ms`."""
+
+    id: str
+    content: bytes
+    at_ms: int
 
 
 class FloorPicture(Record, frozen=True, tag="picture"):
@@ -23,6 +38,7 @@ class FloorPicture(Record, frozen=True, tag="picture"):
     units: int
     content: bytes
     revision: str
+    parts: tuple[str, ...] = ()  # instead of `content`, in order
 
 
 class PutPicture(Record, frozen=True, tag=54):
@@ -34,6 +50,14 @@ class PutPicture(Record, frozen=True, tag=54):
     width: int
     height: int
     units: int
+    content: bytes
+    parts: tuple[str, ...] = ()  # instead of `content`, in order
+    discard: tuple[str, ...] = ()  # parts of the file as it was uploaded, with its metadata
+
+
+class AddPicturePart(Record, frozen=True, tag=260):
+    """Store a part of an image, for a later `PutPicture`."""
+
     content: bytes
 
 
@@ -54,5 +78,5 @@ class PictureChanged(Record, frozen=True, tag="picture-changed"):
     at_ms: int
 
 
-PictureCommand = PutPicture | RemovePicture
+PictureCommand = PutPicture | AddPicturePart | RemovePicture
 PictureEvent = PictureChanged

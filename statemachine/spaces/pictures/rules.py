@@ -1,6 +1,6 @@
 """The rules of floor plan images: administrators set and remove them, and each action is audited.
 
-They are stored in the state and in every snapshot, bounded by MAX_PICTURE_BYTES and MAX_PICTURES, so members need no separate transfer.
+They are stored in the state and in every snapshot, bounded by MAX_PICTURES and MAX_ALL_PICTURES_BYTES, so members need no separate transfer.
 """
 
 from __future__ import annotations
@@ -8,20 +8,29 @@ from __future__ import annotations
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.limits import (
+    MAX_ALL_PICTURES_BYTES,
+    MAX_LARGE_PICTURE_BYTES,
+    MAX_LARGE_PICTURE_PIXELS,
     MAX_PICTURE_BYTES,
+    MAX_PICTURE_PARTS,
     MAX_PICTURE_PIXELS,
     MAX_PICTURES,
     MAX_PLACE,
     MAX_TEXT_CHARS,
+    MAX_UNUSED_PICTURE_PARTS,
+    UNUSED_PICTURE_PART_MS,
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.pictures.model import (
+    AddPicturePart,
     FloorPicture,
     PictureChanged,
+    PicturePart,
     PutPicture,
     RemovePicture,
+    part_id,
 )
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -30,26 +39,64 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 def put_picture(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutPicture) -> Outcome:
     """Lay a picture behind a floor. The answer does not hold it."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    sides = command.width, command.height
-    if (
-        len(command.floor) > MAX_TEXT_CHARS
-        or not all(0 < side <= MAX_PICTURE_PIXELS for side in sides)
-        or not 0 < command.units <= MAX_PLACE
-        or not 0 < len(command.content) <= MAX_PICTURE_BYTES
-    ):
+    if not _is_sound(command):
         return context.refuse("malformed")
     if (missing := missing_place(tables, command.space_id, "")) is not None:
         return context.refuse(missing)
-    pictures = tables.spaces.pictures
-    is_new = command.floor not in pictures.get(command.space_id, {})
-    if is_new and sum(map(len, pictures.values())) >= MAX_PICTURES:
+    stored = tables.spaces.picture_parts
+    if not stored.keys() >= set(command.parts):
+        return context.refuse("rules-changed")  # deleted meanwhile; a retry stores them again
+    size = len(command.content) + sum(len(stored[each].content) for each in command.parts)
+    if size > MAX_LARGE_PICTURE_BYTES:
+        return context.refuse("malformed")
+    if not has_room(tables, command.space_id, command.floor, size):
         return context.refuse("too-many-pictures")
     tables.spaces.put_picture(
         FloorPicture(
-            command.space_id, command.floor, command.media_type, *sides, command.units, command.content, context.revision
+            command.space_id, command.floor, command.media_type, command.width, command.height, command.units, command.content,
+            context.revision, command.parts,
         )
     )  # fmt: skip
+    tables.spaces.drop_unused_parts(command.discard)
     return _changed(tables, context, actor_id, command, context.revision)
+
+
+def has_room(tables: Tables, space_id: str, floor: str, size_bytes: int) -> bool:
+    """Whether an image of this size may replace that of the floor. Images without parts never reach the total size."""
+    spaces = tables.spaces
+    others = [each for each in spaces.all_pictures() if (each.space_id, each.floor) != (space_id, floor)]
+    used = sum(len(piece) for each in others for piece in spaces.pieces_of(each))
+    return len(others) < MAX_PICTURES and used + size_bytes <= MAX_ALL_PICTURES_BYTES
+
+
+def _is_sound(command: PutPicture) -> bool:
+    longest = MAX_LARGE_PICTURE_PIXELS if command.parts else MAX_PICTURE_PIXELS
+    return (
+        len(command.floor) <= MAX_TEXT_CHARS
+        and all(0 < side <= longest for side in (command.width, command.height))
+        and 0 < command.units <= MAX_PLACE
+        and bool(command.content) != bool(command.parts)
+        and len(command.content) <= MAX_PICTURE_BYTES
+        and max(len(command.parts), len(command.discard)) <= MAX_PICTURE_PARTS
+    )
+
+
+@rule(AddPicturePart, admin=True, bulk=True)
+def add_picture_part(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: AddPicturePart
+) -> Outcome:
+    """Store a part of an image, and delete what abandoned uploads have left."""
+    if not 0 < len(command.content) <= MAX_PICTURE_BYTES:
+        return context.refuse("malformed")
+    tables.spaces.put_picture_part(PicturePart(part_id(command.content), command.content, context.now_ms))
+    unused = tables.spaces.unused_parts()
+    surplus = len(unused) - MAX_UNUSED_PICTURE_PARTS
+    tables.spaces.drop_unused_parts(
+        part.id
+        for number, part in enumerate(unused)
+        if number < surplus or part.at_ms + UNUSED_PICTURE_PART_MS <= context.now_ms
+    )
+    return Outcome("ok", context.index, len(context.events))
 
 
 @rule(RemovePicture, admin=True, grows=False)

@@ -142,6 +142,11 @@ class SeatDetails(Record, frozen=True, tag="seat"):
     values: tuple[FieldValue, ...] = ()  # of the `seat_fields` of the space, in the order of their ids
     floor: str = ""  # on whose plan it stands
     turn: int = 0  # there, clockwise, in degrees
+    # In hundredths of the plan's unit: its size before it is turned (0: the usual one), and its distance from `x` and `y`.
+    width: int = 0
+    height: int = 0
+    offset_x: int = 0
+    offset_y: int = 0
 
 
 class SpaceChange(Record, frozen=True, tag="space-change"):

@@ -47,6 +47,7 @@ from deskraft.statemachine.limits import (
     MAX_ID_CHARS,
     MAX_OUTAGES,
     MAX_PLACE,
+    MAX_PLAN_SIZE,
     MAX_REASON_CHARS,
     MAX_SEATS_PER_SPACE,
     MAX_SPACES,
@@ -478,6 +479,7 @@ def _is_part_sound(part: DayPart) -> bool:
 def are_details_sound(details: SeatDetails) -> bool:
     """Whether a node may have sent these."""
     outages = details.outages
+    lengths = details.width, details.height, details.offset_x, details.offset_y
     return (
         0 < len(details.seat_id) <= MAX_ID_CHARS
         and _is_text(details.label)
@@ -486,6 +488,7 @@ def are_details_sound(details: SeatDetails) -> bool:
         and 0 <= details.turn < FULL_TURN
         and list(details.attributes) == sorted(set(details.attributes))
         and all(place is None or 0 <= place <= MAX_PLACE for place in (details.x, details.y))
+        and 0 <= min(lengths) <= max(lengths) <= MAX_PLAN_SIZE
         and len(outages) <= MAX_OUTAGES
         and _are_ranges(_ranges_of(details))
         and all(len(each.reason) <= MAX_REASON_CHARS for each in outages)

@@ -36,7 +36,7 @@ def picture(
 ) -> None:
     """Set the background picture of a floor plan.
 
-    FILE is a PNG, JPEG or WebP of at most 192 KiB; the web page makes larger ones smaller, and takes SVG. The upper left corner is the place 0 0.
+    FILE is a PNG, JPEG or WebP of at most 4 MiB; the web page makes larger ones smaller, and takes SVG. The upper left corner is the place 0 0.
 
     \b
     Examples:
@@ -56,7 +56,10 @@ def picture(
         if units is None:
             await client.premises.remove_picture(space_id, floor=floor)
         else:
-            await client.premises.set_picture(space_id, content, units=units, floor=floor)
+            try:
+                await client.premises.set_picture(space_id, content, units=units, floor=floor)
+            except ValueError as error:
+                raise click.ClickException(f"{error}; the web page can make it smaller") from None
         return b""
 
     found = context.run(work, explain)

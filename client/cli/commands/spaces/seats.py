@@ -48,7 +48,12 @@ async def _fields(premises: Premises, space_id: str, given: Sequence[str]) -> di
 
 
 def _describing(command: AnyCommand) -> AnyCommand:
+    pair = (click.IntRange(0), click.IntRange(0))
     for option in (
+        click.option("--offset", type=pair, metavar="X Y", help="Added to its place, in hundredths."),
+        click.option(
+            "--size", type=pair, metavar="W H", help="In hundredths of the plan's unit; 0 0: the usual size."
+        ),
         click.option(
             "--turn", type=click.IntRange(0, 359), metavar="DEGREES", help="How it stands there, clockwise."
         ),
@@ -85,6 +90,8 @@ def add(
     place: tuple[int, int] | None,
     floor: str | None,
     turn: int | None,
+    size: tuple[int, int] | None,
+    offset: tuple[int, int] | None,
 ) -> None:
     """Add a seat.
 
@@ -97,7 +104,7 @@ def add(
         premises = client.premises
         return await premises.add_seat(
             space_id, seat_id, label=label, zone=zone or "", attributes=attributes, place=place,
-            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn,
+            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn, size=size, offset=offset,
         )  # fmt: skip
 
     change = context.run(work, explain)
@@ -118,6 +125,8 @@ def set_seat(
     place: tuple[int, int] | None,
     floor: str | None,
     turn: int | None,
+    size: tuple[int, int] | None,
+    offset: tuple[int, int] | None,
 ) -> None:
     """Change a seat's details, such as its label or position.
 
@@ -134,7 +143,7 @@ def set_seat(
         premises = client.premises
         return await premises.revise_seat(
             space_id, seat_id, label=label, zone=zone, attributes=given, place=place,
-            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn,
+            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn, size=size, offset=offset,
         )  # fmt: skip
 
     change = context.run(work, explain)

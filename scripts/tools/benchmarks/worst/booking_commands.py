@@ -19,7 +19,13 @@ from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportSeats, SeatsOfSpace
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk, RemoveKiosk
-from deskraft.statemachine.spaces.pictures.model import RemovePicture
+from deskraft.statemachine.spaces.pictures.model import (
+    AddPicturePart,
+    PicturePart,
+    PutPicture,
+    RemovePicture,
+    part_id,
+)
 from deskraft.statemachine.spaces.spaces import rules as spaces
 from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
@@ -230,6 +236,31 @@ def _shorten_hours(office: Office) -> Command:
 @command(ReviseSpace, "frees all waiters")
 def _lift_policy(office: Office) -> Command:
     return _revision(office, replace(office.state.spaces.rules[SPACE], policy=Policy()))
+
+
+def _fill_with_parts(office: Office) -> tuple[str, ...]:
+    """Nearly as many images and parts as there may be. Returns the parts that are still unused."""
+    parts: tuple[str, ...] = ()
+    for floor in range(office.size.request(limits.MAX_PICTURES - 1)):
+        pieces = [f"{floor}.{number}".encode() for number in range(limits.MAX_PICTURE_PARTS)]
+        for piece in pieces:
+            office.state.spaces.put_picture_part(PicturePart(part_id(piece), piece, office.state.now_ms))
+        if parts:
+            office.prepare(replace(PICTURE, floor=str(floor), content=b"", parts=parts))
+        parts = tuple(map(part_id, pieces))
+    return parts
+
+
+@command(AddPicturePart)
+def _add_picture_part(office: Office) -> Command:
+    _fill_with_parts(office)
+    return AddPicturePart(bytes(limits.MAX_PICTURE_BYTES))
+
+
+@command(PutPicture, "in parts")
+def _put_large_picture(office: Office) -> Command:
+    parts = _fill_with_parts(office)
+    return replace(PICTURE, floor="1", content=b"", parts=parts, discard=parts)
 
 
 @command(PutSeat)

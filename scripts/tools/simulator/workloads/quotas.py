@@ -24,6 +24,7 @@ from deskraft.statemachine.spaces.imports.model import (
     NewPerson,
     SeatsOfSpace,
 )
+from deskraft.statemachine.spaces.pictures.model import AddPicturePart, PutPicture
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
     GroupPolicy,
@@ -77,6 +78,8 @@ def quota_keeper(
     if PART_TIME not in state.accounts.groups:
         return "group", PutGroup(PART_TIME, PART_TIME, new=True)
     roll, user_id = dice.random(), dice.choice(regulars)
+    if roll < 0.03 and state.version > 2:
+        return _picture(name, state, dice)
     if roll < 0.25 and state.version > 1:
         return _import(name, state, regulars, dice)
     if roll < 0.4:
@@ -92,6 +95,13 @@ def quota_keeper(
     terms = space.revision, space.name, space.timezone, space.slot_minutes
     consent = ChangeConsent("", "keep", name)
     return "quotas", ReviseSpace(ANNEX, *terms, rules, (), MAX_CELL, consent, windows_under(rules))
+
+
+def _picture(name: str, state: State, dice: random.Random) -> Chosen:
+    unused = tuple(part.id for part in state.spaces.unused_parts())
+    if not unused or dice.random() < 0.3:
+        return "picture-part", AddPicturePart(name.encode())
+    return "picture", PutPicture(ANNEX, "", "image/png", 8, 8, 8, b"", unused[:2], unused[2:4])
 
 
 def _policy(dice: random.Random) -> Policy:
