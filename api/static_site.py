@@ -41,7 +41,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import content_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.spaces.routes import first_reads, listed_spaces
-from deskraft.api.web_bundle import Bundle, joined_styles, minified, with_styles
+from deskraft.api.web_bundle import Bundle, joined_styles, with_styles
 
 FOREVER = "public, max-age=31536000, immutable"
 ASK_EACH_TIME = "no-cache"
@@ -179,7 +179,7 @@ class Site:
 
     def _add_bundles(self, sources: dict[str, str]) -> dict[str, str]:
         first = Bundle(sources, "app.js", is_late=_is_late, with_words=False)
-        addresses = {"app.js": self._add("app.js", minified(first.text))}
+        addresses = {"app.js": self._add("app.js", first.text)}
         words = {Path(path).stem: msgspec.json.encode(said).decode() for path, said in first.words.items()}
         served = {code: self._add(f"words/{code}.json", text) for code, text in words.items()}
         files = " ".join(f'data-{code}="/web/{address}"' for code, address in served.items())
@@ -187,7 +187,7 @@ class Site:
             self.words[code] = f'<template id="words" {files}>{escape(text, quote=False)}</template>'
         others = Bundle(sources, "others.js", first, f"/web/{addresses['app.js']}")
         late = [name for name in sources if name.endswith(".css") and name not in (*_READER, *_FIRST_STYLES)]
-        text = with_styles(minified(others.text), joined_styles(sources[name] for name in late))
+        text = with_styles(others.text, joined_styles(sources[name] for name in late))
         digest = hashlib.sha256(text.encode()).digest()
         self.policy = f" 'sha256-{base64.b64encode(digest).decode()}'"
         addresses["others.js"] = self._add("others.js", text)

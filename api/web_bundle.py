@@ -5,9 +5,9 @@ once, after those that it imports, and returns what it exports:
 
     const lib_route = (() => { … return { go, hash }; })();
 
-Only the formatter's output style is supported: imports and exports begin a line and end it, and no string spans several lines.
-Anything else raises `BundleError`, so it is found by the first test that starts a node. Names are not minified: that takes a parser,
-and compression gains most of it.
+Only the formatter's output style is supported: imports and exports begin a line and end it. Anything else raises `BundleError`,
+so it is found by the first test that starts a node. rJSmin and rCSSmin remove comments and spaces. Names are not minified: that takes
+a parser, and compression gains most of it.
 
 A bundle may depend on an earlier one, whose modules it imports. It includes the translations that its scripts use; the last one gets
 all that are left.
@@ -21,6 +21,9 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+import rcssmin
+import rjsmin
+
 _IMPORT = re.compile(
     r'^import (?:\{(?P<names>[^}]*)\}|\* as (?P<whole>\w+)|(?P<default>\w+)) from "(?P<path>[^"]+)"(?: with \{[^}]*\})?;$',
     re.MULTILINE,
@@ -30,17 +33,20 @@ _EXPORT = re.compile(
     re.MULTILINE,
 )
 _MODULE_WORDS = re.compile(r"^(?:import|export)\b.*", re.MULTILINE)
-# Whole lines of them.
-_COMMENTS = re.compile(r"^ *//[^\n]*$|^ */\*\*(?:(?!\*/).)*\*/$", re.MULTILINE | re.DOTALL)
-_BREAKS = re.compile(r"\s*\n\s*")
-_STYLE_COMMENTS = re.compile(r"/\*.*?\*/", re.DOTALL)
-# Kept: a string, or all of a line from where a template, a regular expression or a comment may begin. Dropped: the rest.
-_SCRIPT_SPACE = re.compile(
-    r"""("(?:[^"\\\n]|\\.)*"|`[^`\n]*`(?=[^`\n]*\n)|['`/][^\n]*\n)"""
-    r"|(?<=[=,:;?&|<>*{(\[])\s|(?<=[)}]) |,\n(?=[})\]])|(?<!\));\n(?=\})|\s(?=[=:?&|<>*{}()\].])"
+_EXPORT_ALL = re.compile(r'^export \* from "(?P<path>[^"]+)";$', re.MULTILINE)
+# In code: what may contain a backtick or a brace that means nothing, or else one that counts.
+_CODE_TOKEN = re.compile(
+    r"""
+      //[^\n]* | /\*.*?\*/                                      # a comment
+    | "(?:[^"\\\n]|\\.)*" | '(?:[^'\\\n]|\\.)*'                 # a string
+    | (?:[(,=:\[!&|?;>]|\breturn|(?<=\{))\s*
+      /(?![/*])(?:[^/\\\[\n]|\\.|\[(?:[^\]\\\n]|\\.)*\])+/      # a regular expression, where no division can be
+    | [`{}]
+    """,
+    re.VERBOSE | re.DOTALL,
 )
-_LAST_COMMENT = re.compile(r"(?<=[;,{]) // [^\n\"`]*$", re.MULTILINE)
-_STYLE_SPACE = re.compile(r'("[^"]*")|;\n(?=\})|(?<=[{};:,])\s| (?=\{)')
+_TEMPLATE_TOKEN = re.compile(r"\\.|`|\$\{", re.DOTALL)
+_HIDDEN = re.compile(r"`#(\d+)#`")
 _QUOTED = re.compile(r'"([\w.-]+)"')
 _TEMPLATE = re.compile(r"`([\w.-]+)\$\{")  # begins a key that is put together: `app.${connection}`
 
@@ -79,7 +85,7 @@ class Bundle:
             f"const {_name(path)} = {_json(words if with_words else {})};"
             for path, words in self.words.items()
         ]
-        parts += [f"const {_name(path)} = (() => {{\n{body}\n}})();" for path, body in self._bodies.items()]
+        parts += [f"const {_name(path)} = (()=>{{{body}}})();" for path, body in self._bodies.items()]
         if earlier is None:
             parts.append(f"export {{ {', '.join(map(_name, self._bodies))} }};")
         else:
@@ -93,19 +99,25 @@ class Bundle:
         if path in self._waiting:
             raise BundleError(f"modules import each other in a circle: {' -> '.join([*self._waiting, path])}")
         self._waiting.append(path)
-        body = _COMMENTS.sub("", self._sources[path])
+        body, templates = _hide_templates(self._sources[path])
         body = _IMPORT.sub(lambda found: self._imported(path, found), body)
+        passed_on = [f"...{self._needed(path, other)}" for other in _EXPORT_ALL.findall(body)]
         exported: dict[str, str] = {}
-        body = _EXPORT.sub(lambda found: _exported(found, exported), body)
+        body = _EXPORT.sub(lambda found: _exported(found, exported), _EXPORT_ALL.sub("", body))
         if left := _MODULE_WORDS.search(body):
             raise BundleError(f"{path}: {left[0]}")
         pairs = (name if name == value else f"{name}: {value}" for name, value in exported.items())
-        body = _BREAKS.sub("\n", body).strip()
-        self._bodies[path] = f"{body}\nreturn {{ {', '.join(pairs)} }};"
+        self._bodies[path] = _minified(f"{body}\nreturn {{ {', '.join([*passed_on, *pairs])} }};", templates)
         self._waiting.pop()
 
+    def _needed(self, path: str, relative: str) -> str:
+        """Add a module that the one at `path` names. Returns its variable."""
+        other = _resolved(path, relative)
+        self._add(other)
+        return _name(other)
+
     def _imported(self, path: str, found: re.Match[str]) -> str:
-        other = posixpath.normpath(posixpath.join(posixpath.dirname(path), found["path"]))
+        other = _resolved(path, found["path"])
         if other.endswith(".json"):
             self._dictionaries[other] = json.loads(self._sources[other])
             return f"const {found['default']} = {_name(other)};"
@@ -129,13 +141,50 @@ class Bundle:
 
 def joined_styles(sheets: Iterable[str]) -> str:
     """One style sheet, without comments and needless spaces."""
-    text = _BREAKS.sub("\n", _STYLE_COMMENTS.sub("", "\n".join(sheets))).strip()
-    return "".join(filter(None, _STYLE_SPACE.split(text)))
+    return str(rcssmin.cssmin("\n".join(sheets)))
 
 
 def minified(script: str) -> str:
-    """The text of a bundle without the spaces around punctuation. It relies on the formatter: every statement ends with a semicolon."""
-    return "".join(filter(None, _SCRIPT_SPACE.split(_LAST_COMMENT.sub("", script))))
+    """A script without comments and needless spaces. Template literals stay exactly as they are."""
+    return _minified(*_hide_templates(script))
+
+
+def _minified(script: str, templates: list[str]) -> str:
+    return _HIDDEN.sub(lambda found: templates[int(found[1])], rjsmin.jsmin(script))
+
+
+def _hide_templates(script: str) -> tuple[str, list[str]]:
+    """The script with a number in place of each template literal, and those literals.
+
+    rJSmin does not know nested ones, and a line inside one may look like an import.
+    """
+    code: list[str] = []
+    templates: list[str] = []
+    copied = at = 0
+    while token := _CODE_TOKEN.search(script, at):
+        at = token.end()
+        if token[0] == "`":
+            at = _end_of_template(script, at)
+            code.append(f"{script[copied : token.start()]}`#{len(templates)}#`")
+            templates.append(script[token.start() : at])
+            copied = at
+    return "".join([*code, script[copied:]]), templates
+
+
+def _end_of_template(script: str, start: int) -> int:
+    """The position after the backtick that closes the literal whose text begins at `start`."""
+    at, braces = start, 0
+    while token := (_CODE_TOKEN if braces else _TEMPLATE_TOKEN).search(script, at):
+        at = token.end()
+        if token[0] == "`":
+            if not braces:
+                return at
+            at = _end_of_template(script, at)
+        elif token[0] in ("${", "{"):
+            braces += 1
+        elif token[0] == "}":
+            braces -= 1
+    raise BundleError(f"a template literal does not end: `{script[start : start + 40]}")
 
 
 def with_styles(script: str, styles: str) -> str:
@@ -155,6 +204,10 @@ def _exported(found: re.Match[str], exported: dict[str, str]) -> str:
         return found[0]  # refused by the caller
     exported[name] = name
     return found["what"]
+
+
+def _resolved(path: str, relative: str) -> str:
+    return posixpath.normpath(posixpath.join(posixpath.dirname(path), relative))
 
 
 def _name(path: str) -> str:

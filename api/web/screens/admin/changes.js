@@ -1,0 +1,236 @@
+// How a change of a space is carried out.
+//
+// **No change is carried out unseen.** A change that may touch accepted bookings is looked at first
+// (`dry_run`), and what it touches is shown with the token of that very list. With the token the cluster
+// carries it out only while the list is the same; otherwise it answers with the new list, which is shown in
+// turn, with what is new in it marked.
+//
+// **No change is overwritten unseen.** Each names the revision that was on the screen (`If-Match`). When
+// somebody else has been faster, what they changed is told in words, and only then may one's own change
+// follow.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { fieldsOf } from "../../lib/spaces.js";
+import { toast } from "../../lib/ui.js";
+import { check, field, form, t } from "./forms.js";
+import {
+  attributesText,
+  DAYS,
+  datesText,
+  here,
+  hoursText,
+  limitsText,
+  moment,
+  POLICY,
+  POLICY_CHECKS,
+  span,
+  weekday,
+  whoseText,
+} from "./texts.js";
+
+const MAX_NAMED = 12; // people of a list of bookings whose logins are looked up; the others are counted
+
+/**
+ * Carry out a change when there is one, say so, and redraw the space. Resolves with null when the administrator
+ * backed out: what they typed stays, unless somebody else has changed the space meanwhile.
+ */
+export async function save(held, wish, redraw) {
+  if (!Object.keys(wish.body).length) {
+    toast(t("nothingChanged"));
+    return true;
+  }
+  const { etag } = held;
+  const done = await change(held, wish);
+  if (done) toast(t("saved"));
+  if (done || held.etag !== etag) await redraw();
+  return done;
+}
+
+export async function readSpace(id) {
+  const { body, etag } = await ask("GET", `/api/v1/admin/spaces/${encodeURIComponent(id)}`);
+  return { id, etag, ...body };
+}
+
+/**
+ * Carry out a change of the space `held`, whose revision is then the new one. `look`: see first what it
+ * touches, even nothing. Answers what was done, or null when the administrator has thought better of it.
+ */
+export async function change(held, { method = "PATCH", path = "", body, title, says = "", look = false }) {
+  const base = `/api/v1/admin/spaces/${encodeURIComponent(held.id)}${path}`;
+  /** @type {any[]} */
+  let [seen, touched, consent] = [null, null, {}];
+  for (;;) {
+    try {
+      if (look && !touched) {
+        const told = (await ask(method, `${base}?dry_run=true`, { body, etag: held.etag })).body;
+        touched = { count: told.affected, token: told.token, bookings: told.bookings };
+      }
+      if (touched) {
+        consent = await consentTo({ title, says, touched, seen, reason: body.reason });
+        if (!consent) return null;
+      }
+      const answer = await ask(method, base, { body: { ...body, ...consent }, etag: held.etag });
+      held.etag = answer.etag || `"${answer.body.revision}"`;
+      return answer.body;
+    } catch (problem) {
+      if (problem.code === "affected-changed") {
+        [seen, touched] = [touched, problem.body.affected];
+      } else if (problem.code === "revision-changed") {
+        const now = await readSpace(held.id);
+        const goOn = await tellDifferences(held, now, title);
+        Object.assign(held, now);
+        if (!goOn) return null;
+        [seen, touched] = [null, null];
+      } else {
+        throw problem;
+      }
+    }
+  }
+}
+
+/**
+ * Show what a change touches and ask what shall become of it. Resolves with the fields of consent, or
+ * undefined.
+ */
+async function consentTo({ title, says, touched, seen, reason = "" }) {
+  const { count, bookings, token } = touched;
+  const people = new Set(bookings.map((each) => each.user_id || each.id)).size;
+  const known = seen && new Set(seen.bookings.map((each) => each.id));
+  const names = await loginsOf(bookings);
+  const rows = bookings.map((each) =>
+    el(
+      "li",
+      { data: { booking: each.id } },
+      el("b", { text: each.seat_label }),
+      el("span", { class: "note", text: each.guest?.name || names.get(each.user_id) || "…" }),
+      el("span", { text: span(each) }),
+      known && !known.has(each.id) && el("span", { class: "chip warn", text: `+ ${t("isNew")}` }),
+    ),
+  );
+  const sentence = count
+    ? t("touches", { count, people: t("people_", { count: people }) })
+    : t("touchesNone");
+  const keep = el("input", { type: "radio", name: "then", value: "keep", checked: true });
+  const cancel = el("input", { type: "radio", name: "then", value: "cancel" });
+  const why = el("input", { maxlength: 200, value: reason });
+  return form({
+    title,
+    danger: true,
+    send: count ? t("saveTouched", { count }) : t("doIt"),
+    content: [
+      says && el("p", { text: says }),
+      seen && el("p", { class: "warn", role: "status", text: t("listChanged") }),
+      el("p", { class: "admin-touched", data: { count }, text: sentence }),
+      count > 0 && el("ul", { class: "admin-list", tabindex: 0, "aria-label": sentence }, ...rows),
+      count > bookings.length &&
+        el("p", { class: "note", text: t("andMore", { count: count - bookings.length }) }),
+      count > 0 &&
+        el(
+          "fieldset",
+          {},
+          el("legend", { text: t("then") }),
+          check(t("thenKeep"), keep),
+          check(t("thenCancel", { count }), cancel),
+        ),
+      count > 0 && field(t("reason"), why, t("reasonHint")),
+    ],
+    work: async () => ({
+      affected_token: token,
+      if_affected: cancel.checked ? "cancel" : "keep",
+      ...(count ? { reason: why.value } : {}),
+    }),
+  });
+}
+
+const logins = new Map();
+
+async function loginsOf(bookings) {
+  const wanted = [...new Set(bookings.map((each) => each.user_id))]
+    .filter((id) => id && !logins.has(id))
+    .slice(0, MAX_NAMED);
+  await Promise.all(
+    wanted.map(async (id) => {
+      try {
+        logins.set(id, (await ask("GET", `/api/v1/admin/users/${encodeURIComponent(id)}`)).body.login);
+      } catch (problem) {
+        if (problem.status !== 404) throw problem;
+        logins.set(id, "—"); // an account that was erased
+      }
+    }),
+  );
+  return logins;
+}
+
+// What another administrator changed meanwhile.
+
+/** Everything that can be changed of a space, as pairs of what it is called and what it is. */
+function traits({ space, retired, retired_seats: gone }) {
+  const found = new Map([
+    [t("name"), space.name],
+    [t("timezone"), space.timezone],
+    [t("slot"), String(space.slot_minutes)],
+    [t("keepHistory"), String(space.keep_history_months)],
+    [t("anonymous"), space.anonymous ? t("yes") : t("no")],
+    [t("retired"), retired ? t("yes") : t("no")],
+  ]);
+  for (const each of POLICY_CHECKS) found.set(t(each), space.policy[each] ? t("yes") : t("no"));
+  for (const [number, each] of DAYS.entries()) found.set(weekday(number), hoursText(space.hours[each]));
+  for (const each of POLICY)
+    found.set(t(each), space.policy[each] === null ? t("off") : String(space.policy[each]));
+  for (const each of space.group_policies) found.set(each.group.name, limitsText(each.policy));
+  for (const each of space.zone_rules) found.set(t("zoneOf", { zone: each.zone }), whoseText(each));
+  for (const each of fieldsOf(space))
+    found.set(
+      `${t("seatFields")}: ${each.name}`,
+      [t(`kind.${each.kind}`), each.unit, ...each.options].filter(Boolean).join(", "),
+    );
+  for (const each of space.special_days) found.set(datesText(each), hoursText(each));
+  for (const seat of space.seats) {
+    const place =
+      seat.x === null ? "" : `${seat.floor ?? ""} ${seat.x} × ${seat.y} ${seat.turn || ""}`.trim();
+    const outages = seat.outages.map(
+      (each) => `${t("outOfService")} ${moment(each.starts_at)}–${moment(each.ends_at)}`,
+    );
+    found.set(
+      t("seatOf", { seat: seat.id }),
+      [seat.label, seat.zone, attributesText(space, seat), place, ...outages].filter(Boolean).join(" · "),
+    );
+  }
+  for (const seat of gone) found.set(t("seatOf", { seat: seat.id }), t("retired"));
+  return found;
+}
+
+export function differences(before, after) {
+  const [was, is] = [traits(before), traits(after)];
+  return [...new Set([...was.keys(), ...is.keys()])]
+    .filter((key) => was.get(key) !== is.get(key))
+    .map((key) => ({ key, was: was.get(key) ?? "—", is: is.get(key) ?? "—" }));
+}
+
+async function tellDifferences(before, now, title) {
+  const changed = differences(before, now);
+  const { items } = (await ask("GET", "/api/v1/admin/audit?limit=50")).body;
+  const last = items.find((each) => each.subject === before.id || each.subject.startsWith(`${before.id}/`));
+  const rows = changed.map(({ key, was, is }) =>
+    el(
+      "li",
+      {},
+      el("b", { text: key }),
+      el("span", {}, el("del", { text: was }), " → ", el("ins", { text: is })),
+    ),
+  );
+  return form({
+    title: t("changedMeanwhile"),
+    send: t("applyMine"),
+    content: [
+      el("p", {
+        text: last
+          ? t("changedBy", { who: last.actor_login || "—", when: here(last.at) })
+          : t("changedBySomebody"),
+      }),
+      changed.length ? el("ul", { class: "admin-list" }, ...rows) : el("p", { text: t("changedBack") }),
+      el("p", { text: t("applyMineHint", { title }) }),
+    ],
+  });
+}

@@ -1,0 +1,96 @@
+// Times, hours, limits and zones of a space, as the administration writes them.
+
+import { locale } from "../../lib/i18n.js";
+import { fieldTexts } from "../../lib/spaces.js";
+import { clock, dayName, localText, spanName } from "../../lib/time.js";
+import { t } from "./forms.js";
+
+export const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+export const ATTRIBUTES = ["monitor", "window", "quiet", "accessible"];
+export const POLICY = [
+  "horizon_days",
+  "notice_minutes",
+  "longest_minutes",
+  "live_bookings",
+  "daily_bookings",
+  "daily_minutes",
+  "weekly_minutes",
+  "monthly_minutes",
+  "gap_minutes",
+  "cancel_cutoff_minutes",
+  "approval_minutes",
+];
+export const POLICY_CHECKS = ["one_seat_at_a_time", "one_seat_everywhere"];
+
+export const moment = (instant) => `${dayName(instant)}, ${clock(instant)}`;
+
+export const span = (each) =>
+  `${dayName(each.starts_at)}, ${spanName(each.starts_at, each.ends_at, each.timezone)}`;
+
+/** An instant by the clocks of this computer: for what belongs to no space. */
+export const here = (instant) =>
+  new Intl.DateTimeFormat(locale(), {
+    year: "numeric",
+    month: "short",
+    day: "numeric",
+    hour: "2-digit",
+    minute: "2-digit",
+    hourCycle: "h23",
+    timeZoneName: "shortOffset",
+  })
+    .format(new Date(instant))
+    .replace("GMT", "UTC");
+
+/**
+ * The instant at which the clocks of a zone show this; of two the earlier one, and of an hour that is left
+ * out the one that it becomes.
+ */
+export function instantOf(date, time, zone) {
+  const shown = Date.parse(`${date}T${time}Z`);
+  const shownAt = (at) => Date.parse(`${localText(at, zone).slice(0, 19)}Z`);
+  const found = [-1, 1].map((days) => {
+    const at = shown + days * 86_400_000;
+    return shown - (shownAt(at) - at);
+  });
+  return new Date(found.sort((a, b) => a - b).find((at) => shownAt(at) === shown) ?? found[1]).toISOString();
+}
+
+/**
+ * Monday is 0.
+ *
+ * @param {number} number
+ * @param {"short" | "long"} style
+ */
+export const weekday = (number, style = "long") =>
+  new Intl.DateTimeFormat(locale(), { weekday: style, timeZone: "UTC" }).format(
+    Date.UTC(2024, 0, number + 1), // a year that began with a Monday
+  );
+
+export const hoursText = (hours) => (hours?.opens ? `${hours.opens}–${hours.closes}` : t("closed"));
+/** A policy as it is sent: what it does not limit is left out. */
+export const sent = (policy) => Object.fromEntries(Object.entries(policy).filter(([, value]) => value));
+
+/** The limits of a group or a person; without any they are those of everybody. */
+export const limitsText = (policy) =>
+  policy
+    ? Object.entries(sent(policy))
+        .map(([name, value]) => (value === true ? t(name) : `${t(name)}: ${value}`))
+        .join("; ") || t("noLimits")
+    : t("asOthers");
+
+/** For whom a zone is, by its rules; without any it is for everybody. */
+export const whoseText = (rules) =>
+  rules
+    ? [
+        rules.groups.map((each) => each.name).join(", ") || t("forEverybody"),
+        rules.release_minutes && t("releasedBefore", { count: rules.release_minutes }),
+        rules.hidden && t("isHidden"),
+        rules.approval_minutes && t("isApproved"),
+      ]
+        .filter(Boolean)
+        .join(" · ")
+    : t("forEverybody");
+export const attributesText = (space, seat) =>
+  [...seat.attributes.map((each) => t(each)), ...fieldTexts(space, seat)].join(", ");
+export const datesText = ({ first, last }) =>
+  first === last ? dayName(first) : `${dayName(first)} – ${dayName(last)}`;
