@@ -97,6 +97,7 @@ def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
         *_upgrade(nodes),
         *_backups(nodes, now),
         *_settings(nodes),
+        *_shifted_bookings(nodes),
     ]
     found += _lagging(nodes)
     for member_id, node in nodes.items():
@@ -244,6 +245,25 @@ def _settings(nodes: Mapping[str, Node]) -> Iterator[Finding]:
     if any(each.lacks_backup_schedule for each in reported):
         fix = "Schedule them: deskraft cluster backups --help (docs/operating/backup.md)"
         yield Finding("warning", "", "backup schedule", "no backups are scheduled", fix)
+
+
+def _shifted_bookings(nodes: Mapping[str, Node]) -> Iterator[Finding]:
+    """Future bookings whose local time has moved, according to the node with the newest time zone data."""
+    reported = [node.diagnosis for node in nodes.values() if node.diagnosis is not None]
+    newest = max(reported, key=lambda each: (each.timezone_data, bool(each.shifted_spaces)), default=None)
+    for space in newest.shifted_spaces if newest else ():
+        text = f"new time zone data for {space.timezone} has moved the local time of future bookings in {space.space_id}: {space.count}"
+        lines = [
+            "Once all nodes have the same data, move them back to the booked time as an administrator, in this order:"
+        ]
+        lines += [
+            f"deskraft move {each.id} --date {each.booked_as:%Y-%m-%d} --time {each.booked_as:%H:%M}"
+            f"  # now {each.starts_at:%Y-%m-%d %H:%M}"
+            for each in space.bookings
+        ]
+        if space.count > len(space.bookings):
+            lines.append("Then run the doctor again for the rest")
+        yield Finding("warning", "", "time zones", text, "\n    ".join(lines))
 
 
 def _machine(member_id: str, reported: Diagnosis, now: datetime) -> Iterator[Finding]:

@@ -63,6 +63,7 @@ from deskraft.statemachine.spaces.imports.model import ImportCommand
 from deskraft.statemachine.spaces.kiosks.model import KioskCommand, KioskEvent
 from deskraft.statemachine.spaces.pictures.model import PictureCommand, PictureEvent
 from deskraft.statemachine.spaces.spaces.model import SpaceCommand, SpaceEvent
+from deskraft.statemachine.spaces.time_zones.model import TimeZoneCommand
 from deskraft.statemachine.versions import VERSION, encode
 
 KEEP_CLIENT_KEY_MS = 24 * 3600 * 1000  # an Idempotency-Key given by a client
@@ -109,6 +110,7 @@ Command = (
     | KioskCommand
     | PictureCommand
     | SpaceCommand
+    | TimeZoneCommand
 )
 Event = (
     AuditEvent

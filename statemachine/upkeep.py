@@ -31,10 +31,12 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.protocol import (
     Batch,
 )
+from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP, UNLINKING
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import (
     BURST_DUE,
+    CHANGE_DUE,
     GUEST_DUE,
     LAPSE_DUE,
     POSTPONED_DUE,
@@ -134,5 +136,7 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
             serve_postponed(tables, context, tables.waitlist.by_id[subject_id])
         elif due.startswith(RECHECK_DUE):
             rechecks.resume(tables, context, subject_id)
+        elif due.startswith(CHANGE_DUE):
+            pending.resume(tables, context, subject_id)
         elif not deadlines.restart_grace(tables, subject_id):
             nobody_came(tables, context, subject_id)

@@ -12,6 +12,7 @@ from deskraft.api.cluster.health import INSIDERS, require_local_or_admin
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
+from deskraft.api.spaces.time_zones import shifted_spaces
 from deskraft.node.runtime import machine
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
@@ -73,6 +74,7 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         damaged_segments=list(statistics.archive_damaged),
         unlimited_spaces=_unlimited_spaces(replica.state),
         lacks_backup_schedule=not replica.state.backup_schedule,
+        shifted_spaces=await shifted_spaces(replica.state, replica.now_ms()),
     )
     return json_answer(view, replica.applied_index)
 

@@ -36,6 +36,7 @@ from deskraft.api.server.bootstrap import give_birth, password_mistake
 from deskraft.api.server.join import Join, JoinError, config_of
 from deskraft.api.server.loading_responses import answering
 from deskraft.api.server.watchdog import Watchdog
+from deskraft.api.spaces.time_zones import keep_zones_noted
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.backup_locations import check_s3
 from deskraft.node.config.cluster_file import Config, joined
@@ -284,6 +285,7 @@ async def _serve_member(
     security = asyncio.create_task(services.failures.run())
     security.add_done_callback(raise_from_task)
     sso_upkeep = _begin_sso_upkeep(services)
+    zone_upkeep = asyncio.create_task(keep_zones_noted(services.replica))
     beside = web.AppRunner(metrics_app(services), handle_signals=False, access_log=None)
     try:
         await runner.setup()
@@ -312,6 +314,7 @@ async def _serve_member(
         security.cancel()
         warning.cancel()
         sso_upkeep.cancel()
+        zone_upkeep.cancel()
         if birth is not None:
             birth.cancel()
             await asyncio.gather(birth, return_exceptions=True)

@@ -183,6 +183,27 @@ class CertificateView(Struct, frozen=True):
     ends_at: Instant
 
 
+class ShiftedBookingView(Struct, frozen=True):
+    """A booking's start as the clocks show it now, and as they showed it when it was booked."""
+
+    id: str
+    seat_id: str
+    starts_at: Instant
+    booked_as: Instant
+
+
+class ShiftedSpaceView(Struct, frozen=True):
+    """A space with `count` future bookings whose local time an update of the time zone data has moved.
+
+    `bookings` are the first of them, in an order in which they can be moved back.
+    """
+
+    space_id: str
+    timezone: str
+    count: int
+    bookings: list[ShiftedBookingView]
+
+
 class DiagnosisView(Struct, frozen=True):
     """A node's report on its host and files. The caller evaluates it and compares it with the others.
 
@@ -224,6 +245,7 @@ class DiagnosisView(Struct, frozen=True):
     is_indexing: bool = False
     unlimited_spaces: list[str] = []
     lacks_backup_schedule: bool = False
+    shifted_spaces: list[ShiftedSpaceView] = []
 
 
 class SightingView(Struct, frozen=True):

@@ -51,7 +51,14 @@ from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
 from deskraft.statemachine.spaces.pictures.model import FloorPicture, PicturePart
-from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, named_groups
+from deskraft.statemachine.spaces.spaces.model import (
+    PendingChange,
+    SeatDetails,
+    Space,
+    SpaceRules,
+    named_groups,
+)
+from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.statemachine.store.bookings import intern_fields
 from deskraft.statemachine.store.frozen_view import (
@@ -465,6 +472,25 @@ def _load_request(tables: Tables, request: OpenRequest) -> None:
     require(booking is not None and booking.status == "requested", "nobody has asked for anything")
     require(request.booking_id not in tables.requests.open, "somebody has asked twice")
     tables.requests.put(request)
+
+
+@_table(
+    "pending_changes",
+    PendingChange,
+    lambda tables, _: one_by_one(tables.pending_changes.by_revision.values()),
+)
+def _load_pending_change(tables: Tables, change: PendingChange) -> None:
+    require(change.revision not in tables.pending_changes.by_revision, "a pending change twice")
+    tables.pending_changes.put(change)
+
+
+@_table(
+    "zone_data",
+    ZoneData,
+    lambda tables, _: one_by_one([data for each in tables.zone_data.values() for data in each]),
+)
+def _load_zone_data(tables: Tables, data: ZoneData) -> None:
+    tables.zone_data[data.zone] = (*tables.zone_data.get(data.zone, ()), data)
 
 
 @_table("registration", RegistrationRule, lambda tables, _: listed(tables.registration.rules))

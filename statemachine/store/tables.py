@@ -22,6 +22,7 @@ from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.keys import day_name, keep_class, key_name
 from deskraft.statemachine.limits import EXPIRED_KEYS_PER_ENTRY, EXPIRED_SESSIONS_PER_ENTRY
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
+from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from deskraft.statemachine.steps import Steps
 from deskraft.statemachine.store.accounts import AccountStore
 from deskraft.statemachine.store.audit_log import AuditLog
@@ -33,6 +34,7 @@ from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.notifications import NotificationStore
 from deskraft.statemachine.store.occupancy import Occupancy
 from deskraft.statemachine.store.outbox import OutboxStore
+from deskraft.statemachine.store.pending_changes import PendingChangeStore
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.registration import RegistrationStore
 from deskraft.statemachine.store.requests import RequestStore
@@ -76,6 +78,8 @@ class Tables:
         self.series_positions = Positions()
         self.check_ins = CheckInStore(self.timers)
         self.requests = RequestStore(self.timers)
+        self.pending_changes = PendingChangeStore(self.timers)
+        self.zone_data: dict[str, tuple[ZoneData, ...]] = {}  # by time zone, oldest first
         self.waitlist = WaitlistStore(self.timers)
         self.notifications = NotificationStore(self.timers)
         self.idempotency = IdempotencyStore()

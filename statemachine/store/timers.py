@@ -15,6 +15,7 @@ LAPSE_DUE = "u:"
 REQUEST_DUE = "q:"
 BURST_DUE = "n:"
 RECHECK_DUE = "k:"
+CHANGE_DUE = "c:"
 # Stale heap entries allowed beyond twice the number of live ones.
 STALE_DUES_KEPT = 1_000
 

@@ -457,15 +457,6 @@ async def test_a_move_does_not_count_twice(node: Node) -> None:
     assert (await good(moved))["seat_id"] == "A2"
 
 
-async def test_a_change_that_reaches_too_far(node: Node) -> None:
-    admin, alice = await node.admin(), await node.user()
-    far = await good(await book(node, alice, starts_at="2035-11-23T10:00:00+03:00"), 201)
-    answer = await node.patch(HQ, {"hours": {"sun": None}}, admin)
-    await expect_problem(answer, 409, "change-too-wide")
-    assert far["id"] in await answer.text()
-    await good(await node.post(HQ + "/days", {"first": DAY}, admin))  # one date is one date
-
-
 @pytest.mark.parametrize(
     "wrong",
     [

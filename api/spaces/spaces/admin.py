@@ -26,7 +26,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view, etag, is_retired, seat_view, space_etag, space_view
-from deskraft.api.spaces.spaces.closures import closing_of, windows_of_line
+from deskraft.api.spaces.spaces.closures import MAX_JUDGED_DAYS, closing_of, offsets_for, windows_of_line
 from deskraft.api.spaces.spaces.patch import (
     details_after,
     merged_rules,
@@ -44,12 +44,14 @@ from deskraft.api.spaces.spaces.schemas import (
     SpaceChangeBody,
 )
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.limits import MAX_AFFECTED, MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
     CreateSpace,
     PutSeat,
+    Review,
     ReviseSpace,
     Space,
     SpaceChange,
@@ -59,13 +61,18 @@ from deskraft.statemachine.spaces.spaces.rules import (
     affected_by_revision,
     affected_by_seat,
     rules_of,
+    taken_days,
     token_of,
 )
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from deskraft.wire.problems import AffectedView
 from deskraft.wire.spaces import ManagedSpacesView, ManagedSpaceView, SpaceChangeView
 
 MAX_LISTED = 200  # affected bookings per response; `count` is the total
+MAX_SCANNED_SEAT_DAYS = (
+    50_000  # that one log entry looks through for a change of hours; more are left to later entries
+)
 
 Make = Callable[[State], Command | None]
 
@@ -247,12 +254,17 @@ async def shape(
         before = rules_of(state, space_id)
         given, rules = change(space, before)
         zone = given.get("timezone", space.timezone)
-        closing, until_cell = closing_of(state, space, before, rules, zone, now_ms)
+        closing: tuple[tuple[int, int], ...] = ()
+        until_cell, offsets = MAX_CELL, None
+        if state.version >= SINCE["ReviseSpace.offsets"]:
+            offsets = offsets_for(space, before, rules, zone)
+        else:
+            closing, until_cell = closing_of(state, space, before, rules, zone, now_ms)
         name, slot_minutes = given.get("name", space.name), given.get("slot_minutes", space.slot_minutes)
         shaped = structs.replace(space, timezone=zone, slot_minutes=slot_minutes)
         windows = windows_of_line(state, shaped, rules)
         return ReviseSpace(
-            space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, _consent(body), windows
+            space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, _consent(body), windows, offsets
         )  # fmt: skip
 
     return await _change_or_preview(context, body, make)
@@ -263,10 +275,33 @@ async def _change_or_preview(
 ) -> web.Response:
     if context.query.get("dry_run") == "true":
         return await _dry_run(context, make)
-    outcome = await execute_resolved(context, body, make, "not-found")
+    outcome = await execute_resolved(
+        context, body, lambda state: _reviewed(context, state, make(state)), "not-found"
+    )
     if outcome.code == "affected-changed":
         raise _affected(context, make)
     return _answer(context, outcome, status=status)
+
+
+def _reviewed(context: RequestContext, state: State, command: Command | None) -> Command | None:
+    """The command, with a review if finding or settling its bookings would be too much for one log entry."""
+    if not isinstance(command, ReviseSpace | PutSeat) or state.version < SINCE["Review"]:
+        return command
+    caller = state.accounts.users.get(context.identity().user_id)
+    if caller is None or caller.role != "admin":
+        return command  # the log refuses it
+    touched = _touched(state, command)
+    if len(touched) <= MAX_AFFECTED and not _scans_much(state, command):
+        return command
+    review = Review(len(touched), token_of(touched), state.now_ms)
+    return structs.replace(command, consent=structs.replace(command.consent, review=review))
+
+
+def _scans_much(state: State, command: ReviseSpace | PutSeat) -> bool:
+    if isinstance(command, PutSeat) or command.offsets is None:
+        return False
+    seats = taken_days(state, command.space_id)
+    return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_JUDGED_DAYS
 
 
 async def _dry_run(context: RequestContext, make: Make) -> web.Response:

@@ -3,9 +3,9 @@
 Closed time is open before the change and not after, as ranges of cells. When the zone changes it is all time that was open and whose
 local time changes: bookings stay at their instants, so a user who booked ten o'clock must be notified of the new local time.
 
-Computed here because the state machine has no time zones. Only days that the change affects are scanned. A change of weekly hours or
-time zone is scanned until some time after the last accepted booking (`until_cell`); if a later booking is made meanwhile, the command
-is refused and recomputed.
+From version 3 on the state machine computes that from `offsets_for`. `closing_of` serves a cluster whose version has not risen yet: a change
+of weekly hours or time zone is scanned until some time after the last accepted booking (`until_cell`); if a later booking is made meanwhile,
+the command is refused and recomputed.
 """
 
 from __future__ import annotations
@@ -15,9 +15,10 @@ from datetime import UTC, date, datetime, timedelta
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date, open_cells, window_of, zone_of
 from deskraft.api.core.problems import Refusal
+from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_CELL, MAX_CLOSING_RANGES, MAX_LINE_WINDOWS
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules, hours_on, seat_name
+from deskraft.statemachine.spaces.spaces.model import Hours, Offsets, Space, SpaceRules, hours_on, seat_name
 from deskraft.statemachine.spaces.spaces.rules import without
 from deskraft.statemachine.state import State
 
@@ -25,6 +26,15 @@ SLACK_CELLS = 14 * CELLS_PER_DAY  # beyond the last booking, so that few of thos
 MAX_JUDGED_DAYS = 1_100  # about three years: change-too-wide
 MAX_SPECIAL_LENGTH_DAYS = 400  # of one range of special days
 _EPOCH_DAY = date(1970, 1, 1).toordinal()
+
+
+def offsets_for(
+    space: Space, before: SpaceRules, after: SpaceRules, zone_after: str
+) -> tuple[Offsets, Offsets] | None:
+    """The offsets of the time zone before and after a change; None if it leaves the zone and the hours alone."""
+    if (space.timezone, before.week, before.special_days) == (zone_after, after.week, after.special_days):
+        return None
+    return offsets_of(zone_of(space.timezone)), offsets_of(zone_of(zone_after))
 
 
 def closing_of(
@@ -40,7 +50,7 @@ def closing_of(
         first = (now_ms // CELL_MS - MAX_BOOKING_CELLS) // CELLS_PER_DAY + _EPOCH_DAY - 1
         last = until_cell // CELLS_PER_DAY + _EPOCH_DAY + 1
         if last - first > MAX_JUDGED_DAYS:
-            detail = f"Booking {last_id} ends about three years from now, or later. Cancel it first."
+            detail = f"Booking {last_id} ends about three years from now, or later. Cancel it, or finish the cluster's upgrade."
             raise Refusal("change-too-wide", detail)
         days = range(first, last + 1)
     usual = Hours(space.opens_minutes, space.closes_minutes)

@@ -3,8 +3,8 @@
 They stand beside `Space`, not in it: a space that no administrator has changed since the cluster was born has
 none of them, and books by the shortest way.
 
-Hours are minutes after local midnight. The state machine never turns them into instants, for it knows no time zones; what
-a change of hours closes comes with the command as ranges of UTC cells, made by the node that took it.
+Hours are minutes after local midnight. The state machine has no time zone database; the
+node that takes a change of hours sends the zone's UTC offsets with it (`closing.py`).
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ from deskraft.statemachine.spaces.spaces.seat_fields import FieldValue, SeatFiel
 DAYS_OF_WEEK = 7
 Attribute = Literal["monitor", "window", "quiet", "accessible"]
 OnAffected = Literal["keep", "cancel"]
+# A time zone: from which cell on its clocks are how many cells ahead of UTC. In order, beginning with cell 0.
+Offsets = tuple[tuple[int, int], ...]
 
 
 class Hours(Record, frozen=True):
@@ -218,14 +220,52 @@ class NewSpace(Record, frozen=True):
     seats: tuple[Seat, ...]
 
 
+class Timetable(Record, frozen=True):
+    """When a space is open: its hours from Monday on, their exceptions, and its time zone."""
+
+    week: tuple[Hours, ...]
+    special_days: tuple[SpecialDays, ...]
+    offsets: Offsets
+
+
+class Review(Record, frozen=True):
+    """The bookings that a large change affects, as the node that took it found them at log time `at_ms`."""
+
+    count: int
+    token: str
+    at_ms: int
+
+
+class PendingChange(Record, frozen=True):
+    """A large change whose bookings are kept or cancelled by later entries, from a seat and a UTC day on.
+
+    It affects those of a space, or of `seat_id` alone, in the ranges of `closing`, or in what the second of `timetables` closes.
+    """
+
+    revision: str
+    space_id: str
+    seat_id: str
+    closing: tuple[tuple[int, int], ...]
+    timetables: tuple[Timetable, Timetable] | None
+    by_user_id: str
+    then: OnAffected
+    reason: str
+    reviewed_at_ms: int
+    at_ms: int
+    due_ms: int
+    next_seat_id: str = ""
+    next_day: int = 0
+
+
 class ChangeConsent(Record, frozen=True):
     """What to do with the accepted bookings that a change affects. `token` identifies the list that the caller saw (empty: none); if the
-    list differs, the change is refused.
+    list differs, the change is refused. With a `review`, the token is compared with that, and later entries settle the bookings.
     """
 
     token: str
     then: OnAffected
     reason: str
+    review: Review | None = None
 
 
 class CreateSpace(Record, frozen=True, tag=8):
@@ -239,6 +279,8 @@ class ReviseSpace(Record, frozen=True, tag=9):
 
     `closing` is the time that is open before the change and not after it, as ranges of cells up to `until_cell`. `windows` are the
     slots after it, `(start_cell, slot_count)` in rising order, of the days with waitlist entries.
+
+    From version 3 on, `offsets` replace `closing`: those of the time zone before the change, and after it.
     """
 
     space_id: str
@@ -251,6 +293,7 @@ class ReviseSpace(Record, frozen=True, tag=9):
     until_cell: int
     consent: ChangeConsent
     windows: tuple[tuple[int, int], ...] = ()
+    offsets: tuple[Offsets, Offsets] | None = None
 
 
 class PutSeat(Record, frozen=True, tag=10):
@@ -303,7 +346,7 @@ def _first_day(days: SpecialDays) -> int:
     return days.first_day
 
 
-def hours_on(rules: SpaceRules, usual: Hours, day: int) -> Hours:
+def hours_on(rules: SpaceRules | Timetable, usual: Hours, day: int) -> Hours:
     """The hours of a local date, given as its ordinal. `usual` are those of the space where no weekday has its own."""
     special = rules.special_days
     if special:

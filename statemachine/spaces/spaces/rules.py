@@ -5,10 +5,11 @@ change gives the space a new revision, so a booking whose grid was made before i
 
 **Accepted bookings.** A change may take away time or a seat that somebody has booked. Such bookings are *affected*: confirmed, not
 over, and on a seat that is retired, in a range of its new outage, or in a range that the new hours close or whose local time a new
-time zone changes. Hours become ranges outside, where time zones are known, and travel in the command (`closing`); a booking that ends
-beyond `until_cell`, which they do not reach, makes the ranges outdated. The command carries a token of the list that the administrator
+time zone changes. `closing.py` finds these ranges. (Before version 3 they travel in the command, and a booking that ends
+beyond their `until_cell` makes them outdated.) The command carries a token of the list that the administrator
 saw; if the current list differs, nothing is done (`affected-changed`). So no booking is affected unreviewed. Then all of them are kept
-as they are, valid to their end, or cancelled, each with an event that gives the reason.
+as they are, valid to their end, or cancelled, each with an event that gives the reason. Later entries do that for a large change
+(`pending.py`), so no number of bookings can prevent a change.
 
 Overlap is not checked: nothing here claims a cell.
 """
@@ -16,7 +17,7 @@ Overlap is not checked: nothing here claims a cell.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from hashlib import blake2b
 from itertools import pairwise
 from operator import itemgetter
@@ -46,6 +47,7 @@ from deskraft.statemachine.limits import (
     MAX_HISTORY_MONTHS,
     MAX_ID_CHARS,
     MAX_OUTAGES,
+    MAX_PENDING_CHANGES,
     MAX_PLACE,
     MAX_PLAN_SIZE,
     MAX_REASON_CHARS,
@@ -59,6 +61,8 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.spaces import pending
+from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound, closed_around, timetable_of
 from deskraft.statemachine.spaces.spaces.model import (
     DAYS_OF_WEEK,
     Affected,
@@ -78,6 +82,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceCreated,
     SpaceRevised,
     SpaceRules,
+    Timetable,
     ZoneRules,
     named_groups,
     seat_name,
@@ -128,7 +133,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("malformed")
     if not named_groups(command.rules) <= tables.accounts.groups.keys():
         return context.refuse("unknown-group")
-    touched = affected_by_revision(tables, command, context.now_ms)
+    touched = [] if command.consent.review else affected_by_revision(tables, command, context.now_ms)
     if touched is None:
         return context.refuse("rules-changed")
     refusal = _refusal_of_consent(context, touched, command.consent)
@@ -139,6 +144,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         before.id, command.name, command.timezone, opens, closes, command.slot_minutes, before.seats, context.revision
     )  # fmt: skip
     was = rules_of(tables, before.id)
+    lost = _lost_by_revision(tables, command)
     tables.put_space(space)
     tables.spaces.put_rules(command.rules)
     if command.rules.keep_history_months:
@@ -146,17 +152,18 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if command.rules.seat_fields != was.seat_fields:
         _refit_values(tables, command.rules)
     anew = refit(tables, context, before, was, command.windows)
+    pending.begin(tables, context, actor, command.consent, (space.id, ""), *lost)
     position = context.record(SpaceRevised(space, command.rules, actor, context.now_ms))
     retired = command.rules.retired
     what = "space-revised" if retired == was.retired else "space-retired" if retired else "space-restored"
     _settle(tables, context, actor, touched, command.consent)
     serve_all(tables, context, anew)
-    cancelled = len(touched) if command.consent.then == "cancel" else 0
-    detail = _describe(touched, cancelled, command.consent.reason)
+    affected, cancelled = _counts(touched, command.consent)
+    detail = _describe(affected, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, what, space.id, detail)
     if retired:
         users.dismiss_staff(tables, context, actor, space.id)
-    change = SpaceChange(space.id, "", space.revision, len(touched), cancelled)
+    change = SpaceChange(space.id, "", space.revision, affected, cancelled)
     return Outcome("ok", context.index, position, change)
 
 
@@ -181,7 +188,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         return context.refuse("unknown-seat")
     if command.new and sum(1 for _ in tables.occupancy.seat_ids(space.id)) >= MAX_SEATS_PER_SPACE:
         return context.refuse("too-many-seats")
-    touched = affected_by_seat(tables, details, context.now_ms)
+    touched = [] if command.consent.review else affected_by_seat(tables, details, context.now_ms)
     refusal = _refusal_of_consent(context, touched, command.consent)
     if refusal is not None:
         return refusal
@@ -191,19 +198,21 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         space.id, space.name, space.timezone, space.opens_minutes, space.closes_minutes, space.slot_minutes,
         _seats_with(space.seats, details), context.revision,
     )  # fmt: skip
+    lost = _lost_by_seat(tables, details)
     tables.put_space(revised)
     # from now on bookings look at what administrators have set
     tables.spaces.put_rules(rules_of(tables, space.id))
     tables.put_seat_details(details)
     rebase_waiters(tables, context, space)
+    pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
     _settle(tables, context, actor, touched, command.consent)
     offer_seats(tables, context, space.id, [(details, freed)])
-    cancelled = len(touched) if command.consent.then == "cancel" else 0
+    affected, cancelled = _counts(touched, command.consent)
     what = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"
-    detail = _describe(touched, cancelled, command.consent.reason)
+    detail = _describe(affected, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, what, f"{space.id}/{details.seat_id}", detail)
-    change = SpaceChange(space.id, details.seat_id, revised.revision, len(touched), cancelled)
+    change = SpaceChange(space.id, details.seat_id, revised.revision, affected, cancelled)
     return Outcome("ok", context.index, position, change)
 
 
@@ -213,14 +222,32 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
 def affected_by_revision(tables: Tables, command: ReviseSpace, now_ms: int) -> list[Booking] | None:
     """The bookings that the change touches, by their start; None when one lies beyond the range that the command covers."""
     space_id = command.space_id
-    retires = command.rules.retired and not rules_of(tables, space_id).retired
     if command.until_cell < MAX_CELL and _live_bookings_in(
         tables, space_id, [(command.until_cell, MAX_CELL)], now_ms
     ):
         return None
-    return _in_order(
-        _live_bookings_in(tables, space_id, [(0, MAX_CELL)] if retires else command.closing, now_ms)
-    )
+    ranges, timetables = _lost_by_revision(tables, command)
+    if timetables is not None:
+        ranges = closed_around(*timetables, set[int]().union(*taken_days(tables, space_id)))
+    return _in_order(_live_bookings_in(tables, space_id, ranges, now_ms))
+
+
+def _lost_by_revision(
+    tables: Tables, command: ReviseSpace
+) -> tuple[Ranges, tuple[Timetable, Timetable] | None]:
+    """The time that a change takes away: as ranges, or as the timetables before and after it."""
+    space, was = tables.spaces.by_id[command.space_id], rules_of(tables, command.space_id)
+    if command.rules.retired and not was.retired:
+        return [(0, MAX_CELL)], None
+    if command.offsets is None:
+        return command.closing, None
+    before, after = command.offsets
+    return (), (timetable_of(space, was, before), timetable_of(space, command.rules, after))
+
+
+def taken_days(tables: Tables, space_id: str) -> list[Collection[int]]:
+    """For each seat of a space, the UTC days on which it is booked."""
+    return [tables.occupancy.seat(space_id, each) or () for each in tables.occupancy.seat_ids(space_id)]
 
 
 def _live_bookings_in(tables: Tables, space_id: str, ranges: Ranges, now_ms: int) -> list[Booking]:
@@ -264,13 +291,16 @@ def _cells_on(ranges: Ranges, day: int) -> int:
 
 def affected_by_seat(tables: Tables, details: SeatDetails, now_ms: int) -> list[Booking]:
     """The bookings that another state of the seat touches, by their start."""
-    before = tables.spaces.details_of(details.space_id, details.seat_id)
-    if details.retired:
-        lost: Ranges = [] if before is not None and before.retired else [(0, MAX_CELL)]
-    else:
-        lost = without(_ranges_of(details), _ranges_of(before) if before is not None else [])
+    lost = _lost_by_seat(tables, details)
     live = live_bookings_of_seat(tables, details.space_id, details.seat_id, now_ms) if lost else []
     return _in_order([booking for booking in live if _meets(booking, lost)])
+
+
+def _lost_by_seat(tables: Tables, details: SeatDetails) -> Ranges:
+    before = tables.spaces.details_of(details.space_id, details.seat_id)
+    if details.retired:
+        return [] if before is not None and before.retired else [(0, MAX_CELL)]
+    return without(_ranges_of(details), _ranges_of(before) if before is not None else [])
 
 
 def live_bookings_of_seat(tables: Tables, space_id: str, seat_id: str, now_ms: int) -> list[Booking]:
@@ -345,15 +375,17 @@ def _refusal_of_maker(
         return context.refuse("rules-changed")
     if len(consent.reason) > MAX_REASON_CHARS:
         return context.refuse("malformed")
+    if consent.review is not None and len(tables.pending_changes.by_revision) >= MAX_PENDING_CHANGES:
+        return context.refuse("busy")
     return None
 
 
 def _refusal_of_consent(
     context: ApplyContext, touched: list[Booking], consent: ChangeConsent
 ) -> Outcome | None:
-    token = token_of(touched)
-    if token != consent.token:
-        return context.refuse("affected-changed", details=Affected(len(touched), token))
+    found = consent.review or Affected(len(touched), token_of(touched))
+    if found.token != consent.token:
+        return context.refuse("affected-changed", details=Affected(found.count, found.token))
     if len(touched) > MAX_AFFECTED:
         return context.refuse("too-many-affected", details=Limit(MAX_AFFECTED))
     return None
@@ -398,10 +430,16 @@ def _ranges_of(details: SeatDetails) -> Ranges:
     return [(each.start_cell, each.end_cell) for each in details.outages]
 
 
-def _describe(touched: list[Booking], cancelled: int, reason: str) -> str:
-    if not touched:
+def _counts(touched: list[Booking], consent: ChangeConsent) -> tuple[int, int]:
+    """How many bookings a change affects, and how many of them it cancels."""
+    affected = len(touched) if consent.review is None else consent.review.count
+    return affected, affected if consent.then == "cancel" else 0
+
+
+def _describe(affected: int, cancelled: int, reason: str) -> str:
+    if not affected:
         return reason
-    fate = f"{cancelled} bookings cancelled" if cancelled else f"{len(touched)} bookings kept"
+    fate = f"{cancelled} bookings cancelled" if cancelled else f"{affected} bookings kept"
     return f"{fate}: {reason}" if reason else fate
 
 
@@ -458,6 +496,7 @@ def _is_revision_sound(command: ReviseSpace) -> bool:
         and len(command.closing) <= MAX_CLOSING_RANGES
         and _are_ranges(command.closing)
         and are_windows_sound(command.windows)
+        and all(map(are_offsets_sound, command.offsets or ()))
     )
 
 

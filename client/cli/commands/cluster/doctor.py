@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 import msgspec
+from msgspec.structs import replace
 
 from deskraft.client.cli import context
 from deskraft.client.doctor import Examined, Finding, examine, findings
@@ -121,7 +122,7 @@ def support(path: Path | None, config_path: Path | None, logs: tuple[Path, ...],
 
 async def _collected(client: Client) -> dict[str, bytes]:
     """By name in the archive. A node that does not answer is a finding, and no reason to give up."""
-    examined = await examine(client)
+    examined = _without_bookings(await examine(client))
     found = findings(examined)
     files = {
         "about.json": msgspec.json.encode(_about()),
@@ -140,6 +141,15 @@ async def _collected(client: Client) -> dict[str, bytes]:
             except DeskraftError as error:  # metrics may have an address of their own
                 files[f"{member_id}/{name}"] = f"not available: {error}".encode()
     return files
+
+
+def _without_bookings(examined: Examined) -> Examined:
+    nodes = dict(examined.nodes)
+    for member_id, node in nodes.items():
+        if node.diagnosis is not None:
+            counts = [replace(each, bookings=[]) for each in node.diagnosis.shifted_spaces]
+            nodes[member_id] = replace(node, diagnosis=replace(node.diagnosis, shifted_spaces=counts))
+    return replace(examined, nodes=nodes)
 
 
 def _about() -> dict[str, str]:

@@ -35,11 +35,13 @@ from deskraft.statemachine.spaces.spaces.model import (
     NewSpace,
     Policy,
     PutSeat,
+    Review,
     ReviseSpace,
     SeatDetails,
     SpaceRules,
     SpecialDays,
 )
+from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from deskraft.statemachine.state import State
 from scripts.tools.benchmarks.worst.accounts import PICTURE, add_requests
 from scripts.tools.benchmarks.worst.office import (
@@ -231,6 +233,23 @@ def _shorten_hours(office: Office) -> Command:
     return _revision(
         office, rules, tuple((cell(day, 23), cell(day + 1)) for day in range(office.size.request(1_000)))
     )
+
+
+_SEASONS = tuple(
+    (number * 182 * CELLS_PER_DAY, 12 * (number % 2)) for number in range(limits.MAX_ZONE_OFFSETS)
+)
+
+
+@command(ReviseSpace, "changes the zone, with a review")
+def _change_zone(office: Office) -> Command:
+    """Every booking of the space is affected, and later entries cancel them."""
+    change = replace(_revision(office, office.state.spaces.rules[SPACE]), offsets=(((0, 0),), ((0, 24),)))
+    return replace(change, consent=ChangeConsent("seen", "cancel", "Moved", Review(1, "seen", office.now_ms)))
+
+
+@command(NoteZoneData)
+def _note_zone_data(office: Office) -> Command:
+    return NoteZoneData(office.space.timezone, _SEASONS)
 
 
 @command(ReviseSpace, "frees all waiters")

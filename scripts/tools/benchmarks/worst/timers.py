@@ -15,9 +15,10 @@ from deskraft.statemachine.booking.waitlist.model import Postponed, Recheck
 from deskraft.statemachine.booking.waitlist.rechecks import BACK, FRONT
 from deskraft.statemachine.delivery.notifications.model import Burst, Reminder
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import PendingChange
 from deskraft.statemachine.store import timers as kinds
 from scripts.tools.benchmarks.worst.accounts import add_requests
-from scripts.tools.benchmarks.worst.office import MEMBER, SPACE, Office, cell
+from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER, SPACE, Office, cell
 from scripts.tools.benchmarks.worst.registry import timer
 from scripts.tools.model.builders import DAY_MS, HOUR_MS
 
@@ -54,6 +55,16 @@ def _postponed(office: Office) -> None:
 def _rechecks(office: Office) -> None:
     for day in office.state.waitlist.queues[SPACE]:
         office.state.waitlist.put_recheck(Recheck(SPACE, day, FRONT, BACK, office.now_ms))
+
+
+@timer(kinds.CHANGE_DUE, "a large change cancels bookings")
+def _large_change(office: Office) -> None:
+    now_ms, revision = office.now_ms, f"{office.state.index + 1}.0"
+    everything = ((0, limits.MAX_CELL),)
+    change = PendingChange(
+        revision, SPACE, "", everything, None, ADMIN, "cancel", "Closed", now_ms, now_ms + 1, now_ms
+    )
+    office.state.pending_changes.put(change)
 
 
 @timer(kinds.REMINDER_DUE, "reminders")

@@ -1,0 +1,99 @@
+"""Records this node's time zone data in the log, and finds the future bookings whose local time an update of that data has moved."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from datetime import timedelta, timezone
+
+from deskraft.api.core.local_time import UnknownZoneError, instant_of_cell, zone_of
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
+from deskraft.node.runtime.timers import until_next
+from deskraft.statemachine.booking.bookings.history import placed_at_ms
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
+from deskraft.statemachine.spaces.spaces.closing import offset_at
+from deskraft.statemachine.spaces.spaces.model import Offsets, Space
+from deskraft.statemachine.spaces.spaces.rules import live_bookings_of_seat
+from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
+from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
+from deskraft.wire.cluster import ShiftedBookingView, ShiftedSpaceView
+
+MAX_SHIFTED_LISTED = 500  # bookings of one space in a diagnosis; `count` is the total
+POLL_SECONDS = 1.0
+STARTUP_SECONDS, STARTUP_POLL_SECONDS = 10.0, 0.05  # so that a new cluster comes to rest at once
+
+log = logging.getLogger("deskraft.node")
+
+
+async def keep_zones_noted(replica: Replica) -> None:
+    """Runs as long as the node does. It notes each zone once, so nodes with different data do not keep overruling each other."""
+    noted: set[str] = set()
+    started_at = time.monotonic()
+    while True:
+        try:
+            await note_zones(replica, noted)
+        except (UnavailableError, OutcomeUnknownError, OverloadedError) as error:
+            log.debug("event=zone-data-postponed: %r", error)  # the next turn tries again
+        starting = not noted and time.monotonic() < started_at + STARTUP_SECONDS
+        await asyncio.sleep(STARTUP_POLL_SECONDS if starting else until_next(POLL_SECONDS))
+
+
+async def note_zones(replica: Replica, noted: set[str]) -> None:
+    """Record this node's offsets of the zones that are not in `noted`, where the log has others. Raises what `Replica.execute` does."""
+    names = {space.timezone for space in replica.state.spaces.by_id.values()} - noted
+    if not names or replica.state.version < SINCE["NoteZoneData"]:
+        return
+    await replica.read_index(POLL_SECONDS)
+    async for name in paced(sorted(names), 1):
+        offsets, known = _offsets(name), replica.state.zone_data.get(name)
+        if offsets and (not known or known[-1].offsets != offsets):
+            outcome = await replica.execute(
+                NoteZoneData(name, offsets), scope="zones:", key=None, fingerprint=b"", session_id="", timeout_seconds=POLL_SECONDS
+            )  # fmt: skip
+            if not outcome.ok:
+                continue
+        noted.add(name)
+
+
+async def shifted_spaces(state: State, now_ms: int) -> list[ShiftedSpaceView]:
+    """The spaces with bookings that have not begun, and whose local time by this node's data is not the one that was booked."""
+    found = []
+    async for space in paced(list(state.spaces.by_id.values()), 1):
+        history = state.zone_data.get(space.timezone, ())
+        offsets = _offsets(space.timezone) if history else ()
+        if not offsets or all(each.offsets == offsets for each in history):
+            continue
+        shifted = []
+        async for seat_id in paced(list(state.occupancy.seat_ids(space.id)), 1):
+            for booking in live_bookings_of_seat(state, space.id, seat_id, now_ms):
+                placed_ms = placed_at_ms(state, booking)
+                used = next((each for each in reversed(history) if each.since_ms <= placed_ms), history[0])
+                was, now = (offset_at(each, booking.start_cell) for each in (used.offsets, offsets))
+                if was != now and booking.start_cell * CELL_MS > now_ms:
+                    # Those that move later go last first, so that none runs into its neighbour.
+                    shifted.append(
+                        (-booking.start_cell if was > now else booking.start_cell, booking.id, booking, was)
+                    )
+        if shifted:
+            views = [_view(space, booking, was) for *_, booking, was in sorted(shifted)[:MAX_SHIFTED_LISTED]]
+            found.append(ShiftedSpaceView(space.id, space.timezone, len(shifted), views))
+    return found
+
+
+def _view(space: Space, booking: Booking, booked_offset: int) -> ShiftedBookingView:
+    booked_zone = timezone(timedelta(minutes=booked_offset * CELL_MINUTES))
+    starts = (instant_of_cell(booking.start_cell, zone) for zone in (zone_of(space.timezone), booked_zone))
+    return ShiftedBookingView(booking.id, booking.seat_id, *starts)
+
+
+def _offsets(name: str) -> Offsets:
+    """Empty for a zone that this node does not know; the doctor reports that separately."""
+    try:
+        return offsets_of(zone_of(name))
+    except UnknownZoneError:
+        return ()

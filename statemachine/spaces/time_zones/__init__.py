@@ -1,0 +1,1 @@
+"""The time zone data that bookings were made with."""

@@ -1,0 +1,29 @@
+"""Remembers the time zone data that bookings were made with.
+
+Bookings are stored as instants. When a country changes its clocks and the nodes get new time zone data, a booking made for 10:00 may show
+11:00. No rule reads these records: `deskraft cluster doctor` compares them with today's data to find such bookings.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.limits import MAX_ZONE_DATA_KEPT
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound
+from deskraft.statemachine.spaces.time_zones.model import NoteZoneData, ZoneData
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+@rule(NoteZoneData, session=False, grows=False)
+def note_zone_data(tables: Tables, context: ApplyContext, _: Envelope, command: NoteZoneData) -> Outcome:
+    """Add the offsets to the zone's history, and forget the zones that no space has any more."""
+    zones = {space.timezone for space in tables.spaces.by_id.values()}
+    if command.zone not in zones or not are_offsets_sound(command.offsets):
+        return context.refuse("malformed")
+    known = tables.zone_data.get(command.zone, ())
+    if not known or known[-1].offsets != command.offsets:
+        history = (*known, ZoneData(command.zone, command.offsets, context.now_ms))[-MAX_ZONE_DATA_KEPT:]
+        others = {zone: each for zone, each in tables.zone_data.items() if zone in zones}
+        tables.zone_data = others | {command.zone: history}
+    return Outcome("ok", context.index, len(context.events))

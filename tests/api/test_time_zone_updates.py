@@ -1,0 +1,79 @@
+"""The doctor finds the bookings that new time zone data has moved, and its commands move them back."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from zoneinfo import ZoneInfo
+
+import msgspec
+import pytest
+
+from deskraft.api.core import local_time
+from deskraft.api.spaces.time_zones import note_zones
+from deskraft.client.doctor import Examined, findings
+from deskraft.client.doctor import Node as Examinee
+from deskraft.client.models import Diagnosis
+from scripts.tools.model.derived import differences
+from tests.api.conftest import Node
+from tests.api.test_admin_spaces import book, good
+
+
+def forget_zones() -> None:
+    local_time._grids.clear()
+    for each in vars(local_time).values():
+        if hasattr(each, "cache_clear"):
+            each.cache_clear()
+
+
+@pytest.fixture
+def update(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str], None]]:
+    """Gives Moscow the clocks of another zone, as a restart with new data would."""
+
+    def to(other: str) -> None:
+        monkeypatch.setattr(
+            local_time, "ZoneInfo", lambda name: ZoneInfo(other if name == "Europe/Moscow" else name)
+        )
+        forget_zones()
+
+    yield to
+    forget_zones()
+
+
+async def advice(node: Node) -> list[str]:
+    answer = await node.get("/api/v1/cluster/diagnosis", await node.admin())
+    diagnosis = msgspec.json.decode(await answer.read(), type=Diagnosis)
+    found = findings(Examined({"n1": Examinee("http://n1", None, diagnosis)}))
+    return [f"{each.found}\n{each.fix}" for each in found if each.about == "time zones"]
+
+
+@pytest.mark.parametrize(("other", "offset"), [("Asia/Dubai", "+04:00"), ("Africa/Maputo", "+02:00")])
+async def test_shifted_bookings_are_named_and_can_be_moved_back(
+    node: Node, update: Callable[[str], None], other: str, offset: str
+) -> None:
+    await note_zones(node.replica, set())
+    alice = await node.user()
+    times = ("10:00", "11:00", "12:00")
+    ids = [
+        (await good(await book(node, alice, starts_at=f"2026-12-01T{each}:00+03:00"), 201))["id"]
+        for each in times
+    ]
+    await good(await book(node, alice, space_id="berlin", seat_id="D1"), 201)
+    index = node.replica.state.index
+    await note_zones(node.replica, set())
+    assert node.replica.state.index == index, "the same data is not written again"
+    assert await advice(node) == []
+
+    node.replica.advance(1)
+    update(other)
+    await note_zones(node.replica, set())
+    assert differences(node.replica.state) == []
+    await good(await book(node, alice, seat_id="A2", starts_at=f"2026-12-01T10:00:00{offset}"), 201)
+    (text,) = await advice(node)
+    assert "Europe/Moscow has moved the local time of future bookings in hq: 3" in text
+    admin, moved = await node.admin(), {}
+    for booking_id, day, clock in re.findall(r"deskraft move (\S+) --date (\S+) --time (\S+)", text):
+        answer = await node.post(f"/api/v1/bookings/{booking_id}/move", {"date": day, "time": clock}, admin)
+        moved[booking_id] = (await good(answer))["starts_at"]
+    assert [moved[each] for each in ids] == [f"2026-12-01T{each}:00{offset}" for each in times]
+    assert await advice(node) == []
