@@ -218,6 +218,8 @@ class Client(Blocking):
     write_note = call(_async_client.Client.write_note)
     approve = call(_async_client.Client.approve)
     decline = call(_async_client.Client.decline)
+    approve_series = call(_async_client.Client.approve_series)
+    decline_series = call(_async_client.Client.decline_series)
     steps = call(_async_client.Client.steps)
     booking = call(_async_client.Client.booking)
     bookings = items(_async_client.Client.bookings)

@@ -22,6 +22,7 @@ from deskraft.client.models import (
     Moved,
     Planned,
     Series,
+    SeriesAnswered,
     SeriesMoved,
     SeriesPage,
     Step,
@@ -134,9 +135,37 @@ class Bookings(BaseClient):
         body = {"reason": reason} if reason else {}
         return await self._write(f"{_booking_path(booking_id)}/decline", body, Booking, key=key, signed=True)
 
-    async def plan(self, wish: Wish, rrule: str, *, whole: bool = True, key: str | None = None) -> Planned:
-        """Take a place again and again by a rule such as "FREQ=WEEKLY;COUNT=10": all days or none, or what is free."""
+    async def approve_series(self, series_id: str, *, key: str | None = None) -> list[Booking]:
+        """Approve all bookings of a series that wait for it, and return them; for staff. Raises Refused: "forbidden", "series-not-found"."""
+        path = f"/api/v1/series/{quote(series_id, safe='')}/approve"
+        return (await self._write(path, {}, SeriesAnswered, key=key, signed=True)).items
+
+    async def decline_series(
+        self, series_id: str, *, reason: str = "", key: str | None = None
+    ) -> list[Booking]:
+        """Decline them. Raises the same."""
+        path, body = (
+            f"/api/v1/series/{quote(series_id, safe='')}/decline",
+            {"reason": reason} if reason else {},
+        )
+        return (await self._write(path, body, SeriesAnswered, key=key, signed=True)).items
+
+    async def plan(
+        self,
+        wish: Wish,
+        rrule: str,
+        *,
+        whole: bool = True,
+        user_id: str | None = None,
+        key: str | None = None,
+    ) -> Planned:
+        """Take a place again and again by a rule such as "FREQ=WEEKLY;COUNT=10": all days or none, or what is free.
+
+        `user_id`, here and for waitlists and lists: of another person, for their deputies and for staff.
+        """
         body = {**msgspec.to_builtins(wish), "rrule": rrule, "mode": "all" if whole else "free"}
+        if user_id is not None:
+            body["user_id"] = user_id
         return await self._write("/api/v1/series", body, Planned, key=key, signed=True)
 
     async def series(self, series_id: str) -> Series:
@@ -144,10 +173,15 @@ class Bookings(BaseClient):
         return await self._read(f"/api/v1/series/{quote(series_id, safe='')}", Series, signed=True)
 
     async def series_page(
-        self, *, when: str | None = None, limit: int | None = None, cursor: str | None = None
+        self,
+        *,
+        when: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        user_id: str | None = None,
     ) -> SeriesPage:
         """One page of one's series, newest first; `when` is "upcoming" or "past"."""
-        query = {"when": when, "limit": limit, "cursor": cursor}
+        query = {"when": when, "limit": limit, "cursor": cursor, "user_id": user_id}
         return await self._read("/api/v1/series", SeriesPage, query, signed=True)
 
     async def cancel_series(
@@ -197,12 +231,13 @@ class Bookings(BaseClient):
         slots: int = 1,
         attributes: Sequence[str] = (),
         fields: Sequence[str] = (),
+        user_id: str | None = None,
         key: str | None = None,
     ) -> Waiting:
         """Wait for a place, of any seat without `seat_id`, or any with all `attributes` and `fields`, such as "screen>=27"; it is booked at
         once when it is free.
         """
-        given = {"seat_id": seat_id, "starts_at": starts_at, "date": date, "time": clock}
+        given = {"seat_id": seat_id, "starts_at": starts_at, "date": date, "time": clock, "user_id": user_id}
         body: dict[str, Any] = {name: value for name, value in given.items() if value is not None}
         body |= {"space_id": space_id, "slots": slots}
         if attributes:
@@ -211,9 +246,9 @@ class Bookings(BaseClient):
             body["fields"] = list(fields)
         return await self._write("/api/v1/waitlist", body, Waiting, key=key, signed=True)
 
-    async def waitings(self) -> list[Waiting]:
+    async def waitings(self, *, user_id: str | None = None) -> list[Waiting]:
         """The user's waitlist entries, including promoted ones until they begin."""
-        return (await self._read("/api/v1/waitlist", Waitings, signed=True)).items
+        return (await self._read("/api/v1/waitlist", Waitings, {"user_id": user_id}, signed=True)).items
 
     async def waiting(self, waiting_id: str) -> Waiting:
         """One waitlist entry, also after it has ended. Raises Refused with status 404."""

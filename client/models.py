@@ -65,6 +65,7 @@ SeriesRecord = bookings.SeriesRecordView
 SeriesPage = bookings.SeriesPageView
 GivenUp = bookings.GivenUpView
 Moved = bookings.MovedView
+SeriesAnswered = bookings.SeriesAnsweredView
 SeriesMoved = bookings.SeriesMovedView
 Suggestion = bookings.SuggestionView
 Suggestions = bookings.SuggestionsView

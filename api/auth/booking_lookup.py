@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from deskraft.api.auth.rights import acting_user, acts_as_staff, may_see
+from deskraft.api.auth.rights import acting_user, acts_as_staff, acts_for, may_see
 from deskraft.api.core.problems import Refusal
 from deskraft.node.replica import Replica
 from deskraft.statemachine.accounts.users.model import User
@@ -57,10 +57,14 @@ async def find_series(replica: Replica, series_id: str) -> Series | None:
 
 
 async def visible_series(replica: Replica, user: User, series_id: str) -> Series:
-    """One of the caller's; an administrator sees anybody's. Raises `Refusal`."""
+    """A series that the caller may see, as they may see its bookings. Raises `Refusal`."""
     series = await find_series(replica, series_id)
-    if series is None or (series.user_id != user.id and user.role != "admin"):
+    if series is None:
         raise Refusal("series-not-found")
+    if not acts_for(replica.state, user, series.user_id):
+        last = await find_bookings(replica, series.booking_ids[-1:])
+        if not any(acts_as_staff(replica.state, user, each.space_id) for each in last):
+            raise Refusal("series-not-found")
     return series
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from deskraft.api.core.problems import Refusal
 from deskraft.api.core.serializers import staff_of
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.users.model import User
@@ -26,8 +27,20 @@ def acts_as_staff(state: State, user: User, space_id: str) -> bool:
 
 def may_see(state: State, user: User, booking: Booking) -> bool:
     """Whether the caller owns the booking, is its owner's deputy, or is staff of its space."""
+    return acts_for(state, user, booking.user_id) or acts_as_staff(state, user, booking.space_id)
+
+
+def acts_for(state: State, user: User, owner_id: str) -> bool:
+    """Whether the caller may see all that a person has, in every space: as that person, their deputy, or an administrator."""
     return (
-        booking.user_id == user.id
-        or booking.user_id in state.accounts.represents.get(user.id, ())
-        or acts_as_staff(state, user, booking.space_id)
+        owner_id == user.id or user.role == "admin" or owner_id in state.accounts.represents.get(user.id, ())
     )
+
+
+def listed_owner(state: State, user: User, owner_id: str | None) -> str:
+    """Whose series or waitlist entries a list shows. Raises `Refusal` unless the caller acts for that person or is staff somewhere."""
+    if owner_id is None:
+        return user.id
+    if not acts_for(state, user, owner_id) and not staff_of(state, user.id):
+        raise Refusal("forbidden", "This person does not let you book for them.")
+    return owner_id

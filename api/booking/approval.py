@@ -16,10 +16,13 @@ from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import booking_view
 from deskraft.statemachine.booking.approval.model import AnswerRequest, OpenRequest
+from deskraft.statemachine.booking.baskets.model import BasketResult
+from deskraft.statemachine.booking.series.model import AnswerSeries
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
-from deskraft.wire.bookings import BookingView, PersonView, RequestsView, RequestView
+from deskraft.wire.bookings import BookingView, PersonView, RequestsView, RequestView, SeriesAnsweredView
 
 MAX_REQUESTS_SHOWN = 500  # the first ones; the others come when these are answered
 SCANNED_A_TURN = 5_000
@@ -56,6 +59,7 @@ async def requests(context: RequestContext, _: None) -> web.Response:
 def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
     booking, zone = state.bookings.by_id[request.booking_id], zone_of(space.timezone)
     user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
+    series = state.bookings.series_of(booking)
     return RequestView(
         id=booking.id,
         seat_id=booking.seat_id,
@@ -65,6 +69,7 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
         note=details.note or None if details is not None else None,
         created_at=instant_of_ms(booking.created_at_ms, zone),
         lapses_at=instant_of_ms(request.due_ms, zone),
+        series_id=None if series is None else series.id,
     )
 
 
@@ -98,3 +103,42 @@ async def _answer(context: RequestContext, body: Body, *, approved: bool, reason
     command = AnswerRequest(booking_id, approved, reason)
     outcome = await submit(context, command, body)
     return booking_answer(context, outcome)
+
+
+@CALLS.post(
+    "/api/v1/series/{series_id}/approve",
+    "Approve a whole series, as staff",
+    {200: SeriesAnsweredView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", "series-not-found"),
+)
+async def approve_series(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Bookings that are already answered stay as they are."""
+    return await _answer_series(context, body, approved=True)
+
+
+@CALLS.post(
+    "/api/v1/series/{series_id}/decline",
+    "Decline a whole series, as staff",
+    {200: SeriesAnsweredView},
+    body=ReasonBody,
+    body_optional=True,
+    problems=("forbidden", "series-not-found"),
+    example={"reason": "The room is needed for a course"},
+)
+async def decline_series(context: RequestContext, body: ReasonBody) -> web.Response:
+    """Bookings that are already answered stay as they are."""
+    return await _answer_series(context, body, approved=False, reason=body.reason)
+
+
+async def _answer_series(
+    context: RequestContext, body: Body, *, approved: bool, reason: str = ""
+) -> web.Response:
+    series_id = path_id(context, "series_id", "series-not-found")
+    outcome = await submit(context, AnswerSeries(series_id, approved, reason), body)
+    assert isinstance(outcome.result, BasketResult)
+    state, reader_id = context.services.replica.state, context.identity().user_id
+    bookings = filter(None, (each.booking for each in outcome.result.items))
+    items = [booking_view(each, state, each.status, reader_id) for each in bookings]
+    return json_answer(SeriesAnsweredView(items), outcome.index)

@@ -10,8 +10,10 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
 from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, booking_command, starter
-from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, FOR_OTHERS_PROBLEMS, OF_PERSON
+from deskraft.api.booking.bookings.schemas import OtherUser
 from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.problems import Refusal
@@ -21,6 +23,7 @@ from deskraft.api.core.serializers import etag
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.spaces.schemas import Attributes
 from deskraft.api.spaces.spaces.seat_fields import Conditions, NoSuchConditionError, conditions_of, text_of
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.waitlist.fitting import fitted, is_fit
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist, WaitlistEntry
 from deskraft.statemachine.booking.waitlist.rules import position_of
@@ -49,6 +52,7 @@ class JoinBody(Body, frozen=True, omit_defaults=True):
     date: LocalDate | None = None
     time: LocalTime | None = None
     slots: SlotCount = 1
+    user_id: OtherUser = None
 
 
 CALLS = Routes()
@@ -60,6 +64,7 @@ CALLS = Routes()
     {201: WaitingView},
     body=JoinBody,
     problems=(
+        *FOR_OTHERS_PROBLEMS,
         *BOOK_PROBLEMS,
         "nonexistent-time",
         "ambiguous-time",
@@ -98,7 +103,13 @@ def _joining(
         conditions = conditions_of(state.spaces.rules.get(space.id), body.fields)
     except NoSuchConditionError as error:
         raise Refusal("invalid-body", errors=[("/fields", str(error))]) from None
-    return JoinWaitlist(uuid7(context.services.replica.now_ms()), want, attributes, conditions)
+    return JoinWaitlist(
+        uuid7(context.services.replica.now_ms()), want, attributes, conditions, body.user_id or ""
+    )
+
+
+def _may_see(state: State, user: User, waiter: WaitlistEntry) -> bool:
+    return acts_for(state, user, waiter.user_id) or acts_as_staff(state, user, waiter.want.space_id)
 
 
 def waiting_view(state: State, waiter: WaitlistEntry) -> WaitingView:
@@ -128,14 +139,20 @@ def waiting_view(state: State, waiter: WaitlistEntry) -> WaitingView:
     )
 
 
-@CALLS.get("/api/v1/waitlist", "What I am waiting for", {200: WaitingsView})
+@CALLS.get(
+    "/api/v1/waitlist",
+    "What I am waiting for",
+    {200: WaitingsView},
+    query=(OF_PERSON,),
+    problems=("forbidden",),
+)
 async def mine(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    items = [
-        waiting_view(state, state.waitlist.by_id[each]) for each in state.waitlist.by_user.get(user.id, ())
-    ]
+    owner_id = listed_owner(state, user, context.query.get("user_id"))
+    entries = (state.waitlist.by_id[each] for each in state.waitlist.by_user.get(owner_id, ()))
+    items = [waiting_view(state, each) for each in entries if _may_see(state, user, each)]
     return json_answer(WaitingsView(items), context.index)
 
 
@@ -150,7 +167,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     user = context.user_of(state, identity)
     waiter = state.waitlist.by_id.get(context.request.match_info["waiting_id"])
-    if waiter is None or (waiter.user_id != user.id and user.role != "admin"):
+    if waiter is None or not _may_see(state, user, waiter):
         raise Refusal("waiting-not-found")
     view = waiting_view(state, waiter)
     shown = (view.status, view.position, view.starts_at)

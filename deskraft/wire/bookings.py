@@ -187,6 +187,12 @@ class SeriesMovedView(Struct, frozen=True):
     items: list[MovedView]
 
 
+class SeriesAnsweredView(Struct, frozen=True):
+    """The bookings of a series that were waiting for approval, as they are after the answer."""
+
+    items: list[BookingView]
+
+
 class GivenUpView(Struct, frozen=True):
     """What was cancelled, and what could not be any more."""
 
@@ -323,6 +329,7 @@ class RequestView(Struct, frozen=True):
     note: str | None
     created_at: Instant
     lapses_at: Instant
+    series_id: Annotated[str | None, Meta(description="Its series, which can be answered as a whole.")] = None
 
 
 class RequestsView(Struct, frozen=True):

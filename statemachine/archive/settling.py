@@ -7,9 +7,7 @@ own, because it is a promise about time.
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from hashlib import blake2s
-from operator import attrgetter
 
 from msgspec.structs import replace
 
@@ -30,8 +28,6 @@ SWEEPS = 7  # within ARCHIVE_AFTER_MS
 EXAMINED_PER_SETTLED = 8  # looking is cheaper than moving
 MONTH_DAYS = 31  # the log knows no calendar, and nothing may be forgotten early
 SALT_BYTES = 16
-
-_made_at = attrgetter("created_at_ms")
 
 
 def sweep(tables: Tables, payload: bytes, commands: int) -> None:
@@ -78,16 +74,8 @@ def _is_needed(tables: Tables, booking: Booking) -> bool:
         or booking.id in tables.requests.open
         or booking.id in tables.check_ins.expected
         or booking.id in tables.notifications.reminders
-        or (booking.start_cell * CELL_MS > tables.now_ms and _series_of(tables, booking) is not None)
+        or (booking.start_cell * CELL_MS > tables.now_ms and tables.bookings.series_of(booking) is not None)
     )
-
-
-def _series_of(tables: Tables, booking: Booking) -> Series | None:
-    every = tables.bookings.series_by_user.get(booking.user_id)
-    if every is None:
-        return None
-    first, end = (bisect_left(every, booking.created_at_ms + more, key=_made_at) for more in (0, 1))
-    return next((series for series in every[first:end] if booking.id in series.booking_ids), None)
 
 
 def _has_bookings(tables: Tables, series: Series) -> bool:
@@ -127,7 +115,7 @@ def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, 
     )
     _append(tables, facts, user_id, personal)
     bookings.remove(booking, at)
-    series = _series_of(tables, booking)
+    series = tables.bookings.series_of(booking)
     if series is not None and not _has_bookings(tables, series):
         ids = [each.id for each in bookings.series_by_user[user_id]]
         position = tables.series_positions.leave(user_id, ids, ids.index(series.id), booking.end_cell)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
+from operator import attrgetter
 
 from msgspec.structs import asdict, force_setattr, replace
 
@@ -30,6 +31,7 @@ from deskraft.statemachine.store.timers import GUEST_DUE, Timers
 # Live bookings of one user and day that are kept as a tuple, which is copied for each change.
 MAX_DAY_TUPLE = 8
 _DAY_MS = 24 * 3600 * 1000
+_made_at = attrgetter("created_at_ms")
 
 LiveOfDay = tuple[str, ...] | dict[str, None]  # ids, oldest first; a dictionary exactly beyond MAX_DAY_TUPLE
 
@@ -341,6 +343,14 @@ class BookingStore:
         self.series[series.id] = series
         self.series_list.append(series)
         self.series_by_user.setdefault(series.user_id, []).append(series)
+
+    def series_of(self, booking: Booking) -> Series | None:
+        """The series that made a booking, if one did."""
+        every = self.series_by_user.get(booking.user_id)
+        if every is None:
+            return None
+        first, end = (bisect_left(every, booking.created_at_ms + more, key=_made_at) for more in (0, 1))
+        return next((series for series in every[first:end] if booking.id in series.booking_ids), None)
 
     def remove_series(self, series: Series) -> None:
         """Drop an archived series."""

@@ -86,6 +86,12 @@ OF_WHOM = Parameter(
     {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
     lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one matches nothing
 )
+OF_PERSON = Parameter(
+    OF_WHOM.name,
+    "Another person's instead of mine: for their deputies, and for staff those in their spaces.",
+    {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
+    lambda text: text[: MAX_NAME_CHARACTERS + 1],
+)
 PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
 CALLS = Routes()
 

@@ -36,15 +36,18 @@ class GuestBody(Body, frozen=True):
     name: Annotated[str, Meta(max_length=MAX_GUEST_CHARS, pattern=r"\S", examples=["Vera Orlova"])]
 
 
+OtherUser = Annotated[
+    Name | None,
+    Meta(
+        description="Another person. For staff of the space, administrators, and who may book for that person."
+    ),
+]
+
+
 class ForWhomBody(Body, frozen=True, omit_defaults=True, kw_only=True):
     """For whom a booking is: for oneself when nobody is named."""
 
-    user_id: Annotated[
-        Name | None,
-        Meta(
-            description="Another person. For staff of the space, administrators, and who may book for that person."
-        ),
-    ] = None
+    user_id: OtherUser = None
     guest: Annotated[
         GuestBody | None,
         Meta(description="Instead of `user_id`; for staff and administrators. The name is kept for a month."),

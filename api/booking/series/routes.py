@@ -11,6 +11,7 @@ from msgspec import Meta
 from deskraft.api.auth.booking_lookup import find_bookings, visible_series
 from deskraft.api.auth.handlers import execute_resolved, limit_fields, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
 from deskraft.api.booking.bookings.history import ALL_SERIES, series_of_user
 from deskraft.api.booking.bookings.resolve import (
     LocalDate,
@@ -20,8 +21,13 @@ from deskraft.api.booking.bookings.resolve import (
     local_of,
     parse_time,
 )
-from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, CANCEL_PROBLEMS
-from deskraft.api.booking.bookings.schemas import ReasonBody
+from deskraft.api.booking.bookings.routes import (
+    BOOK_PROBLEMS,
+    CANCEL_PROBLEMS,
+    FOR_OTHERS_PROBLEMS,
+    OF_PERSON,
+)
+from deskraft.api.booking.bookings.schemas import OtherUser, ReasonBody
 from deskraft.api.booking.moves import MOVE_PROBLEMS, slots_of
 from deskraft.api.booking.series.recurrence import (
     MAX_RULE_CHARACTERS,
@@ -53,6 +59,7 @@ from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.booking.on_behalf import spaces_of
 from deskraft.statemachine.booking.series.model import (
     BookSeries,
     CancelSeries,
@@ -103,6 +110,7 @@ class SeriesBody(WishBody, frozen=True, kw_only=True, omit_defaults=True):
     mode: Annotated[Literal["all", "free"], Meta(description="All days or none, or whichever are free.")] = (
         "all"
     )
+    user_id: OtherUser = None
 
 
 class RestBody(ReasonBody, frozen=True, omit_defaults=True):
@@ -139,7 +147,7 @@ CALLS = Routes()
     "Book a series",
     {201: PlannedView},
     body=SeriesBody,
-    problems=(*BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
+    problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
     example={
         "space_id": "hq",
         "seat_id": "A1",
@@ -172,7 +180,7 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
             raise Refusal("invalid-body", errors=[("/rrule", "names no day")])
         commands = [booking_command(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
         series_id = uuid7(context.services.replica.now_ms())
-        return BookSeries(series_id, body.rrule, body.mode == "all", tuple(commands))
+        return BookSeries(series_id, body.rrule, body.mode == "all", tuple(commands), body.user_id or "")
 
     outcome = await execute_resolved(context, body, make, "unknown-space")
     if not outcome.ok:
@@ -209,7 +217,7 @@ def _local(space: Space, cell: int) -> tuple[date, time]:
     "/api/v1/series/{series_id}", "One of my series", {200: SeriesView}, problems=("series-not-found",)
 )
 async def get(context: RequestContext, _: None) -> web.Response:
-    """One series of the user's; an administrator sees anybody's."""
+    """One series: the user's own, one of a person whose deputy they are, or one in a space where they are staff."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -227,21 +235,33 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 
 @CALLS.get(
-    "/api/v1/series", "My series, newest first", {200: SeriesPageView}, query=(SERIES_WHEN, LIMIT, CURSOR)
+    "/api/v1/series",
+    "My series, newest first",
+    {200: SeriesPageView},
+    query=(SERIES_WHEN, LIMIT, CURSOR, OF_PERSON),
+    problems=("forbidden",),
 )
 async def mine(context: RequestContext, _: None) -> web.Response:
-    """The user's series, newest first, a page at a time."""
+    """The user's series, newest first, a page at a time. Staff sees another person's until they are archived."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
     query = context.query
     limit, when = query.get("limit", DEFAULT_LIMIT), query.get("when")
     now_ms = context.services.replica.now_ms()
-    found, cursor = await series_of_user(context.services.replica, user.id).page(
+    owner_id = listed_owner(state, user, query.get("user_id"))
+    sees_all = acts_for(state, user, owner_id)
+
+    def fits(series: Series) -> bool:
+        return (when is None or _is_past(state, series, now_ms) == (when == "past")) and (
+            sees_all or any(acts_as_staff(state, user, each) for each in spaces_of(state, series))
+        )
+
+    found, cursor = await series_of_user(context.services.replica, owner_id).page(
         limit,
-        None if when == "upcoming" else ALL_SERIES,
+        ALL_SERIES if sees_all and when != "upcoming" else None,
         query.get("cursor"),
-        lambda series: when is None or _is_past(state, series, now_ms) == (when == "past"),
+        fits,
         MAX_SCANNED_SERIES,
     )
     items = [record_view(series) for series in found]

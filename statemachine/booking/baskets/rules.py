@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import cast
 
+from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether, ItemResult
+from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import (
     claim,
@@ -47,8 +49,10 @@ def book_together(
     return book_all(tables, context, tables.accounts.sessions[envelope.session_id].user_id, items)
 
 
-def book_all(tables: Tables, context: ApplyContext, user_id: str, items: tuple[BookSeat, ...]) -> Outcome:
-    """Take all places, or none and say why."""
+def book_all(
+    tables: Tables, context: ApplyContext, user_id: str, items: tuple[BookSeat, ...], for_user_id: str = ""
+) -> Outcome:
+    """Take all places, or none and say why. `for_user_id`: whose they will be, if not the user's."""
     faults = [validate_placement(tables, context, item) for item in items]
     for code in RESOLVE_AGAIN:
         if code in faults:
@@ -57,7 +61,9 @@ def book_all(tables: Tables, context: ApplyContext, user_id: str, items: tuple[B
         if fault is not None:
             return _refusal(context, fault, [ItemResult(each or "ok") for each in faults])
     breaches = [
-        policies.check_booking_policy(tables, context, user_id, item, beside=items[:place])
+        policies.check_booking_policy(
+            tables, context, user_id, item, beside=items[:place], for_user_id=for_user_id
+        )
         for place, item in enumerate(items)
     ]
     for breach in breaches:
@@ -69,10 +75,11 @@ def book_all(tables: Tables, context: ApplyContext, user_id: str, items: tuple[B
             )
     claimed = [claim(tables, item) for item in items]
     if not all(claimed):
+        asks = policies.whose_zones(tables, user_id, for_user_id or user_id, items[0].space_id)
         results = [
             ItemResult("ok")
             if has
-            else ItemResult(conflict_reason(tables, item), None, free_places(tables, user_id, item))
+            else ItemResult(conflict_reason(tables, item), None, free_places(tables, asks, item))
             for item, has in zip(items, claimed, strict=True)
         ]
         for item, has in zip(items, claimed, strict=True):
@@ -80,8 +87,20 @@ def book_all(tables: Tables, context: ApplyContext, user_id: str, items: tuple[B
                 unclaim(tables, item)
         out = any(each.code == "out-of-service" for each in results)
         return _refusal(context, "out-of-service" if out else "seat-taken", results)
-    results = [ItemResult("ok", confirm(tables, context, user_id, item)) for item in items]
+    results = [ItemResult("ok", confirm_for(tables, context, user_id, item, for_user_id)) for item in items]
     return Outcome("ok", context.index, len(context.events) - 1, BasketResult(tuple(results)))
+
+
+def confirm_for(
+    tables: Tables, context: ApplyContext, actor_id: str, want: BookSeat, for_user_id: str
+) -> Booking:
+    """Enter a claimed place as the actor's booking, or as another person's with a record of who made it."""
+    if not for_user_id:
+        return confirm(tables, context, actor_id, want)
+    booking = confirm(tables, context, for_user_id, want, actor_id)
+    history.note_made(tables, booking, actor_id)
+    audit.record_for_another(tables, context, len(context.events) - 1, actor_id, "booked-for", booking)
+    return booking
 
 
 def unclaim(tables: Tables, want: BookSeat) -> None:

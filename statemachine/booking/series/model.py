@@ -29,13 +29,14 @@ class Series(Record, frozen=True, tag="series"):
 
 class BookSeries(Record, frozen=True, tag=33):
     """Take a place on each of several days for the session's user; `whole`: all of them or none, otherwise what is free.
-    `rule` is what they were made from, to be shown.
+    `rule` is what they were made from, to be shown. `user_id`: for that person instead, as their deputy or as staff.
     """
 
     series_id: str
     rule: str
     whole: bool
     items: tuple[BookSeat, ...]
+    user_id: str = ""
 
 
 class CancelSeries(Record, frozen=True, tag=34):
@@ -53,6 +54,14 @@ class MoveSeries(Record, frozen=True, tag=41):
     moves: tuple[MoveBooking, ...]
 
 
+class AnswerSeries(Record, frozen=True, tag=235):
+    """Approve or decline all bookings of a series that wait for approval. For the staff of its space."""
+
+    series_id: str
+    approved: bool
+    reason: str = ""
+
+
 class GiveUpDays(Record, frozen=True, tag=42):
     """Give up all that begins on some days: one's bookings and one's places in lines. `ranges` are those days in each space, by its clocks, as
     `(space id, first cell, end cell)`.
@@ -62,4 +71,4 @@ class GiveUpDays(Record, frozen=True, tag=42):
     reason: str
 
 
-SeriesCommand = BookSeries | CancelSeries | MoveSeries | GiveUpDays
+SeriesCommand = BookSeries | CancelSeries | MoveSeries | AnswerSeries | GiveUpDays

@@ -11,14 +11,21 @@ for each. All of a user's bookings on given days, in a series or not, can be can
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking import on_behalf, policies
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.approval.rules import answer_request
 from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
-from deskraft.statemachine.booking.baskets.rules import RESOLVE_AGAIN, beyond, book_all, refusal_of_several
+from deskraft.statemachine.booking.baskets.rules import (
+    RESOLVE_AGAIN,
+    beyond,
+    book_all,
+    confirm_for,
+    refusal_of_several,
+)
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import (
     claim,
-    confirm,
     conflict_reason,
     end_of,
     free_places,
@@ -26,6 +33,7 @@ from deskraft.statemachine.booking.bookings.placement import (
 )
 from deskraft.statemachine.booking.moves import rules as moves
 from deskraft.statemachine.booking.series.model import (
+    AnswerSeries,
     BookSeries,
     CancelSeries,
     GiveUpDays,
@@ -54,7 +62,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 @rule(BookSeries, bulk=True, places=lambda command: command.items, attributed=False)
 def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookSeries) -> Outcome:
-    """Book the places of a series for the session's user. `State` has validated the session."""
+    """Book the places of a series for the session's user or another. `State` has validated the session."""
     items = command.items
     if (
         not 0 < len(items) <= MAX_SERIES_BOOKINGS
@@ -66,8 +74,14 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     if command.series_id in tables.bookings.series:
         return context.refuse("duplicate-id")
     user_id = tables.accounts.sessions[envelope.session_id].user_id
+    owner_id = command.user_id or user_id
+    if (
+        obstacle := on_behalf.why_not_for(tables, user_id, owner_id, (item.space_id for item in items))
+    ) is not None:
+        return context.refuse(obstacle)
+    for_user_id = "" if owner_id == user_id else owner_id
     if command.whole:
-        outcome = book_all(tables, context, user_id, items)
+        outcome = book_all(tables, context, user_id, items, for_user_id)
         if not outcome.ok:
             return outcome
         assert isinstance(outcome.result, BasketResult)
@@ -77,13 +91,13 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         for code in RESOLVE_AGAIN:
             if code in faults:
                 return context.refuse(code)
-        results = [_book_item(tables, context, user_id, item) for item in items]
+        results = [_book_item(tables, context, user_id, item, for_user_id) for item in items]
         if not any(each.booking for each in results):
             return refusal_of_several(context, results)
     made = tuple(each.booking.id for each in results if each.booking is not None)
     revision = f"{context.index}.{len(context.events) - 1}"
     tables.bookings.add_series(
-        Series(command.series_id, user_id, command.rule, made, context.now_ms, revision)
+        Series(command.series_id, owner_id, command.rule, made, context.now_ms, revision)
     )
     starts = tuple(item.start_cell for item in items)
     return Outcome(
@@ -91,17 +105,20 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     )
 
 
-def _book_item(tables: Tables, context: ApplyContext, user_id: str, item: BookSeat) -> ItemResult:
+def _book_item(
+    tables: Tables, context: ApplyContext, user_id: str, item: BookSeat, for_user_id: str
+) -> ItemResult:
     """Take one place if it is to be had; what became of it."""
     fault = validate_placement(tables, context, item)
     if fault is not None:
         return ItemResult(fault)
-    breach = policies.check_booking_policy(tables, context, user_id, item)
+    breach = policies.check_booking_policy(tables, context, user_id, item, for_user_id=for_user_id)
     if breach is not None:
         return beyond(tables, breach)
     if not claim(tables, item):
-        return ItemResult(conflict_reason(tables, item), None, free_places(tables, user_id, item))
-    return ItemResult("ok", confirm(tables, context, user_id, item))
+        asks = policies.whose_zones(tables, user_id, for_user_id or user_id, item.space_id)
+        return ItemResult(conflict_reason(tables, item), None, free_places(tables, asks, item))
+    return ItemResult("ok", confirm_for(tables, context, user_id, item, for_user_id))
 
 
 @rule(CancelSeries, grows=False, bulk=True, attributed=False)
@@ -115,7 +132,9 @@ def cancel_series(
     series = tables.bookings.series.get(command.series_id)
     if series is None and tables.archive.mark.rows:
         return context.refuse("not-live")
-    if series is None or (series.user_id != user_id and not policies.is_administrator(tables, user_id)):
+    if series is None or not (
+        policies.is_administrator(tables, user_id) or _may_manage(tables, user_id, series)
+    ):
         return context.refuse("series-not-found")
     first_cell = context.now_ms // CELL_MS + 1
     if command.from_booking_id:
@@ -126,6 +145,33 @@ def cancel_series(
     bookings = filter(None, map(tables.bookings.by_id.get, series.booking_ids))
     left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
     return _given_up(tables, context, user_id, left, command.reason)
+
+
+def _may_manage(tables: Tables, user_id: str, series: Series) -> bool:
+    return on_behalf.may_manage(tables, user_id, series.user_id, on_behalf.spaces_of(tables, series))
+
+
+@rule(AnswerSeries, grows=False, bulk=True, attributed=False)
+def answer_series(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerSeries
+) -> Outcome:
+    """Answer every open request of a series, as staff. The result lists those that this command answered."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    series = tables.bookings.series.get(command.series_id)
+    if series is None or not _may_manage(tables, user_id, series):
+        return context.refuse("series-not-found")
+    if not all(policies.is_staff(tables, user_id, each) for each in on_behalf.spaces_of(tables, series)):
+        return context.refuse("forbidden")
+    if len(command.reason) > MAX_REASON_CHARS:
+        return context.refuse("malformed")
+    results = []
+    for booking_id in series.booking_ids:
+        if booking_id in tables.requests.open:
+            answer = AnswerRequest(booking_id, command.approved, command.reason)
+            outcome = answer_request(tables, context, envelope, answer)
+            results.append(ItemResult(outcome.code, tables.bookings.by_id[booking_id]))
+    position = len(context.events) - any(each.code == "ok" for each in results)
+    return Outcome("ok", context.index, position, BasketResult(tuple(results)))
 
 
 def _given_up(
@@ -151,7 +197,7 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     """Give bookings of a series other places; whichever cannot be had, its booking keeps the old one. Refused when none can."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     series = tables.bookings.series.get(command.series_id)
-    if series is None or series.user_id != user_id:
+    if series is None or not _may_manage(tables, user_id, series):
         return context.refuse("series-not-found")
     ids = [each.want.booking_id for each in command.moves]
     if not ids or len(set(ids)) < len(ids) or not set(ids) <= set(series.booking_ids):

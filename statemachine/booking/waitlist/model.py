@@ -76,13 +76,14 @@ class PendingRefit(Record, frozen=True):
 
 class JoinWaitlist(Record, frozen=True, tag=35):
     """Wait for a place; when `want.seat_id` is empty, of any seat that has all `attributes` and meets all `conditions`. `want.booking_id`
-    is for the booking that may come of it.
+    is for the booking that may come of it. `user_id`: for that person instead, as their deputy or as staff.
     """
 
     waiter_id: str
     want: BookSeat
     attributes: tuple[Attribute, ...] = ()
     conditions: tuple[Condition, ...] = ()
+    user_id: str = ""
 
 
 class LeaveWaitlist(Record, frozen=True, tag=36):

@@ -18,7 +18,8 @@ owner as outdated (`refit.py`).
 
 from __future__ import annotations
 
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import on_behalf, policies
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import missing_place, validate_placement, would_take
 from deskraft.statemachine.booking.waitlist import rechecks
@@ -67,8 +68,11 @@ def join_waitlist(
 ) -> Outcome:
     """Join the waitlist, or book the place at once if it is free. `State` has validated the session."""
     want = command.want
-    user_id = tables.accounts.sessions[envelope.session_id].user_id
-    fault = _validate_join(tables, context, command)
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    user_id = command.user_id or actor_id  # whose limits apply, now and when a seat comes free
+    fault = on_behalf.why_not_for(tables, actor_id, user_id, (want.space_id,)) or _validate_join(
+        tables, context, command
+    )
     if fault is not None:
         return context.refuse(fault)
     breach = policies.check_booking_policy(tables, context, user_id, want)
@@ -95,6 +99,8 @@ def join_waitlist(
         if other.status == "promoted":
             tables.waitlist.drop(other)  # evict an entry kept only for display
     position = context.record(WaitingBegun(waiter, context.now_ms))
+    if actor_id != user_id:
+        audit.record(tables, context.index, position, actor_id, "waitlist-joined-for", user_id, waiter.id)
     tables.waitlist.put(waiter)
     for each in _rivals(tables, context, waiter):  # itself, too
         serve(tables, context, each)
@@ -180,10 +186,15 @@ def leave_waitlist(
     """Wait no longer; a booking that was got by waiting stays."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     waiter = tables.waitlist.by_id.get(command.waiter_id)
-    if waiter is None or (waiter.user_id != user_id and not policies.is_administrator(tables, user_id)):
+    if waiter is None or not (
+        policies.is_administrator(tables, user_id)
+        or on_behalf.may_manage(tables, user_id, waiter.user_id, (waiter.want.space_id,))
+    ):
         return context.refuse("waiting-not-found")
     tables.waitlist.drop(waiter)
     position = context.record(WaitingEnded(waiter, "left", context.now_ms))
+    if waiter.user_id != user_id and tables.version >= on_behalf.ON_BEHALF_VERSION:
+        audit.record(tables, context.index, position, user_id, "waitlist-left-for", waiter.user_id, waiter.id)
     return Outcome("ok", context.index, position, waiter)
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import click
 
 from deskraft.client.cli import completion, context, render
@@ -26,7 +28,13 @@ def requests(space_id: str) -> None:
         when = render.span(each.starts_at, each.ends_at, None)
         who = each.user.login if each.user else "–"
         table.add_row(each.seat_id, when, who, each.note or "", f"{each.lapses_at:%Y-%m-%d %H:%M}", each.id)
-    context.show({"items": found}, table if found else f"Nothing waits for approval in {space_id}.")
+    counts = Counter(each.series_id for each in found if each.series_id)
+    whole = [
+        f"{count} of them are one series: deskraft series approve {series_id}"
+        for series_id, count in counts.items()
+        if count > 1
+    ]
+    context.show({"items": found}, table if found else f"Nothing waits for approval in {space_id}.", *whole)
 
 
 @click.command()

@@ -95,6 +95,13 @@ def steps(booking_id: str) -> None:
     context.show({"items": items}, table)
 
 
+for_person = click.option(
+    "--for",
+    "login",
+    metavar="LOGIN",
+    help="For this person. For staff, administrators and who may book for them.",
+)
+
 ANY = "any"  # instead of a seat
 DEFAULT_HISTORY_ITEMS = 50
 MAX_HISTORY_ITEMS = 10_000
@@ -190,7 +197,7 @@ def book(
     whom = "".join(f" {name} {shlex.quote(value)}" for name, value in given.items() if value)
 
     async def work(client: Client) -> Booking:
-        user_id = None if login is None else await _whom(client, login)
+        user_id = None if login is None else await user_id_of(client, login)
         places = [(space_id, seat)]
         if seat == ANY:
             wanted = None if part else slots
@@ -240,7 +247,7 @@ def check_in_hint(booking: Booking) -> list[str]:
     return [f"Check in by {booking.check_in_by:%Y-%m-%d %H:%M}, or the booking is released: {command}"]
 
 
-async def _whom(client: Client, login: str) -> str:
+async def user_id_of(client: Client, login: str) -> str:
     """The id of the user to book for: any user for staff, otherwise one who has made the caller a deputy."""
     try:
         return (await client.person(login)).id
@@ -340,7 +347,7 @@ def history(when: str | None, status: str | None, limit: int, everything: bool, 
 
     async def work(client: Client) -> tuple[list[dict[str, Any]], str | None, dict[str, Space]]:
         if login is not None:
-            query["user_id"] = await _whom(client, login)
+            query["user_id"] = await user_id_of(client, login)
         items: list[dict[str, Any]] = []  # in the API's format, for JSON output
         cursor: str | None = None
         while everything or len(items) < limit:

@@ -10,8 +10,10 @@ from deskraft.client.cli import completion, context, hints, render, terminal
 from deskraft.client.cli.commands.booking.bookings import (
     check_in_hint,
     describe_booking,
+    for_person,
     format_refusal,
     print_each,
+    user_id_of,
     wish_of,
 )
 from deskraft.client.errors import Refused
@@ -77,9 +79,17 @@ def series() -> None:
 @click.option(
     "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
 )
+@for_person
 @context.writing
 def series_book(
-    seat: str, date: str, time: str, rule: str, free: bool, space_id: str | None, slots: int
+    seat: str,
+    date: str,
+    time: str,
+    rule: str,
+    free: bool,
+    space_id: str | None,
+    slots: int,
+    login: str | None,
 ) -> None:
     """Book SEAT on each day of a rule, from FIRST-DATE on.
 
@@ -93,7 +103,10 @@ def series_book(
 
     async def work(client: Client) -> Planned:
         spaces.update({space.id: space for space in await client.spaces()})
-        return await client.plan(wish_of(spaces, space_id, seat, date, time, slots), rule, whole=not free)
+        user_id = None if login is None else await user_id_of(client, login)
+        return await client.plan(
+            wish_of(spaces, space_id, seat, date, time, slots), rule, whole=not free, user_id=user_id
+        )
 
     def explain(refused: Refused) -> None:
         print_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
@@ -117,9 +130,10 @@ def series_book(
 
 @series.command("list")
 @click.option("--all", "past_too", is_flag=True, help="Also those that are over.")
+@for_person
 @context.everywhere
-def series_list(past_too: bool) -> None:
-    """List your series, newest first.
+def series_list(past_too: bool, login: str | None) -> None:
+    """List your series, or another person's, newest first.
 
     \b
     Example:
@@ -129,8 +143,11 @@ def series_list(past_too: bool) -> None:
     async def work(client: Client) -> list[SeriesRecord]:
         items: list[SeriesRecord] = []
         cursor: str | None = None
+        user_id = None if login is None else await user_id_of(client, login)
         while True:
-            page = await client.series_page(when=None if past_too else "upcoming", cursor=cursor)
+            page = await client.series_page(
+                when=None if past_too else "upcoming", cursor=cursor, user_id=user_id
+            )
             items += page.items
             cursor = page.next
             if cursor is None:
@@ -232,3 +249,32 @@ def series_move(
         for each in items
     ]
     context.show({"items": items}, *lines)
+
+
+@series.command("approve")
+@click.argument("series_id", metavar="SERIES")
+@context.writing
+def series_approve(series_id: str) -> None:
+    """Approve all bookings of SERIES that wait for it. For staff.
+
+    \b
+    Example:
+      deskraft series approve 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    items = context.run(lambda client: client.approve_series(series_id))
+    context.show({"items": items}, f"Approved {len(items)} bookings.")
+
+
+@series.command("decline")
+@click.argument("series_id", metavar="SERIES")
+@click.option("--reason", default="", help="Shown to the person.")
+@context.writing
+def series_decline(series_id: str, reason: str) -> None:
+    """Decline all bookings of SERIES that wait for approval. For staff.
+
+    \b
+    Example:
+      deskraft series decline 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --reason "a workshop"
+    """
+    items = context.run(lambda client: client.decline_series(series_id, reason=reason))
+    context.show({"items": items}, f"Declined {len(items)} bookings.")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints, render
-from deskraft.client.cli.commands.booking.bookings import wish_of
+from deskraft.client.cli.commands.booking.bookings import for_person, user_id_of, wish_of
 from deskraft.client.models import Space, Waiting
 
 if TYPE_CHECKING:
@@ -50,9 +50,16 @@ def waitlist() -> None:
     metavar="WHAT",
     help="With 'any': only seats that have this, such as monitor or 'screen>=27'.",
 )
+@for_person
 @context.writing
 def waitlist_join(
-    seat: str, date: str, time: str, space_id: str | None, slots: int, having: tuple[str, ...]
+    seat: str,
+    date: str,
+    time: str,
+    space_id: str | None,
+    slots: int,
+    having: tuple[str, ...],
+    login: str | None,
 ) -> None:
     """Wait for SEAT (or "any") on DATE at TIME.
 
@@ -70,15 +77,22 @@ def waitlist_join(
 
     async def work(client: Client) -> Waiting:
         spaces = {space.id: space for space in await client.spaces()}
+        user_id = None if login is None else await user_id_of(client, login)
         if seat == "any":
             chosen = space_id or (next(iter(spaces)) if len(spaces) == 1 else None)
             if chosen is None:
                 raise click.UsageError("choose the space with --space")
             return await client.wait_for(
-                chosen, date=date, clock=time, slots=slots, attributes=attributes, fields=fields
+                chosen,
+                date=date,
+                clock=time,
+                slots=slots,
+                attributes=attributes,
+                fields=fields,
+                user_id=user_id,
             )
         wish = wish_of(spaces, space_id, seat, date, time, slots)
-        return await client.wait_for(wish.space_id, seat, date=date, clock=time, slots=slots)
+        return await client.wait_for(wish.space_id, seat, date=date, clock=time, slots=slots, user_id=user_id)
 
     waiting = context.run(work, explain=lambda refused: hints.advise(refused, date=date))
     leave = f"deskraft waitlist leave {waiting.id}{context.server_option()}"
@@ -86,14 +100,15 @@ def waitlist_join(
         waiting,
         f"It was free: booked as {waiting.booking_id}"
         if waiting.booking_id
-        else f"You are number {waiting.position} on the waitlist. Leave it with: {leave}",
+        else f"{'You are' if login is None else login + ' is'} number {waiting.position} on the waitlist. Leave it with: {leave}",
     )
 
 
 @waitlist.command("show")
 @click.argument("waiting_id", metavar="[WAITING]", required=False, type=completion.WAITING)
+@for_person
 @context.everywhere
-def waitlist_show(waiting_id: str | None) -> None:
+def waitlist_show(waiting_id: str | None, login: str | None) -> None:
     """Show your waitlists and what became of them.
 
     With WAITING, only that one, even if it is over.
@@ -105,7 +120,12 @@ def waitlist_show(waiting_id: str | None) -> None:
     """
 
     async def work(client: Client) -> tuple[list[Waiting], dict[str, Space]]:
-        items = await client.waitings() if waiting_id is None else [await client.waiting(waiting_id)]
+        user_id = None if login is None else await user_id_of(client, login)
+        items = (
+            await client.waitings(user_id=user_id)
+            if waiting_id is None
+            else [await client.waiting(waiting_id)]
+        )
         return items, {} if context.wants_json() else {space.id: space for space in await client.spaces()}
 
     items, spaces = context.run(work, explain=hints.advise)
@@ -117,7 +137,7 @@ def waitlist_show(waiting_id: str | None) -> None:
             item.status, item.status
         )
         table.add_row(when, item.space_id, item.seat_id or _any(item), state, item.id)
-    nothing = "You are on no waitlist. Join one with: deskraft waitlist join --help"
+    nothing = f"{'You are' if login is None else login + ' is'} on no waitlist. Join one with: deskraft waitlist join --help"
     context.show({"items": items}, table if items else nothing)
 
 

@@ -12,7 +12,14 @@ from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, Canc
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
+from deskraft.statemachine.booking.series.model import (
+    AnswerSeries,
+    BookSeries,
+    CancelSeries,
+    GiveUpDays,
+    MoveSeries,
+    Series,
+)
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
 from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
 from deskraft.statemachine.protocol import Command
@@ -199,6 +206,16 @@ def _write_note(office: Office) -> Command:
 def _decline(office: Office) -> Command:
     add_requests(office, office.now_ms + DAY_MS, 1)
     return AnswerRequest(office.held_by_waiters[0].id, approved=False)
+
+
+@command(AnswerSeries)
+def _decline_series(office: Office) -> Command:
+    """Others wait for each of its places."""
+    count = office.size.request(limits.MAX_SERIES_BOOKINGS)
+    add_requests(office, office.now_ms + DAY_MS, count)
+    ids = tuple(each.id for each in office.held_by_waiters[:count])
+    office.state.bookings.add_series(Series("asked", MEMBER, "FREQ=DAILY", ids, office.now_ms, "1.0"))
+    return AnswerSeries("asked", approved=False)
 
 
 @command(CreateSpace)

@@ -32,6 +32,7 @@ from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.moves.rules import at_its_time
 from deskraft.statemachine.booking.series.model import (
+    AnswerSeries,
     BookSeries,
     CancelSeries,
     GiveUpDays,
@@ -206,6 +207,11 @@ def clerk(name: str, state: State, regulars: tuple[str, ...], dice: random.Rando
             return "book-guest", BookFor("", f"guest {name}", name, some_place(name, grid, dice))
         return "book-for", BookFor(dice.choice(regulars), "", "", some_place(name, grid, dice))
     target = dice.choice(theirs)
+    series = state.bookings.series_of(target) if state.version > 2 else None
+    if series is not None and target.status == "requested" and roll < 0.75:
+        return "answer-series", AnswerSeries(series.id, approved=roll > 0.55)
+    if series is not None and roll < 0.5:
+        return "rest", CancelSeries(series.id, "", name)
     if target.status == "requested" and roll < 0.75:
         return "answer", AnswerRequest(target.id, approved=roll > 0.55)
     if space_id == CORNER:

@@ -1,0 +1,116 @@
+"""Staff and deputies manage a person's series and waitlist entries, and staff answers a whole series."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from scripts.tools.model.derived import differences
+from tests.api.conftest import Node, expect_problem
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_approval import REQUESTS, ask_first
+from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+
+SERIES, WAITLIST = "/api/v1/series", "/api/v1/waitlist"
+WEEKLY = PLACE | {"rrule": "FREQ=WEEKLY;COUNT=3"}
+
+
+async def a_helper(node: Node, kind: str, alice: str) -> str:
+    if kind == "staff":
+        return await a_clerk(node)
+    bob = await node.user("bob")
+    assert (await node.put("/api/v1/me/deputies", {"logins": ["bob"]}, alice)).status == 204
+    return bob
+
+
+async def items(node: Node, path: str, token: str) -> list[dict[str, Any]]:
+    return (await good(await node.get(path, token)))["items"]
+
+
+@pytest.mark.parametrize("mode", ["all", "free"])
+@pytest.mark.parametrize("kind", ["staff", "deputy"])
+async def test_a_series_for_somebody(node: Node, kind: str, mode: str) -> None:
+    alice = await node.user()
+    helper, alice_id = await a_helper(node, kind, alice), await id_of(node, alice)
+    made = await good(await node.post(SERIES, WEEKLY | {"user_id": alice_id, "mode": mode}, helper), 201)
+    path = f"{SERIES}/{made['id']}"
+    assert [each["user_id"] for each in await items(node, path, helper)] == [alice_id] * 3
+    assert await items(node, SERIES, helper) == []
+    assert await items(node, f"{SERIES}?user_id={alice_id}", helper) == await items(node, SERIES, alice) != []
+    steps = await items(node, f"{BOOKINGS}/{made['items'][0]['booking']['id']}/history", alice)
+    assert steps[0]["by_user_id"] == await id_of(node, helper)
+    moved = await good(await node.post(path + "/move", {"seat_id": "A2"}, helper))
+    assert [each["booking"]["seat_id"] for each in moved["items"]] == ["A2"] * 3
+    assert len((await good(await node.post(path + "/cancel", None, helper)))["cancelled"]) == 3
+    assert differences(node.replica.state) == []
+
+
+@pytest.mark.parametrize("kind", ["staff", "deputy"])
+async def test_the_persons_limits_bind_a_series(node: Node, kind: str) -> None:
+    alice = await node.user()
+    helper, body = await a_helper(node, kind, alice), WEEKLY | {"user_id": await id_of(node, alice)}
+    await good(await node.patch(HQ, {"policy": {"live_bookings": 3}}, await node.admin()))
+    await booked(node, alice, seat_id="B1")
+    await expect_problem(await node.post(SERIES, body, helper), 409, "too-many-live")
+    made = await good(await node.post(SERIES, body | {"mode": "free"}, helper), 201)
+    assert [each["code"] for each in made["items"]] == ["ok", "ok", "too-many-live"]
+
+
+@pytest.mark.parametrize("kind", ["staff", "deputy"])
+async def test_a_waitlist_entry_for_somebody(node: Node, kind: str) -> None:
+    alice = await node.user()
+    helper, alice_id = await a_helper(node, kind, alice), await id_of(node, alice)
+    taken = await booked(node, helper)
+    first = await good(await node.post(WAITLIST, PLACE | {"user_id": alice_id}, helper), 201)
+    assert (
+        await items(node, f"{WAITLIST}?user_id={alice_id}", helper)
+        == await items(node, WAITLIST, alice)
+        == [first]
+    )
+    assert await good(await node.get(f"{WAITLIST}/{first['id']}", helper)) == first
+    assert (await node.post(f"{WAITLIST}/{first['id']}/leave", None, helper)).status == 204
+    await good(await node.post(WAITLIST, PLACE | {"user_id": alice_id}, helper), 201)
+    await good(await node.post(f"{BOOKINGS}/{taken['id']}/cancel", None, helper))
+    assert [each["status"] for each in await items(node, BOOKINGS, alice)] == ["confirmed"]
+
+
+async def test_strangers_and_staff_of_another_space_may_not(node: Node) -> None:
+    alice, eve, elsewhere = await node.user(), await node.user("eve"), await a_clerk(node, "berlin")
+    whose = {"user_id": await id_of(node, alice)}
+    series = f"{SERIES}/{(await good(await node.post(SERIES, WEEKLY, alice), 201))['id']}"
+    await booked(node, eve, seat_id="A2")
+    entry = (
+        f"{WAITLIST}/{(await good(await node.post(WAITLIST, PLACE | {'seat_id': 'A2'}, alice), 201))['id']}"
+    )
+    for token in (eve, elsewhere):
+        await expect_problem(await node.post(SERIES, WEEKLY | whose, token), 403, "forbidden")
+        await expect_problem(await node.post(WAITLIST, PLACE | whose, token), 403, "forbidden")
+        await expect_problem(await node.get(series, token), 404, "series-not-found")
+        for action, body in (("move", {"seat_id": "A3"}), ("cancel", None), ("approve", None)):
+            await expect_problem(await node.post(f"{series}/{action}", body, token), 404, "series-not-found")
+        await expect_problem(await node.get(entry, token), 404, "waiting-not-found")
+        await expect_problem(await node.post(entry + "/leave", None, token), 404, "waiting-not-found")
+    for path in (SERIES, WAITLIST):
+        await expect_problem(await node.get(f"{path}?user_id={whose['user_id']}", eve), 403, "forbidden")
+        assert await items(node, f"{path}?user_id={whose['user_id']}", elsewhere) == []
+    answer = await node.post(SERIES, WEEKLY | {"user_id": "nobody"}, await node.admin())
+    await expect_problem(answer, 404, "user-not-found")
+
+
+@pytest.mark.parametrize(("action", "status"), [("approve", "confirmed"), ("decline", "declined")])
+async def test_staff_answers_a_whole_series(node: Node, action: str, status: str) -> None:
+    await ask_first(node)
+    alice, clerk = await node.user(), await a_clerk(node)
+    made = await good(await node.post(SERIES, WEEKLY, alice), 201)
+    single = await booked(node, alice, seat_id="A2")
+    asked = await items(node, REQUESTS, clerk)
+    assert {each["id"]: each["series_id"] for each in asked}[single["id"]] is None
+    assert [each["series_id"] for each in asked].count(made["id"]) == 3
+    await good(await node.post(f"{BOOKINGS}/{made['items'][0]['booking']['id']}/approve", None, clerk))
+    path = f"{SERIES}/{made['id']}"
+    await expect_problem(await node.post(f"{path}/{action}", None, alice), 403, "forbidden")
+    assert len((await good(await node.post(f"{path}/{action}", None, clerk)))["items"]) == 2
+    assert (await good(await node.post(f"{path}/{action}", None, clerk)))["items"] == []
+    assert [each["status"] for each in await items(node, path, alice)] == ["confirmed", status, status]
+    assert [each["id"] for each in await items(node, REQUESTS, clerk)] == [single["id"]]
