@@ -86,12 +86,13 @@ from deskraft.api.delivery.notifications import routes as notifications
 from deskraft.api.delivery.sinks import routes as sinks
 from deskraft.api.delivery.sinks import webhooks
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
-from deskraft.api.spaces import kiosks, now, qr_codes
+from deskraft.api.spaces import kiosks, now, qr_codes, setup
 from deskraft.api.spaces.closing_days import routes as closing_days
 from deskraft.api.spaces.imports import exports
 from deskraft.api.spaces.imports import routes as imports
 from deskraft.api.spaces.pictures import routes as pictures
 from deskraft.api.spaces.spaces import admin as spaces_admin
+from deskraft.api.spaces.spaces import inventory
 from deskraft.api.spaces.spaces import routes as spaces
 from deskraft.api.spaces.spaces.availability import DayPages
 from deskraft.api.static_site import document_call, site_calls
@@ -133,6 +134,8 @@ API_CALLS = (
     *all_sessions.CALLS,
     *spaces.CALLS,
     *spaces_admin.CALLS,
+    *inventory.CALLS,
+    *setup.CALLS,
     *pictures.CALLS,
     *suggestions.CALLS,
     *bookings.CALLS,

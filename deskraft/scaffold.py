@@ -13,6 +13,7 @@ from string import Template
 from deskraft.certs import hosts_of
 from deskraft.client.cli import context, terminal
 from deskraft.client.private_files import write_private
+from deskraft.node.config import placeholder
 from deskraft.node.config.authority import DEFAULT_DAYS, Authority, AuthorityError
 from deskraft.node.config.cluster_file import ConfigError, joined, load_config
 
@@ -38,17 +39,17 @@ peer_tls: {cert_file: "certs/{id}.pem", key_file: "certs/{id}.key", ca_file: cer
 $public_url
 # trusted_proxies: [10.0.0.10]
 
-# Applied once, at the first start. Describe your space here, or later with `deskraft space`.
+# Applied once, at the first start. The space is a placeholder: the setup guide on the page replaces it.
 bootstrap:
   admin: {login: admin, password_env: DESKRAFT_ADMIN_PASSWORD}
   spaces:
-    - id: hq
-      name: Office
+    - id: $space_id
+      name: $space_name
       timezone: UTC  # an IANA name, such as Europe/Berlin
       opens: "08:00"
       closes: "22:00"
       slot_minutes: 60
-      seats: [A1, A2, A3, A4]
+      seats: [$seats]
 """)
 
 
@@ -83,8 +84,9 @@ def write(
     except (AuthorityError, OSError) as error:
         context.fail(str(error))
     terminal.echo(
-        f"Wrote {path} for {', '.join(config.nodes)}: edit its space and time zone. The administrator's password is in {environment}.\n"
-        f"Each host needs both files, ca.pem and its own two files of {certs}. Keep ca.key away from the hosts.",
+        f"Wrote {path} for {', '.join(config.nodes)}. The administrator's password is in {environment}.\n"
+        f"Each host needs both files, ca.pem and its own two files of {certs}. Keep ca.key away from the hosts.\n"
+        "Start the nodes, open the page and log in as admin: a guide sets up your office.",
         err=True,
     )
 
@@ -128,6 +130,9 @@ def _text(hosts: Sequence[str], name: str, public_url: str | None) -> str:
             )
     return _TEMPLATE.substitute(
         name=json.dumps(name),
+        space_id=placeholder.ID,
+        space_name=placeholder.NAME,
+        seats=", ".join(placeholder.SEAT_IDS),
         nodes="\n".join(
             f"  n{number}: {{raft: {address(host, RAFT_PORT)}, api: {address(host, API_PORT)}}}"
             for number, host in enumerate(hosts, start=1)

@@ -121,6 +121,7 @@ Code = Literal[
     "forbidden",  # only administrators may do this
     "space-exists",
     "seat-exists",  # retired or not
+    "in-use",  # it was booked, or may have been, or somebody waits for it
     "too-many-spaces",
     "too-many-seats",  # in one space, the retired ones too
     "affected-changed",  # accepted bookings would be touched that the request did not name; with `Affected`

@@ -60,6 +60,7 @@ from deskraft.statemachine.delivery.sinks.model import SinkCommand, SinkEvent
 from deskraft.statemachine.limits import MAX_STAMP_MS
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.imports.model import ImportCommand
+from deskraft.statemachine.spaces.inventory.model import InventoryCommand, InventoryEvent
 from deskraft.statemachine.spaces.kiosks.model import KioskCommand, KioskEvent
 from deskraft.statemachine.spaces.pictures.model import PictureCommand, PictureEvent
 from deskraft.statemachine.spaces.spaces.model import SpaceCommand, SpaceEvent
@@ -111,6 +112,7 @@ Command = (
     | PictureCommand
     | SpaceCommand
     | TimeZoneCommand
+    | InventoryCommand
 )
 Event = (
     AuditEvent
@@ -140,6 +142,7 @@ Event = (
     | KioskEvent
     | PictureEvent
     | SpaceEvent
+    | InventoryEvent
 )
 
 

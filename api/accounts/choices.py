@@ -82,7 +82,8 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
     for space_id, seat_id in () if chosen is None else chosen.favourites:
         if is_hidden(state, user_id, space_id, seat_id):
             continue
-        seats = () if is_retired(state, space_id) else state.spaces.by_id[space_id].seats
+        space = state.spaces.by_id.get(space_id)
+        seats = () if space is None or is_retired(state, space_id) else space.seats
         views += [FavouriteView(space_id, seat_id, seat.label) for seat in seats if seat.id == seat_id]
     return views
 

@@ -243,8 +243,17 @@ KINDS: dict[str, Kind] = {
     "unknown-space": Kind(422, "There is no such space"),
     "unknown-seat": Kind(422, "There is no such seat"),
     "rules-changed": Kind(503, "The rules of the space are changing", "Nothing was done.", retry=True),
-    "space-exists": Kind(409, "There is already a space with this ID", "A retired space keeps its ID."),
-    "seat-exists": Kind(409, "The space already has a seat with this ID", "A retired seat keeps its ID."),
+    "space-exists": Kind(
+        409, "There is already a space with this ID or name", "A retired space keeps its ID."
+    ),
+    "seat-exists": Kind(
+        409, "The space already has a seat with this ID or name", "A retired seat keeps its ID."
+    ),
+    "in-use": Kind(
+        409,
+        "This cannot be deleted",
+        "It has been booked, has a waitlist, or is from an earlier release. Retire it.",
+    ),
     "too-many-spaces": Kind(409, "No more spaces can be created"),
     "too-many-seats": Kind(409, "No more seats can be added to this space"),
     "affected-changed": Kind(

@@ -10,6 +10,7 @@ A change that touches accepted bookings raises Refused with code "affected-chang
 
 from __future__ import annotations
 
+import re
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal
@@ -29,6 +30,7 @@ _MAX_PARTS = 32
 _ALL = "/api/v1/admin/spaces"
 
 ManagedSpace = spaces.ManagedSpaceView
+Setup = spaces.SetupView
 SpaceChange = spaces.SpaceChangeView
 FieldValue = bool | int | str | None  # of a seat, by the kind of the field
 
@@ -64,7 +66,7 @@ class Premises:
 
     async def create(
         self,
-        space_id: str,
+        space_id: str | None = None,
         *,
         name: str,
         timezone: str,
@@ -74,10 +76,12 @@ class Premises:
         seats: Sequence[str],
         key: str | None = None,
     ) -> SpaceChange:
-        """Make a space with the same hours on every weekday. Raises Refused: "space-exists", or what is wrong."""
+        """Make a space with the same hours on every weekday. `seats` are ids, or names in any script; ids are derived from names, the
+        space's too. Raises Refused: "space-exists", or what is wrong.
+        """
         body = {
-            "id": space_id, "name": name, "timezone": timezone, "opens": opens, "closes": closes,
-            "slot_minutes": slot_minutes, "seats": [{"id": seat} for seat in seats],
+            **_given(id=space_id), "name": name, "timezone": timezone, "opens": opens, "closes": closes,
+            "slot_minutes": slot_minutes, "seats": [_seat_body(seat) for seat in seats],
         }  # fmt: skip
         return await self._client.send("POST", _ALL, body, SpaceChange, key=key)
 
@@ -192,12 +196,12 @@ class Premises:
         key: str | None = None,
     ) -> SpaceChange:
         """Add a seat; `turn` is its rotation on the plan of its `floor`: clockwise, in degrees. `size` and `offset` (from `place`) are
-        in hundredths of the plan's unit.
+        in hundredths of the plan's unit. Without `label`, `seat_id` may be a name in any script.
 
         Raises Refused: "seat-exists", "too-many-seats".
         """
         body = {
-            "id": seat_id,
+            **(_seat_body(seat_id) if label is None else {"id": seat_id}),
             "zone": zone,
             "attributes": list(attributes),
             **_given(label=label, fields=fields, floor=floor, turn=turn),
@@ -245,6 +249,48 @@ class Premises:
             ]  # fmt: skip
         path = f"{_path(space_id)}/seats/{quote(seat_id, safe='')}"
         return await self._change("PATCH", path, body, reason, agreed, dry_run, if_match, key)
+
+    async def change_seats(
+        self,
+        space_id: str,
+        *,
+        add: Sequence[Mapping[str, Any]] = (),
+        change: Sequence[Mapping[str, Any]] = (),
+        delete: Sequence[str] = (),
+        reason: str = "",
+        agreed: Agreed = NOTHING_AGREED,
+        dry_run: bool = False,
+        if_match: str = "",
+        key: str | None = None,
+    ) -> SpaceChange:
+        """Add, change and delete many seats, all or none: `add=[{"label": "Booth"}]`, `change=[{"id": "A1", "retired": True}]`.
+
+        Raises Refused: "seat-exists", "too-many-seats", "in-use".
+        """
+        body: dict[str, Any] = {
+            "add": [*map(dict, add)],
+            "change": [*map(dict, change)],
+            "delete": list(delete),
+        }
+        path = _path(space_id) + "/seat-changes"
+        return await self._change("POST", path, body, reason, agreed, dry_run, if_match, key)
+
+    async def delete_seat(
+        self, space_id: str, seat_id: str, *, if_match: str = "", key: str | None = None
+    ) -> SpaceChange:
+        """Delete a seat that was never booked, given by id or name. Raises Refused: "in-use"."""
+        path = f"{_path(space_id)}/seats/{quote(seat_id, safe='')}"
+        return await self._client.send("DELETE", path, None, SpaceChange, if_match=if_match, key=key)
+
+    async def delete(self, space_id: str, *, if_match: str = "", key: str | None = None) -> SpaceChange:
+        """Delete a space that was never booked. Raises Refused: "in-use"."""
+        return await self._client.send(
+            "DELETE", _path(space_id), None, SpaceChange, if_match=if_match, key=key
+        )
+
+    async def setup(self) -> Setup:
+        """What the cluster has set up: members, mail, backups."""
+        return await self._client.send("GET", "/api/v1/admin/setup", None, Setup)
 
     async def set_picture(
         self, space_id: str, picture: bytes, *, units: int, floor: str = "", key: str | None = None
@@ -310,6 +356,10 @@ class BlockingPremises(Blocking):
     close_days = call(Premises.close_days)
     add_seat = call(Premises.add_seat)
     revise_seat = call(Premises.revise_seat)
+    change_seats = call(Premises.change_seats)
+    delete_seat = call(Premises.delete_seat)
+    delete = call(Premises.delete)
+    setup = call(Premises.setup)
     set_picture = call(Premises.set_picture)
     add_picture_part = call(Premises.add_picture_part)
     remove_picture = call(Premises.remove_picture)
@@ -326,6 +376,11 @@ def _geometry(
     return {
         name: value for names, pair in pairs.items() if pair for name, value in zip(names, pair, strict=True)
     }
+
+
+def _seat_body(seat: str) -> dict[str, str]:
+    """What can be an id is one, as in earlier releases."""
+    return {"id" if re.fullmatch("[A-Za-z0-9][A-Za-z0-9._-]{0,31}", seat) else "label": seat}
 
 
 def _given(**fields: Any) -> dict[str, Any]:

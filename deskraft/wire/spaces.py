@@ -271,6 +271,12 @@ class ManagedSpaceView(Struct, frozen=True):
     space: SpaceView
     retired: bool
     retired_seats: list[SeatView]
+    deletable: Annotated[
+        bool, Meta(description="It was never booked, and nobody waits for a seat in it.")
+    ] = False
+    deletable_seats: Annotated[
+        list[str], Meta(description="The ids of the seats of which the same is true.")
+    ] = []
 
 
 class ManagedSpacesView(Struct, frozen=True):
@@ -278,6 +284,17 @@ class ManagedSpacesView(Struct, frozen=True):
 
     items: list[ManagedSpaceView]
     next: str | None
+
+
+class SetupView(Struct, frozen=True):
+    """What a cluster has set up. `placeholder_space_id` is the example space of `deskraft init` while it is unchanged."""
+
+    placeholder_space_id: str | None
+    has_members: Annotated[bool, Meta(description="There is a second account, or an invitation.")]
+    has_mail: bool
+    has_backups: Annotated[bool, Meta(description="Backups are scheduled.")]
+    has_public_url: bool
+    has_second_factor: Annotated[bool, Meta(description="Of the caller.")]
 
 
 class SpaceChangeView(Struct, frozen=True):

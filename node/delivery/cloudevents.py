@@ -83,6 +83,7 @@ from deskraft.statemachine.delivery.sinks.model import SinkChanged
 from deskraft.statemachine.event_log import BEGINNING, EventPosition
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.inventory.model import SeatDeleted, SpaceDeleted
 from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
 from deskraft.statemachine.spaces.pictures.model import PictureChanged
 from deskraft.statemachine.spaces.spaces.model import SeatRevised, Space, SpaceCreated, SpaceRevised
@@ -352,6 +353,18 @@ def _space_revised(event: SpaceRevised) -> EventStory:
     return _public_story("space.revised", f"spaces/{event.space.id}", event.at_ms, data, event.by_user_id)
 
 
+def _space_deleted(event: SpaceDeleted) -> EventStory:
+    data = {"space_id": event.space_id}
+    return _public_story("space.deleted", f"spaces/{event.space_id}", event.at_ms, data, event.by_user_id)
+
+
+def _seat_deleted(event: SeatDeleted) -> EventStory:
+    place = {"space_id": event.space_id, "seat_id": event.seat_id}
+    data = {**place, "zone": event.zone or None, "revision": event.revision}
+    subject = f"spaces/{event.space_id}/seats/{event.seat_id}"
+    return _public_story("seat.deleted", subject, event.at_ms, data, event.by_user_id)
+
+
 def _check_in_set(event: CheckInSet) -> EventStory:
     rule = event.rule
     data = {"space_id": rule.space_id, "grace_minutes": rule.grace_minutes}
@@ -538,6 +551,8 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     SpaceRevised: _space_revised,
     CheckInSet: _check_in_set,
     SeatRevised: _seat_revised,
+    SeatDeleted: _seat_deleted,
+    SpaceDeleted: _space_deleted,
     UserRegistered: lambda event: _user_story("registered", event, "role"),
     PasswordRehashed: lambda event: _user_story("password-rehashed", event, owner=False),
     PasswordChanged: lambda event: _user_story("password-changed", event),

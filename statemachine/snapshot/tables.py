@@ -49,6 +49,7 @@ from deskraft.statemachine.event_log import FeedRow
 from deskraft.statemachine.outcomes import Outcome, Remembered
 from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
+from deskraft.statemachine.spaces.inventory.model import NeverBooked
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
 from deskraft.statemachine.spaces.pictures.model import FloorPicture, PicturePart
 from deskraft.statemachine.spaces.spaces.model import (
@@ -291,6 +292,14 @@ def _load_calendar(tables: Tables, feed: CalendarFeed) -> None:
     require(feed.secret_hash not in tables.accounts.calendars_by_hash, "one address of two calendar feeds")
     require(feed.user_id in tables.accounts.users, "a calendar feed of nobody")
     tables.accounts.add_calendar(feed)
+
+
+@_table("never_booked", NeverBooked, lambda tables, _: one_by_one(tables.never_booked.by_space.values()))
+def _load_never_booked(tables: Tables, row: NeverBooked) -> None:
+    require(row.space_id in tables.spaces.by_id, "unbooked seats of no space")
+    require(row.space_id not in tables.never_booked.by_space, "unbooked seats of a space twice")
+    require(set(row.seat_ids) <= set(tables.occupancy.seat_ids(row.space_id)), "an unknown unbooked seat")
+    tables.never_booked.put(row)
 
 
 @_table("kiosks", Kiosk, lambda tables, _: nested(tables.spaces.kiosks))

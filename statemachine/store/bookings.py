@@ -23,6 +23,7 @@ from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import seat_name
 from deskraft.statemachine.store.interning import intern_number, intern_text
 from deskraft.statemachine.store.last_changes import LastChanges
+from deskraft.statemachine.store.never_booked import NeverBookedStore
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.quota_totals import QuotaTotals
@@ -39,7 +40,10 @@ LiveOfDay = tuple[str, ...] | dict[str, None]  # ids, oldest first; a dictionary
 class BookingStore:
     """Bookings, series and histories. A booking that ends or moves leaves every index in the same call."""
 
-    def __init__(self, views: LivingViews, timers: Timers, changes: LastChanges) -> None:
+    def __init__(
+        self, views: LivingViews, timers: Timers, changes: LastChanges, never_booked: NeverBookedStore
+    ) -> None:
+        self._never_booked = never_booked
         self._views = views
         self._changes = changes
         self._timers = timers
@@ -70,6 +74,8 @@ class BookingStore:
         user_id = booking.user_id
         self.by_id[booking_id] = booking
         self.ids.append(booking_id)
+        if booking.space_id in self._never_booked.by_space:
+            self._never_booked.note_booking(booking.space_id, booking.seat_id)
         days = _days(booking)
         self._note_change(booking, days)
         if booking.cancelled_at_ms:
@@ -195,6 +201,7 @@ class BookingStore:
         self._leave_days(before)
         self._leave_seat(before)
         self._replace(booking)
+        self._never_booked.note_booking(booking.space_id, booking.seat_id)
         self._note_seat(booking, booking.start_cell // CELLS_PER_DAY)
         if booking.user_id in NOBODY:
             return

@@ -20,6 +20,10 @@ class CheckInStore:
         """Set whether one has to check in."""
         self.rules[rule.space_id] = rule
 
+    def drop_rule(self, space_id: str) -> None:
+        """Forget the rule of a deleted space."""
+        self.rules.pop(space_id, None)
+
     def expect(self, booking: Booking) -> None:
         """From now on the user of a live booking has to check in, if the space asks for it and it would matter."""
         rule = self.rules.get(booking.space_id)

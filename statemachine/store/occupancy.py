@@ -46,9 +46,21 @@ class Occupancy:
         listed = [(seat.id, known.setdefault(seat.id, {})) for seat in space.seats]
         self._order[space.id] = (listed, {seat_id: place for place, (seat_id, _) in enumerate(listed)})
 
+    def drop_space(self, space_id: str) -> None:
+        """Forget a space that was never booked."""
+        self.changes += 1
+        del self._spaces[space_id], self._order[space_id]
+        self._outages.pop(space_id, None)
+
+    def drop_seat(self, space_id: str, seat_id: str) -> None:
+        """Forget a seat that was never booked and is no longer listed."""
+        self.changes += 1
+        del self._spaces[space_id][seat_id]
+        self._outages.get(space_id, {}).pop(seat_id, None)
+
     def seat_ids(self, space_id: str) -> Iterable[str]:
         """All seats that the space has or had. Their order may differ between members: a snapshot lists retired ones last."""
-        return self._spaces[space_id].keys()
+        return self._spaces.get(space_id, {}).keys()
 
     def put_outages(self, space_id: str, seat_id: str, outages: tuple[Outage, ...]) -> None:
         """When a seat of the space is out of service, from now on; a seat that is not listed may be new here."""

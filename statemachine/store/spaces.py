@@ -35,6 +35,25 @@ class SpaceStore:
         self.by_id[space.id] = space
         self._seat_indexes.pop(space.id, None)
 
+    def drop(self, space_id: str, seat_ids: Iterable[str]) -> None:
+        """Remove a space with its rules, seats, kiosks and pictures."""
+        self._changes.note(SPACES)
+        for seat_id in seat_ids:
+            self.seat_details.pop(seat_name(space_id, seat_id), None)
+        for kiosk_id in list(self.kiosks.get(space_id, ())):
+            self.drop_kiosk(space_id, kiosk_id)
+        for floor in list(self.pictures.get(space_id, ())):
+            self.drop_picture(space_id, floor)
+        for by_space in (self.by_id, self.rules, self._labels, self._seat_indexes):
+            by_space.pop(space_id, None)
+        self.exclusive.discard(space_id)
+
+    def drop_seat(self, space_id: str, seat_id: str) -> None:
+        """Remove the details and the kiosks of a seat that its space no longer lists."""
+        self.seat_details.pop(seat_name(space_id, seat_id), None)
+        for kiosk in [each for each in self.kiosks.get(space_id, {}).values() if each.seat_id == seat_id]:
+            self.drop_kiosk(space_id, kiosk.id)
+
     def seat_index(self, space: Space) -> SeatIndex:
         """The index over the listed seats of a space as it is now."""
         index = self._seat_indexes.get(space.id)

@@ -10,6 +10,7 @@ views before a change.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from sys import maxsize
 
 from deskraft.statemachine.archive.store import ArchiveStore, Positions
@@ -21,6 +22,7 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.keys import day_name, keep_class, key_name
 from deskraft.statemachine.limits import EXPIRED_KEYS_PER_ENTRY, EXPIRED_SESSIONS_PER_ENTRY
+from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION, NeverBooked
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from deskraft.statemachine.steps import Steps
@@ -31,6 +33,7 @@ from deskraft.statemachine.store.check_ins import CheckInStore
 from deskraft.statemachine.store.discarded import Discarded
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.last_changes import LastChanges
+from deskraft.statemachine.store.never_booked import NeverBookedStore
 from deskraft.statemachine.store.notifications import NotificationStore
 from deskraft.statemachine.store.occupancy import Occupancy
 from deskraft.statemachine.store.outbox import OutboxStore
@@ -72,7 +75,8 @@ class Tables:
         self.spaces = SpaceStore(self.changes)
         self.occupancy = Occupancy()
         self.alternatives = Finder(self.occupancy)
-        self.bookings = BookingStore(self.views, self.timers, self.changes)
+        self.never_booked = NeverBookedStore(self.occupancy)
+        self.bookings = BookingStore(self.views, self.timers, self.changes, self.never_booked)
         self.archive = ArchiveStore()
         self.booking_positions = Positions()
         self.series_positions = Positions()
@@ -106,6 +110,31 @@ class Tables:
         """Set what is known of a seat of a space that is here."""
         self.spaces.put_details(details)
         self.occupancy.put_outages(details.space_id, details.seat_id, details.outages)
+
+    def note_new_seats(self, space_id: str, seat_ids: Iterable[str]) -> None:
+        """Call before a rule stores these seats: those that are new can be deleted until they are booked."""
+        if self.version >= DELETION_VERSION:
+            new = [each for each in seat_ids if self.occupancy.seat(space_id, each) is None]
+            self.never_booked.add_seats(space_id, new)
+
+    def note_unused_spaces(self) -> None:
+        """Let the spaces be deleted if the cluster has never had a booking. A new cluster makes its first spaces under version 1."""
+        if self.version >= DELETION_VERSION and not self.bookings.by_id and not self.archive.mark.rows:
+            for space_id in self.spaces.by_id:
+                self.never_booked.put(NeverBooked(space_id))
+
+    def drop_seat(self, space_id: str, seat_id: str) -> None:
+        """Delete a seat that was never booked, and that its space no longer lists."""
+        self.spaces.drop_seat(space_id, seat_id)
+        self.occupancy.drop_seat(space_id, seat_id)
+        self.never_booked.drop_seat(space_id, seat_id)
+
+    def drop_space(self, space_id: str) -> None:
+        """Delete a space that was never booked."""
+        self.spaces.drop(space_id, self.occupancy.seat_ids(space_id))
+        self.occupancy.drop_space(space_id)
+        self.never_booked.drop_space(space_id)
+        self.check_ins.drop_rule(space_id)
 
     def erase_from_events(self, context: ApplyContext, user_id: str) -> None:
         """Take a user out of the events that are kept: in the feed, held back, as dead letters."""

@@ -101,7 +101,7 @@ async def reserve(
     body: ForWhomBody,
     choose_space: Callable[[State], Space | None],
     time_in: Callable[[State, Space], tuple[int, int]],
-    seat_id: str,
+    seat_id: str | Callable[[State, Space], str],
     nowhere: str = "unknown-space",
 ) -> web.Response:
     """Book a seat: resolve the time against the rules of the space, and again when they have changed.
@@ -116,7 +116,8 @@ async def reserve(
         space = choose_space(state)
         if space is None:
             return None
-        want = booking_command(context, space, seat_id, *time_in(state, space))
+        seat = seat_id if isinstance(seat_id, str) else seat_id(state, space)
+        want = booking_command(context, space, seat, *time_in(state, space))
         if body.user_id is None and not (guest or body.note or body.subject or body.here):
             return want
         return BookFor(body.user_id or "", guest, body.note, want, body.here, body.subject)

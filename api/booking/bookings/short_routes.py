@@ -22,15 +22,20 @@ from deskraft.api.booking.bookings.routes import (
     reserve,
 )
 from deskraft.api.booking.bookings.schemas import BookBody, CancelBody
+from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import cell_of_local
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
+from deskraft.api.spaces.spaces.lookup import seat_matches, space_named
+from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingsView, BookingView
+
+MAX_SEATS_SEARCHED = 2_000  # of all spaces; with more, a seat is found by name only in a space that is given
 
 CALLS = Routes()
 
@@ -44,10 +49,23 @@ CALLS = Routes()
     example={"seat": "A1", "date": "2026-12-01", "time": "10:00", "space": "hq", "slots": 2},
 )
 async def book(context: RequestContext, body: BookBody) -> web.Response:
-    """Book a seat by its local date and time, or for a part of that day."""
+    """Book a seat by its local date and time, or for a part of that day.
+
+    `seat` and `space` are ids, or names in any case.
+    """
     nowhere = "unknown-seat" if body.space is None else "unknown-space"
+    user_id = context.identity().user_id
+
+    def seat_in(state: State, space: Space) -> str:
+        found = _seats(state, space, body.seat, user_id)
+        if len(found) > 1:
+            raise Refusal(
+                "invalid-body", errors=[("/seat", f"can mean several seats: {', '.join(found[:10])}")]
+            )
+        return found[0] if found else body.seat
+
     return await reserve(
-        context, body, lambda state: _space_of(state, body), _time(context, body), body.seat, nowhere
+        context, body, lambda state: _space_of(state, body, user_id), _time(context, body), seat_in, nowhere
     )
 
 
@@ -81,15 +99,21 @@ async def cancel(context: RequestContext, body: CancelBody) -> web.Response:
     return await give_back(context, body, body.booking_id)
 
 
-def _space_of(state: State, body: BookBody) -> Space | None:
+def _seats(state: State, space: Space, typed: str, user_id: str) -> list[str]:
+    """The seats that the text can mean. A name does not find a seat that is hidden from the user."""
+    if missing_place(state, space.id, typed) is None:
+        return [typed]
+    return [each for each in seat_matches(space, typed) if not is_hidden(state, user_id, space.id, each)]
+
+
+def _space_of(state: State, body: BookBody, user_id: str) -> Space | None:
     """The space that is named, or the only one that has the seat; None when there is none."""
     if body.space is not None:
-        return state.spaces.by_id.get(body.space)
-    having = [
-        space
-        for space in state.spaces.by_id.values()
-        if any(seat.id == body.seat for seat in space.seats) and not is_retired(state, space.id)
-    ]
+        return space_named(state, body.space)
+    spaces = [each for each in state.spaces.by_id.values() if not is_retired(state, each.id)]
+    having = [each for each in spaces if missing_place(state, each.id, body.seat) is None]
+    if not having and sum(len(each.seats) for each in spaces) <= MAX_SEATS_SEARCHED:
+        having = [each for each in spaces if _seats(state, each, body.seat, user_id)]
     if len(having) > 1:
         names = ", ".join(space.id for space in having[:10])
         raise Refusal(

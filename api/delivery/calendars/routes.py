@@ -140,7 +140,11 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
     secret = context.request.match_info["secret"]
     state = await context.read_state()
     feed = state.accounts.calendars_by_hash.get(hash_of(secret)) if _SECRET.fullmatch(secret) else None
-    if feed is None or is_blocked(state, feed.user_id):
+    if (
+        feed is None
+        or is_blocked(state, feed.user_id)
+        or (feed.space_id and feed.space_id not in state.spaces.by_id)
+    ):
         raise Refusal("not-found")
     services = context.services
     CALLER.set(feed.user_id)

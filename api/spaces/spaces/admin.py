@@ -27,6 +27,7 @@ from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view, etag, is_retired, seat_view, space_etag, space_view
 from deskraft.api.spaces.spaces.closures import MAX_JUDGED_DAYS, closing_of, offsets_for, windows_of_line
+from deskraft.api.spaces.spaces.lookup import known_seat_id, named_seats
 from deskraft.api.spaces.spaces.patch import (
     details_after,
     merged_rules,
@@ -36,6 +37,7 @@ from deskraft.api.spaces.spaces.patch import (
 )
 from deskraft.api.spaces.spaces.routes import paced_spaces
 from deskraft.api.spaces.spaces.schemas import (
+    MAX_SEATS_BODY_BYTES,
     ConsentBody,
     DaysBody,
     NewSeatBody,
@@ -47,6 +49,13 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_AFFECTED, MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats
+from deskraft.statemachine.spaces.inventory.rules import (
+    affected_by_seats,
+    deletable_seats,
+    is_space_deletable,
+    why_not_seats,
+)
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
     CreateSpace,
@@ -126,7 +135,8 @@ async def get(context: RequestContext, _: None) -> web.Response:
     "Create a space",
     {201: SpaceChangeView},
     body=NewSpaceBody,
-    problems=("space-exists", "too-many-spaces", *_PROBLEMS),
+    problems=("space-exists", "seat-exists", "too-many-spaces", *_PROBLEMS),
+    max_body_bytes=MAX_SEATS_BODY_BYTES,
     example={
         "id": "neva",
         "name": "Neva",
@@ -139,8 +149,12 @@ async def get(context: RequestContext, _: None) -> web.Response:
 )
 async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
     """Make a space."""
-    command = CreateSpace(new_space(body, _sound_zone(body.timezone, "/timezone")))
-    outcome = await execute_resolved(context, body, lambda _: command, "not-found")
+    _sound_zone(body.timezone, "/timezone")
+    if body.id is None:
+        await require_admin(context)  # the id is chosen from an up-to-date list
+    outcome = await execute_resolved(
+        context, body, lambda state: CreateSpace(new_space(body, state)), "not-found"
+    )
     return _answer(context, outcome, status=201)
 
 
@@ -193,17 +207,21 @@ async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
 )
 async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
     """Add a seat."""
+    if body.id is None:
+        await require_admin(context)  # the id is chosen from an up-to-date list, and a refusal shows a name
     space_id = _space_id(context)
-    base_of = await _base(context)
+    base_of = await base_revision(context)
 
     def make(state: State) -> PutSeat | None:
         space = state.spaces.by_id.get(space_id)
         if space is None:
             return None
-        details = new_details(body, rules_of(state, space_id))
+        labels = state.spaces.labels_of(space).values()
+        (seat,) = named_seats([body], state.occupancy.seat_ids(space_id), labels, "")
+        details = new_details(body, seat, rules_of(state, space_id))
         return PutSeat(base_of(space), True, details, ChangeConsent("", "keep", ""))
 
-    return await _change_or_preview(context, body, make, status=201)
+    return await change_or_preview(context, body, make, status=201)
 
 
 @CALLS.patch(
@@ -217,21 +235,21 @@ async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
     example={"label": "By the window", "attributes": ["window", "monitor"]},
 )
 async def revise_seat(context: RequestContext, body: SeatChangeBody) -> web.Response:
-    """Change a seat.
+    """Change a seat, given by id or name.
 
     `outages` replaces all outages, widened to whole five minutes. In `fields`, null removes a value.
     """
-    space_id, seat_id = _space_id(context), context.request.match_info["seat_id"]
-    base_of = await _base(context)
+    space_id, typed = _space_id(context), context.request.match_info["seat_id"]
+    base_of = await base_revision(context)
 
     def make(state: State) -> PutSeat | None:
         space = state.spaces.by_id.get(space_id)
-        if space is None or state.occupancy.seat(space_id, seat_id) is None:
+        if space is None or (seat_id := known_seat_id(state, space, typed)) is None:
             return None
         details = details_after(body, state, space, seat_id)
-        return PutSeat(base_of(space), False, details, _consent(body))
+        return PutSeat(base_of(space), False, details, consent_of(body))
 
-    return await _change_or_preview(context, body, make)
+    return await change_or_preview(context, body, make)
 
 
 # --- carrying out -------------------------------------------------------------------------------------------
@@ -245,7 +263,7 @@ async def shape(
     """Carry out a change of a space, or look what it would touch."""
     space_id = _space_id(context)
     now_ms = context.services.replica.now_ms()
-    base_of = await _base(context)
+    base_of = await base_revision(context)
 
     def make(state: State) -> ReviseSpace | None:
         space = state.spaces.by_id.get(space_id)
@@ -264,15 +282,16 @@ async def shape(
         shaped = structs.replace(space, timezone=zone, slot_minutes=slot_minutes)
         windows = windows_of_line(state, shaped, rules)
         return ReviseSpace(
-            space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, _consent(body), windows, offsets
+            space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, consent_of(body), windows, offsets
         )  # fmt: skip
 
-    return await _change_or_preview(context, body, make)
+    return await change_or_preview(context, body, make)
 
 
-async def _change_or_preview(
+async def change_or_preview(
     context: RequestContext, body: Body, make: Make, status: int = 200
 ) -> web.Response:
+    """Execute the command that `make` builds; with `?dry_run=true`, report what it would affect."""
     if context.query.get("dry_run") == "true":
         return await _dry_run(context, make)
     outcome = await execute_resolved(
@@ -285,7 +304,7 @@ async def _change_or_preview(
 
 def _reviewed(context: RequestContext, state: State, command: Command | None) -> Command | None:
     """The command, with a review if finding or settling its bookings would be too much for one log entry."""
-    if not isinstance(command, ReviseSpace | PutSeat) or state.version < SINCE["Review"]:
+    if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats) or state.version < SINCE["Review"]:
         return command
     caller = state.accounts.users.get(context.identity().user_id)
     if caller is None or caller.role != "admin":
@@ -297,8 +316,8 @@ def _reviewed(context: RequestContext, state: State, command: Command | None) ->
     return structs.replace(command, consent=structs.replace(command.consent, review=review))
 
 
-def _scans_much(state: State, command: ReviseSpace | PutSeat) -> bool:
-    if isinstance(command, PutSeat) or command.offsets is None:
+def _scans_much(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> bool:
+    if not isinstance(command, ReviseSpace) or command.offsets is None:
         return False
     seats = taken_days(state, command.space_id)
     return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_JUDGED_DAYS
@@ -307,13 +326,15 @@ def _scans_much(state: State, command: ReviseSpace | PutSeat) -> bool:
 async def _dry_run(context: RequestContext, make: Make) -> web.Response:
     state, _user = await require_admin(context)
     command = make(state)
-    if not isinstance(command, ReviseSpace | PutSeat):
+    if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats):
         raise Refusal("not-found", "There is no such space or seat.")
-    space_id = command.space_id if isinstance(command, ReviseSpace) else command.details.space_id
-    seat_id = None if isinstance(command, ReviseSpace) else command.details.seat_id
+    space_id = command.details.space_id if isinstance(command, PutSeat) else command.space_id
+    seat_id = command.details.seat_id if isinstance(command, PutSeat) else None
     revision = state.spaces.by_id[space_id].revision
     if command.base_revision != revision:
         raise Refusal("revision-changed")
+    if isinstance(command, ChangeSeats) and (code := why_not_seats(state, command)) is not None:
+        raise Refusal(code)
     touched = _touched(state, command)
     view = SpaceChangeView(
         True, context.index, space_id, seat_id, revision, len(touched), 0, token_of(touched), _listed(touched, state)
@@ -321,7 +342,9 @@ async def _dry_run(context: RequestContext, make: Make) -> web.Response:
     return json_answer(view, context.index)
 
 
-def _touched(state: State, command: ReviseSpace | PutSeat) -> list[Booking]:
+def _touched(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> list[Booking]:
+    if isinstance(command, ChangeSeats):
+        return affected_by_seats(state, command, state.now_ms)
     if isinstance(command, PutSeat):
         return affected_by_seat(state, command.details, state.now_ms)
     return affected_by_revision(state, command, state.now_ms) or []
@@ -348,7 +371,7 @@ def _affected(context: RequestContext, make: Make) -> Refusal:
     """The refusal of a change that touches other bookings than it named, with the list of this moment."""
     state = context.services.replica.state
     command = make(state)
-    assert isinstance(command, ReviseSpace | PutSeat)
+    assert isinstance(command, ReviseSpace | PutSeat | ChangeSeats)
     touched = _touched(state, command)
     view = AffectedView(len(touched), token_of(touched), state.index, _listed(touched, state))
     return Refusal("affected-changed", members={"affected": view})
@@ -361,7 +384,7 @@ def _listed(touched: Sequence[Booking], state: State) -> list[Any]:
 # --- reading the request ------------------------------------------------------------------------------------
 
 
-async def _base(context: RequestContext) -> Callable[[Space], str]:
+async def base_revision(context: RequestContext) -> Callable[[Space], str]:
     """The revision that a change names. With `If-Match` a space of another revision is given an impossible one: the log then
     answers a repeated request as the first time, and refuses a new one.
     """
@@ -372,7 +395,8 @@ async def _base(context: RequestContext) -> Callable[[Space], str]:
     return lambda space: space.revision if space.revision == expected else ""
 
 
-def _consent(body: ConsentBody) -> ChangeConsent:
+def consent_of(body: ConsentBody) -> ChangeConsent:
+    """What the request says about the affected bookings."""
     return ChangeConsent(body.affected_token, body.if_affected, body.reason)
 
 
@@ -399,4 +423,10 @@ def _managed_view(space: Space, state: State, reader_id: str) -> ManagedSpaceVie
     listed = {seat.id for seat in space.seats}
     gone = sorted(seat_id for seat_id in state.occupancy.seat_ids(space.id) if seat_id not in listed)
     views = [seat_view(seat_id, seat_id, space, state) for seat_id in gone]
-    return ManagedSpaceView(space_view(space, state, reader_id), is_retired(state, space.id), views)
+    return ManagedSpaceView(
+        space_view(space, state, reader_id),
+        is_retired(state, space.id),
+        views,
+        is_space_deletable(state, space.id),
+        sorted(deletable_seats(state, space.id)),
+    )

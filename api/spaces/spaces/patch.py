@@ -12,8 +12,10 @@ import msgspec
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
 from deskraft.api.core.problems import Refusal
+from deskraft.api.spaces.names import name_key, space_id_for
 from deskraft.api.spaces.spaces.closures import MAX_SPECIAL_LENGTH_DAYS
 from deskraft.api.spaces.spaces.day_parts import WHOLE_DAY
+from deskraft.api.spaces.spaces.lookup import named_seats
 from deskraft.api.spaces.spaces.schemas import (
     DayPartBody,
     DaysBody,
@@ -29,6 +31,7 @@ from deskraft.api.spaces.spaces.schemas import (
     WeekBody,
     ZoneRulesBody,
 )
+from deskraft.node.config.placeholder import placeholder_id
 from deskraft.statemachine.limits import MAX_FIELD_NUMBER, MAX_SPECIAL_DAYS
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import (
@@ -57,16 +60,31 @@ from deskraft.wire.spaces import WEEKDAYS
 MINUTES_PER_DAY = 24 * 60
 
 
-def new_space(body: NewSpaceBody, zone: str) -> NewSpace:
-    """The space that a body describes; its zone has been looked up."""
+def new_space(body: NewSpaceBody, state: State) -> NewSpace:
+    """The space that a body describes. Without an id, its name must be new; the placeholder's name may be taken over."""
     hours = _hours(body.opens, body.closes, "")
-    seats = tuple(Seat(seat.id, seat.label or seat.id) for seat in body.seats)
-    for number, seat in enumerate(seats):
-        if any(seat.id == other.id for other in seats[:number]):
-            raise _wrong(f"/seats/{number}/id", "stands there more than once")
+    seats = tuple(named_seats(body.seats, (), (), "/seats/{}"))
     _refuse_slot(body.slot_minutes, [hours])
+    spaces, name = state.spaces.by_id, name_key(body.name)
+    if body.id is None:
+        if not name:
+            raise _wrong("/name", "is blank")
+        for each in spaces.values():
+            if (
+                name_key(each.name) == name
+                and each.id != placeholder_id(state)
+                and not rules_of(state, each.id).retired
+            ):
+                raise Refusal("space-exists", f"There is already a space called {each.name}.")
+    space_id = body.id or space_id_for(body.name, spaces)
     return NewSpace(
-        body.id, body.name, zone, hours.opens_minutes, hours.closes_minutes, body.slot_minutes, seats
+        space_id,
+        body.name,
+        body.timezone,
+        hours.opens_minutes,
+        hours.closes_minutes,
+        body.slot_minutes,
+        seats,
     )
 
 
@@ -225,10 +243,10 @@ def rules_with_days(body: DaysBody, rules: SpaceRules) -> SpaceRules:
     return msgspec.structs.replace(rules, special_days=special)
 
 
-def new_details(body: NewSeatBody, rules: SpaceRules) -> SeatDetails:
+def new_details(body: NewSeatBody, seat: Seat, rules: SpaceRules) -> SeatDetails:
     """The seat of a space with these rules that a body describes."""
     return SeatDetails(
-        rules.space_id, body.id, body.label or body.id, body.zone, _attributes(body.attributes), body.x, body.y,
+        rules.space_id, seat.id, seat.label, body.zone, _attributes(body.attributes), body.x, body.y,
         values=_values(body.fields, (), rules), floor=body.floor, turn=body.turn,
         width=body.width, height=body.height, offset_x=body.offset_x, offset_y=body.offset_y,
     )  # fmt: skip
@@ -238,7 +256,7 @@ def details_after(body: SeatChangeBody, state: State, space: Space, seat_id: str
     """A known seat with what the body gives. Outages that are over are left out."""
     before = state.spaces.details_of(space.id, seat_id)
     if before is None:
-        label = next(seat.label for seat in space.seats if seat.id == seat_id)
+        label = state.spaces.labels_of(space)[seat_id]
         before = SeatDetails(space.id, seat_id, label)
     given: SeatDetails = _replaced(before, body, leave={"attributes", "outages"})
     attributes = before.attributes

@@ -132,8 +132,9 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
 async def paced_spaces(state: State) -> AsyncIterator[Space]:
     """All spaces, each as it is when its turn comes, with pauses by their numbers of seats."""
     spaces = state.spaces.by_id
-    async for space_id in paced(list(spaces), SEATS_A_TURN, lambda each: 10 + len(spaces[each].seats)):
-        yield spaces[space_id]
+    async for listed in paced(list(spaces.values()), SEATS_A_TURN, lambda each: 10 + len(each.seats)):
+        if (space := spaces.get(listed.id)) is not None:  # else it was deleted during a pause
+            yield space
 
 
 def _outages(view: SpaceView) -> Iterator[OutageView]:

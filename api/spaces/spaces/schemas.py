@@ -10,6 +10,7 @@ from typing import Annotated, Literal
 from msgspec import UNSET, Meta, UnsetType, field
 
 from deskraft.api.core.bodies import Body
+from deskraft.api.spaces.names import SEAT_ID_PATTERN, SPACE_ID_PATTERN
 from deskraft.statemachine.limits import (
     MAX_DAY_PARTS,
     MAX_FIELD_OPTIONS,
@@ -29,11 +30,12 @@ from deskraft.wire.fields import Instant
 from deskraft.wire.spaces import Clock, Date
 
 MAX_TITLE_CHARACTERS = 100  # names of spaces and zones, labels of seats
+MAX_SEATS_BODY_BYTES = 512 * 1024  # of a request that lists all seats of a space
 MAX_POLICY = 100_000  # of any number in a policy
 
-SpaceId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["hq"])]
+SpaceId = Annotated[str, Meta(pattern=SPACE_ID_PATTERN, examples=["hq"])]
 GroupId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["founders"])]
-SeatId = Annotated[str, Meta(pattern="^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$", examples=["A1"])]
+SeatId = Annotated[str, Meta(pattern=SEAT_ID_PATTERN, examples=["A1"])]
 FieldId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["screen"])]
 Title = Annotated[str, Meta(min_length=1, max_length=MAX_TITLE_CHARACTERS)]
 Option = Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS, pattern="^[^,]+$", description="No commas.")]
@@ -81,9 +83,9 @@ AffectedToken = Annotated[
 
 
 class NewSeatBody(Body, frozen=True, omit_defaults=True):
-    """A desk. `label` is what people read on it; its id when left out."""
+    """A desk. `label` is what people read on it; its id when left out. Without an `id`, one is derived from the label."""
 
-    id: SeatId
+    id: SeatId | None = None
     label: Title | None = None
     zone: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] = ""
     attributes: Attributes = ()
@@ -99,16 +101,16 @@ class NewSeatBody(Body, frozen=True, omit_defaults=True):
 
 
 class PlainSeatBody(Body, frozen=True, omit_defaults=True):
-    """A desk of a new space."""
+    """A desk of a new space: an `id`, a `label` or both."""
 
-    id: SeatId
+    id: SeatId | None = None
     label: Title | None = None
 
 
-class NewSpaceBody(Body, frozen=True):
+class NewSpaceBody(Body, frozen=True, kw_only=True):
     """A coworking with the same hours on every day of the week; other hours, zones and attributes are given to it afterwards."""
 
-    id: SpaceId
+    id: Annotated[SpaceId | None, Meta(description="Derived from the name when left out.")] = None
     name: Title
     timezone: Annotated[str, Meta(description="IANA name.", examples=["Europe/Moscow"])]
     opens: Clock
@@ -269,3 +271,19 @@ class SeatChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     height: PlanSize | UnsetType = UNSET
     offset_x: PlanOffset | UnsetType = UNSET
     offset_y: PlanOffset | UnsetType = UNSET
+
+
+class ListedSeatBody(SeatChangeBody, frozen=True, omit_defaults=True, kw_only=True):
+    """Changes to one of many seats; without `outages`. The consent is given once, for the whole request."""
+
+    id: Annotated[Title, Meta(description="Its id, or its name.")]
+
+
+class SeatChangesBody(ConsentBody, frozen=True, omit_defaults=True):
+    """Changes to many seats of a space. A seat may be named once."""
+
+    add: Annotated[tuple[NewSeatBody, ...], Meta(max_length=MAX_SEATS_PER_SPACE)] = ()
+    change: Annotated[tuple[ListedSeatBody, ...], Meta(max_length=MAX_SEATS_PER_SPACE)] = ()
+    delete: Annotated[
+        tuple[Title, ...], Meta(max_length=MAX_SEATS_PER_SPACE, description="Ids or names.")
+    ] = ()

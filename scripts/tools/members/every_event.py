@@ -66,6 +66,7 @@ from deskraft.statemachine.delivery.notifications.model import (
 )
 from deskraft.statemachine.delivery.sinks.model import SinkChanged
 from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.spaces.inventory.model import SeatDeleted, SpaceDeleted
 from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
 from deskraft.statemachine.spaces.pictures.model import PictureChanged
 from deskraft.statemachine.spaces.spaces.model import (
@@ -119,6 +120,8 @@ EVERY_EVENT: tuple[Event, ...] = (
     SpaceRevised(_SPACE, SpaceRules("hq", policy=Policy(horizon_days=30)), "root", AT_MS),
     CheckInSet(CheckInRule("hq", 15, "7.2"), "root", AT_MS),
     SeatRevised(SeatDetails("hq", "A2", "By the window", "quiet"), "7.2", "root", AT_MS),
+    SeatDeleted("hq", "A2", "quiet", "7.2", "root", AT_MS),
+    SpaceDeleted("hq", "root", AT_MS),
     UserRegistered("ann", "Ann Example", "user", AT_MS),
     PasswordRehashed("ann", AT_MS),
     PasswordChanged("ann", AT_MS),

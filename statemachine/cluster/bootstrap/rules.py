@@ -51,6 +51,7 @@ def birth_cluster(
         )
         tables.put_space(space)
         context.record(SpaceCreated(space, context.now_ms))
+    tables.note_unused_spaces()
     tables.born = True
     position = context.record(ClusterBorn(admin.id, context.now_ms))
     return Outcome("ok", context.index, position, admin)

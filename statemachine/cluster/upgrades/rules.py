@@ -30,6 +30,7 @@ def raise_version(tables: Tables, context: ApplyContext, _: Envelope, command: R
 def enter_next_version(tables: Tables, context: ApplyContext) -> int:
     """Move the state to the next version; the position of the change. An offline recovery may call it too."""
     tables.version += 1
+    tables.note_unused_spaces()
     return context.record(ActNoted("version-raised", context.now_ms))
 
 

@@ -206,6 +206,7 @@ def _put_seats(
     space = Space(
         before.id, before.name, before.timezone, before.opens_minutes, before.closes_minutes, before.slot_minutes, listed, context.revision
     )  # fmt: skip
+    tables.note_new_seats(space_id, (each.seat_id for each in seats))
     tables.put_space(space)
     tables.spaces.put_rules(rules_of(tables, space_id))
     for details in seats:

@@ -255,6 +255,7 @@ class PendingChange(Record, frozen=True):
     due_ms: int
     next_seat_id: str = ""
     next_day: int = 0
+    seat_ids: tuple[str, ...] = ()  # if given, these seats alone
 
 
 class ChangeConsent(Record, frozen=True):

@@ -37,8 +37,9 @@ def begin(
     place: tuple[str, str],
     closing: Sequence[tuple[int, int]],
     timetables: tuple[Timetable, Timetable] | None = None,
+    seat_ids: tuple[str, ...] = (),
 ) -> None:
-    """Leave the bookings of a reviewed change to later entries. `place` is a space and one of its seats, or "" for all.
+    """Leave the bookings of a reviewed change to later entries. `place` is a space and one of its seats, or "" for all, or for `seat_ids`.
 
     Call it just before the change's event is recorded: they share the revision.
     """
@@ -47,14 +48,14 @@ def begin(
         change = PendingChange(
             context.revision, *place, tuple(closing), timetables, actor_id, consent.then, consent.reason, consent.review.at_ms, now_ms, now_ms
         )  # fmt: skip
-        tables.pending_changes.put(change)
+        tables.pending_changes.put(replace(change, seat_ids=seat_ids))
 
 
 def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
     """Go on with the change of this revision. Every call finishes at least one day of one seat."""
     change = tables.pending_changes.by_revision[revision]
     known = change.space_id in tables.spaces.by_id
-    seat_ids = sorted(tables.occupancy.seat_ids(change.space_id)) if known else []
+    seat_ids = sorted(change.seat_ids or tables.occupancy.seat_ids(change.space_id)) if known else []
     context.work += len(seat_ids) // SORTED_PER_WORK
     advanced = False
     for seat_id in seat_ids[bisect_left(seat_ids, change.next_seat_id) :]:

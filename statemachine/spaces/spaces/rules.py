@@ -61,6 +61,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION, NeverBooked
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound, closed_around, timetable_of
 from deskraft.statemachine.spaces.spaces.model import (
@@ -115,6 +116,8 @@ def create_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         new.id, new.name, new.timezone, new.opens_minutes, new.closes_minutes, new.slot_minutes, new.seats, context.revision
     )  # fmt: skip
     tables.put_space(space)
+    if tables.version >= DELETION_VERSION:
+        tables.never_booked.put(NeverBooked(space.id))
     position = context.record(SpaceCreated(space, context.now_ms))
     audit.record(tables, context.index, position, actor, "space-created", space.id)
     return Outcome("ok", context.index, position, SpaceChange(space.id, "", space.revision, 0, 0))
@@ -125,7 +128,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     """Another name, zone, slot length, hours, exceptions or policy; or retired, or back again."""
     actor = tables.accounts.sessions[envelope.session_id].user_id
     before = tables.spaces.by_id.get(command.space_id)
-    refusal = _refusal_of_maker(tables, context, actor, before, command.base_revision, command.consent)
+    refusal = refusal_of_maker(tables, context, actor, before, command.base_revision, command.consent)
     if refusal is not None:
         return refusal
     assert before is not None
@@ -136,7 +139,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     touched = [] if command.consent.review else affected_by_revision(tables, command, context.now_ms)
     if touched is None:
         return context.refuse("rules-changed")
-    refusal = _refusal_of_consent(context, touched, command.consent)
+    refusal = refusal_of_consent(context, touched, command.consent)
     if refusal is not None:
         return refusal
     opens, closes = _span_of(command.rules.week, before)
@@ -156,10 +159,10 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     position = context.record(SpaceRevised(space, command.rules, actor, context.now_ms))
     retired = command.rules.retired
     what = "space-revised" if retired == was.retired else "space-retired" if retired else "space-restored"
-    _settle(tables, context, actor, touched, command.consent)
+    settle(tables, context, actor, touched, command.consent)
     serve_all(tables, context, anew)
-    affected, cancelled = _counts(touched, command.consent)
-    detail = _describe(affected, cancelled, command.consent.reason)
+    affected, cancelled = counts_of(touched, command.consent)
+    detail = describe(affected, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, what, space.id, detail)
     if retired:
         users.dismiss_staff(tables, context, actor, space.id)
@@ -173,7 +176,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     actor = tables.accounts.sessions[envelope.session_id].user_id
     details = command.details
     space = tables.spaces.by_id.get(details.space_id)
-    refusal = _refusal_of_maker(tables, context, actor, space, command.base_revision, command.consent)
+    refusal = refusal_of_maker(tables, context, actor, space, command.base_revision, command.consent)
     if refusal is not None:
         return refusal
     assert space is not None
@@ -189,7 +192,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     if command.new and sum(1 for _ in tables.occupancy.seat_ids(space.id)) >= MAX_SEATS_PER_SPACE:
         return context.refuse("too-many-seats")
     touched = [] if command.consent.review else affected_by_seat(tables, details, context.now_ms)
-    refusal = _refusal_of_consent(context, touched, command.consent)
+    refusal = refusal_of_consent(context, touched, command.consent)
     if refusal is not None:
         return refusal
     listed = any(seat.id == details.seat_id for seat in space.seats)
@@ -199,6 +202,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         _seats_with(space.seats, details), context.revision,
     )  # fmt: skip
     lost = _lost_by_seat(tables, details)
+    tables.note_new_seats(space.id, [details.seat_id])
     tables.put_space(revised)
     # from now on bookings look at what administrators have set
     tables.spaces.put_rules(rules_of(tables, space.id))
@@ -206,11 +210,11 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     rebase_waiters(tables, context, space)
     pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
-    _settle(tables, context, actor, touched, command.consent)
+    settle(tables, context, actor, touched, command.consent)
     offer_seats(tables, context, space.id, [(details, freed)])
-    affected, cancelled = _counts(touched, command.consent)
+    affected, cancelled = counts_of(touched, command.consent)
     what = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"
-    detail = _describe(affected, cancelled, command.consent.reason)
+    detail = describe(affected, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, what, f"{space.id}/{details.seat_id}", detail)
     change = SpaceChange(space.id, details.seat_id, revised.revision, affected, cancelled)
     return Outcome("ok", context.index, position, change)
@@ -359,7 +363,7 @@ def _in_order(bookings: list[Booking]) -> list[Booking]:
 # --- judging and settling -----------------------------------------------------------------------------------
 
 
-def _refusal_of_maker(
+def refusal_of_maker(
     tables: Tables,
     context: ApplyContext,
     actor: str,
@@ -367,6 +371,7 @@ def _refusal_of_maker(
     base_revision: str,
     consent: ChangeConsent,
 ) -> Outcome | None:
+    """Refuse a change by somebody who is no administrator, of an unknown space, or from an outdated revision."""
     if tables.accounts.users[actor].role != "admin":
         return context.refuse("forbidden")
     if space is None:
@@ -380,9 +385,10 @@ def _refusal_of_maker(
     return None
 
 
-def _refusal_of_consent(
+def refusal_of_consent(
     context: ApplyContext, touched: list[Booking], consent: ChangeConsent
 ) -> Outcome | None:
+    """Refuse a change that affects other bookings than the caller saw, or too many."""
     found = consent.review or Affected(len(touched), token_of(touched))
     if found.token != consent.token:
         return context.refuse("affected-changed", details=Affected(found.count, found.token))
@@ -391,7 +397,7 @@ def _refusal_of_consent(
     return None
 
 
-def _settle(
+def settle(
     tables: Tables, context: ApplyContext, actor: str, touched: list[Booking], consent: ChangeConsent
 ) -> None:
     """Cancel or keep the bookings, and emit an event for each."""
@@ -430,13 +436,14 @@ def _ranges_of(details: SeatDetails) -> Ranges:
     return [(each.start_cell, each.end_cell) for each in details.outages]
 
 
-def _counts(touched: list[Booking], consent: ChangeConsent) -> tuple[int, int]:
+def counts_of(touched: list[Booking], consent: ChangeConsent) -> tuple[int, int]:
     """How many bookings a change affects, and how many of them it cancels."""
     affected = len(touched) if consent.review is None else consent.review.count
     return affected, affected if consent.then == "cancel" else 0
 
 
-def _describe(affected: int, cancelled: int, reason: str) -> str:
+def describe(affected: int, cancelled: int, reason: str) -> str:
+    """What became of the affected bookings, for the audit log."""
     if not affected:
         return reason
     fate = f"{cancelled} bookings cancelled" if cancelled else f"{affected} bookings kept"

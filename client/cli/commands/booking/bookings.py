@@ -33,6 +33,15 @@ def wish_of(
 ) -> Wish:
     """A booking request in the named space, or in the only one that has the seat."""
     having = [space.id for space in spaces.values() if any(each.id == seat for each in space.seats)]
+    if not having:  # then it is a name
+        named = [
+            (space.id, each.id)
+            for space in spaces.values()
+            for each in space.seats
+            if space_id in (None, space.id) and seat.casefold() in (each.label.casefold(), each.id.casefold())
+        ]
+        having = [each for each, _ in named]
+        seat = named[0][1] if len(named) == 1 else seat
     chosen = space_id or (having[0] if len(having) == 1 else None)
     if chosen is None:
         message = (

@@ -27,6 +27,7 @@ _NEXT = {
     "unknown-group": "The groups: deskraft group list",
     "not-found": "The spaces and their seats: deskraft space list, deskraft space show SPACE",
     "space-exists": "The spaces, with those that are retired: deskraft space list --all",
+    "in-use": "Retire it instead: deskraft space retire SPACE, deskraft space seat retire SPACE SEAT",
     "too-many-affected": "Close or retire less at a time, or keep them: --if-affected keep",
 }
 

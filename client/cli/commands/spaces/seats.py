@@ -25,7 +25,9 @@ AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 @click.group()
 @context.everywhere
 def seat() -> None:
-    """Add, change and retire the seats of a space.
+    """Add, change, retire and delete the seats of a space.
+
+    SEAT is an id, or a name in any script.
 
     \b
     Examples:

@@ -18,6 +18,7 @@ from deskraft.client.cli.commands.booking.now import now
 from deskraft.client.cli.commands.booking.qr_codes import qr
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
 from deskraft.client.cli.commands.spaces.imports import closures, holidays
+from deskraft.client.cli.commands.spaces.inventory import delete_space, names_in, setup
 from deskraft.client.cli.commands.spaces.kiosks import kiosk
 from deskraft.client.cli.commands.spaces.pictures import picture
 from deskraft.client.cli.commands.spaces.policy_options import NO_LIMITS, format_policy, limit_options
@@ -129,7 +130,7 @@ def show(space_id: str) -> None:
 
 
 @space.command()
-@click.argument("space_id", metavar="SPACE")
+@click.argument("space_id", metavar="[SPACE]", required=False)
 @click.option("--name", required=True, help="The name that people see.")
 @click.option("--timezone", required=True, metavar="ZONE", help="IANA name, as Europe/Moscow.")
 @click.option("--opens", default="08:00", show_default=True, metavar="HH:MM")
@@ -137,18 +138,33 @@ def show(space_id: str) -> None:
 @click.option(
     "--slot", "slot_minutes", type=click.IntRange(5, 1440), default=60, show_default=True, help="Minutes."
 )
-@click.option("--seats", required=True, metavar="ID,ID…", help="The seats to begin with.")
+@click.option("--seats", default="", metavar="NAME,NAME…", help="The seats to begin with: ids or names.")
+@click.option(
+    "--list", "listed", default="", metavar="LIST", help="The same, with ranges: 'Desk 1-36, Booth'."
+)
 @context.writing
 def create(
-    space_id: str, name: str, timezone: str, opens: str, closes: str, slot_minutes: int, seats: str
+    space_id: str | None,
+    name: str,
+    timezone: str,
+    opens: str,
+    closes: str,
+    slot_minutes: int,
+    seats: str,
+    listed: str,
 ) -> None:
     """Create a space with the same hours every day.
 
+    Without SPACE, its id is derived from the name.
+
     \b
-    Example:
+    Examples:
       deskraft space create roof --name "The roof" --timezone Europe/Berlin --seats R1,R2
+      deskraft space create --name "Main office" --timezone Europe/Berlin --list "Desk 1-36, Booth"
     """
-    ids = [each.strip() for each in seats.split(",")]
+    ids = [each.strip() for each in seats.split(",") if seats] + names_in(listed)
+    if not ids:
+        raise click.UsageError("give the seats with --seats or --list")
     change = context.run(
         lambda client: client.premises.create(
             space_id,
@@ -161,7 +177,7 @@ def create(
         ),
         explain,
     )
-    show_change(change, f"Created {space_id} with {len(ids)} seats.")
+    show_change(change, f"Created {change.space_id} with {len(ids)} seats.")
 
 
 @space.command()
@@ -537,3 +553,5 @@ def _format_days(days: SpecialDays) -> str:
 
 for _command in (seat, now, qr, kiosk, closures, holidays, requests, approve, decline, picture):
     space.add_command(_command)
+space.add_command(delete_space)
+space.add_command(setup)

@@ -25,6 +25,7 @@ from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportSeats, SeatsOfSpace
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk, RemoveKiosk
 from deskraft.statemachine.spaces.pictures.model import (
     AddPicturePart,
@@ -303,6 +304,32 @@ def _put_large_picture(office: Office) -> Command:
 def _put_seat(office: Office) -> Command:
     details = SeatDetails(SPACE, f"s{office.size.seats - 4}", "Desk", "open", ("monitor", "window"))
     return PutSeat(office.space.revision, False, details, KEEP)
+
+
+@command(ChangeSeats)
+def _change_seats(office: Office) -> Command:
+    changed = tuple(
+        SeatDetails(SPACE, seat.id, seat.label, "open", ("monitor", "window")) for seat in office.space.seats
+    )
+    return ChangeSeats(SPACE, office.space.revision, (), changed, (), KEEP)
+
+
+def _unbooked_space(office: Office) -> str:
+    """Make a space of the largest size; its revision."""
+    office.prepare(_create_space(office))
+    return office.state.spaces.by_id["new"].revision
+
+
+@command(ChangeSeats, "deletes all")
+def _delete_seats(office: Office) -> Command:
+    return ChangeSeats(
+        "new", _unbooked_space(office), (), (), tuple(seat.id for seat in office.space.seats), KEEP
+    )
+
+
+@command(DeleteSpace)
+def _delete_space(office: Office) -> Command:
+    return DeleteSpace("new", _unbooked_space(office))
 
 
 @command(ImportSeats)

@@ -42,14 +42,18 @@ from deskraft.statemachine.booking.series.model import (
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace
 from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
     ChangeConsent,
+    CreateSpace,
+    NewSpace,
     OnAffected,
     Outage,
     Policy,
     PutSeat,
     ReviseSpace,
+    Seat,
     SeatDetails,
     SpaceRules,
     SpecialDays,
@@ -78,6 +82,7 @@ SOON = EPOCH_MS // 300_000 + 1  # the first cell that begins within a run, or so
 EPOCH_ORDINAL = 719_163  # of 1970-01-01, as `date.toordinal` has it
 HEAD, DEPUTY = "admin", "deputy"  # the second is promoted and demoted
 CLERKS = ("c1", "c2")
+SPARE = "spare"
 GROUP = "regulars"  # and the zone that is kept for it
 SIZE = SeatField("size", "Size", "number")  # of seats, once the version of the rules knows it
 LARGE = (Condition("size", "at-least", 2),)  # the second is, while the field is set
@@ -274,6 +279,17 @@ def zone_keeper(name: str, state: State, regulars: tuple[str, ...], dice: random
     user_id = dice.choice(regulars)
     is_member = GROUP in state.accounts.groups_of(user_id)
     return "members", ChangeGroup(GROUP, () if is_member else (user_id,), (user_id,) if is_member else ())
+
+
+def furnisher(name: str, state: State, dice: random.Random) -> Chosen:
+    """What an administrator does with a space that nobody books: makes it, adds and deletes seats, deletes it."""
+    space = state.spaces.by_id.get(SPARE)
+    if space is None:
+        return "furnish", CreateSpace(NewSpace(SPARE, name, "UTC", 0, 1440, 60, (Seat(name, name),)))
+    if dice.random() < 0.4:
+        return "furnish", DeleteSpace(SPARE, space.revision)
+    added, deleted = (SeatDetails(SPARE, name, name),), tuple(seat.id for seat in space.seats[:1])
+    return "furnish", ChangeSeats(SPARE, space.revision, added, (), deleted, ChangeConsent("", "keep", ""))
 
 
 def some_place(booking_id: str, grid: DayGrid, dice: random.Random) -> BookSeat:

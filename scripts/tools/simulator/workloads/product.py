@@ -19,6 +19,7 @@ from deskraft.statemachine.accounts.users.model import SetRole, SetStaff
 from deskraft.statemachine.archive.rows import decode_facts
 from deskraft.statemachine.booking.checkin.model import SetCheckIn
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION
 from deskraft.statemachine.spaces.spaces.model import CreateSpace, NewSpace, Seat
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.events import stream
@@ -40,6 +41,7 @@ from scripts.tools.simulator.workloads.people import (
     administrator,
     clerk,
     colleague,
+    furnisher,
     regular,
     zone_keeper,
 )
@@ -57,6 +59,7 @@ FACTOR_SHARE = 0.4  # of what everybody does where there are second factors
 QUOTA_SHARE = 0.4  # of what administrators do where there are quotas
 PROGRAMS_SHARE = 0.6  # of the head's turns, where there are service accounts
 STAFF_SHARE = 0.25  # of what administrators do where there are clerks
+FURNISH_SHARE = 0.15  # of what is left after zones
 ZONE_SHARE = 0.25  # of the rest, there
 ADMINISTRATORS_SHARE = 0.4  # how often one of them does something, for once that a regular does
 BEGINS_AFTER = 1.0  # seconds after the birth
@@ -168,6 +171,8 @@ class Product:
             chosen = "staff", SetStaff(dice.choice(self._clerks), desks)
         elif self._clerks and dice.random() < ZONE_SHARE:
             chosen = zone_keeper(name, state, REGULARS, dice)
+        elif self._clerks and state.version >= DELETION_VERSION and dice.random() < FURNISH_SHARE:
+            chosen = furnisher(name, state, dice)
         else:
             others = (*REGULARS, *self._clerks)
             present = [user_id for user_id in others if not self._people[user_id].gone]

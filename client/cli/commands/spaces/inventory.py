@@ -1,0 +1,127 @@
+"""Many seats at once, deleting seats and spaces, and what is left to set up."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
+from deskraft.client.cli.commands.spaces.seats import seat
+from deskraft.client.seat_lists import seat_names
+
+_space = click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+_attributes = click.option(
+    "--attribute", "attributes", type=completion.ATTRIBUTE, multiple=True, help="Can be repeated."
+)
+
+
+def names_in(listed: str) -> list[str]:
+    """The names in a list with ranges; a mistake is a usage error."""
+    try:
+        return seat_names(listed)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+
+
+@seat.command(name="add-many")
+@_space
+@click.argument("listed", metavar="LIST")
+@click.option("--zone", default="", help="The part of the space they are in.")
+@_attributes
+@context.writing
+def add_many(space_id: str, listed: str, zone: str, attributes: tuple[str, ...]) -> None:
+    """Add seats by name, with ranges: all or none.
+
+    \b
+    Example:
+      deskraft space seat add-many hq "Desk 1-36, Phone booth" --zone attic
+    """
+    seats = [{"label": each, "zone": zone, "attributes": attributes} for each in names_in(listed)]
+    change = context.run(lambda client: client.premises.change_seats(space_id, add=seats), explain)
+    show_change(change, f"Added {len(seats)} seats to {space_id}.")
+
+
+@seat.command(name="set-many")
+@_space
+@click.argument("listed", metavar="LIST")
+@click.option("--zone", help="The part of the space they are in; '' for none.")
+@_attributes
+@click.option("--retired/--restored", default=None, help="Retire them, or bring them back.")
+@changing
+def set_many(
+    space_id: str,
+    listed: str,
+    zone: str | None,
+    attributes: tuple[str, ...],
+    retired: bool | None,
+    **terms: Any,
+) -> None:
+    """Change or retire many seats: all or none.
+
+    \b
+    Example:
+      deskraft space seat set-many hq "Desk 1-12" --zone quiet --attribute monitor
+    """
+    given = {"zone": zone, "attributes": attributes or None, "retired": retired}
+    fields = {name: value for name, value in given.items() if value is not None}
+    if not fields:
+        raise click.UsageError("say what to change: --zone, --attribute, --retired or --restored")
+    seats = [{"id": each, **fields} for each in names_in(listed)]
+    carry_out(
+        lambda premises, how: premises.change_seats(space_id, change=seats, **how),
+        terms,
+        f"Changed {len(seats)} seats.",
+    )
+
+
+@seat.command(name="delete")
+@_space
+@click.argument("seats", metavar="SEAT…", nargs=-1, required=True, type=completion.SEAT)
+@context.writing
+def delete_seats(space_id: str, seats: tuple[str, ...]) -> None:
+    """Delete seats that were never booked: all or none.
+
+    \b
+    Example:
+      deskraft space seat delete hq N1 "Phone booth"
+    """
+    change = context.run(lambda client: client.premises.change_seats(space_id, delete=seats), explain)
+    show_change(change, f"Deleted {', '.join(seats)}.")
+
+
+@click.command(name="delete")
+@_space
+@context.writing
+def delete_space(space_id: str) -> None:
+    """Delete a space that was never booked, with its seats and plan.
+
+    \b
+    Example:
+      deskraft space delete roof
+    """
+    show_change(context.run(lambda client: client.premises.delete(space_id), explain), f"Deleted {space_id}.")
+
+
+@click.command()
+@context.everywhere
+def setup() -> None:
+    """Show what is left to set up in a new cluster.
+
+    \b
+    Example:
+      deskraft space setup
+    """
+    found = context.run(lambda client: client.premises.setup(), explain)
+    table = render.table("Step", "Next")
+    for what, done, how in (
+        ("Space", found.placeholder_space_id is None, "log in on the page, or: deskraft space create"),
+        ("Members", found.has_members, "invite people on the page"),
+        ("Mail", found.has_mail, "set smtp in cluster.yml"),
+        ("Backups", found.has_backups, "deskraft cluster backups --help"),
+        ("Public address", found.has_public_url, "set public_url in cluster.yml"),
+        ("Two-factor authentication", found.has_second_factor, "turn it on in your account on the page"),
+    ):
+        table.add_row(what, "done" if done else how)
+    context.show(found, table)

@@ -1,0 +1,1 @@
+"""Changing many seats at once, and deleting seats and spaces that nobody has booked."""

@@ -1,0 +1,56 @@
+"""Bulk changes of seats and deletion of seats and spaces: records, commands and events."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.record import Record
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, SeatDetails
+
+DELETION_VERSION = 3  # the version since when the state knows what was never booked
+
+
+class NeverBooked(Record, frozen=True):
+    """The seats of a space that were never booked, in order. Without `seat_ids`: the whole space, with all its seats."""
+
+    space_id: str
+    seat_ids: tuple[str, ...] = ()
+
+
+class ChangeSeats(Record, frozen=True, tag=250):
+    """Add, change, retire and delete seats of a space atomically, computed from its revision `base_revision`. It adds no outages."""
+
+    space_id: str
+    base_revision: str
+    added: tuple[SeatDetails, ...]
+    changed: tuple[SeatDetails, ...]
+    deleted: tuple[str, ...]
+    consent: ChangeConsent
+
+
+class DeleteSpace(Record, frozen=True, tag=251):
+    """Delete a space that was never booked, with its seats and settings."""
+
+    space_id: str
+    base_revision: str
+
+
+class SeatDeleted(Record, frozen=True, tag="seat-deleted"):
+    """An administrator deleted a seat that was never booked. `revision` is the new one of its space."""
+
+    space_id: str
+    seat_id: str
+    zone: str
+    revision: str
+    by_user_id: str
+    at_ms: int
+
+
+class SpaceDeleted(Record, frozen=True, tag="space-deleted"):
+    """An administrator deleted a space that was never booked."""
+
+    space_id: str
+    by_user_id: str
+    at_ms: int
+
+
+InventoryCommand = ChangeSeats | DeleteSpace
+InventoryEvent = SeatDeleted | SpaceDeleted

@@ -1,0 +1,168 @@
+"""The rules of changing many seats at once, and of deleting seats and spaces.
+
+Only what was never booked, and what nobody is waiting for, can be deleted; everything else is retired. Deletion frees the id. What belongs
+to the deleted thing goes with it: kiosks, pictures, staff, mail texts, the check-in rule and personal limits. Favourites, calendar feeds, tokens
+and webhooks keep the id, which then matches nothing: removing it from a token or a webhook would widen that to all spaces.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
+from deskraft.statemachine.limits import MAX_CELL, MAX_SEATS_PER_SPACE
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace, SeatDeleted, SpaceDeleted
+from deskraft.statemachine.spaces.spaces import pending
+from deskraft.statemachine.spaces.spaces import rules as spaces
+from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, SpaceChange
+from deskraft.statemachine.spaces.spaces.seat_fields import are_values_sound
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+@rule(ChangeSeats, admin=True, bulk=True)
+def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangeSeats) -> Outcome:
+    """Add, change, retire and delete seats: all of it or nothing."""
+    actor = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.spaces.by_id.get(command.space_id)
+    refusal = spaces.refusal_of_maker(tables, context, actor, before, command.base_revision, command.consent)
+    if refusal is not None:
+        return refusal
+    assert before is not None
+    if (code := why_not_seats(tables, command)) is not None:
+        return context.refuse(code)
+    touched = [] if command.consent.review else affected_by_seats(tables, command, context.now_ms)
+    context.work += len(touched)
+    refusal = spaces.refusal_of_consent(context, touched, command.consent)
+    if refusal is not None:
+        return refusal
+    position = len(context.events)
+    listed = tables.spaces.labels_of(before)
+    put = (*command.changed, *command.added)
+    freed = [(each, spaces.freed_by(tables, each, listed=each.seat_id in listed)) for each in put]
+    retired = tuple(each.seat_id for each in command.changed if each.retired and each.seat_id in listed)
+    if retired:
+        pending.begin(
+            tables, context, actor, command.consent, (before.id, ""), [(0, MAX_CELL)], seat_ids=retired
+        )
+    _store(tables, context, actor, before, command)
+    spaces.settle(tables, context, actor, touched, command.consent)
+    offer_seats(tables, context, before.id, freed)
+    affected, cancelled = spaces.counts_of(touched, command.consent)
+    counts = {"added": command.added, "changed": command.changed, "deleted": command.deleted}
+    parts = [f"{len(seats)} {what}" for what, seats in counts.items() if seats]
+    detail = ", ".join(filter(None, (*parts, spaces.describe(affected, cancelled, command.consent.reason))))
+    audit.record(tables, context.index, position, actor, "seats-changed", before.id, detail)
+    change = SpaceChange(before.id, "", context.revision, affected, cancelled)
+    return Outcome("ok", context.index, position, change)
+
+
+def why_not_seats(tables: Tables, command: ChangeSeats) -> Code | None:
+    """Why the change cannot be made in its space, which exists; None when it can."""
+    space_id = command.space_id
+    if not _is_sound(tables, command):
+        return "malformed"
+    known = set(tables.occupancy.seat_ids(space_id))
+    if any(each.seat_id in known for each in command.added):
+        return "seat-exists"
+    if not known.issuperset((*command.deleted, *(each.seat_id for each in command.changed))):
+        return "unknown-seat"
+    if command.added and len(known) + len(command.added) - len(command.deleted) > MAX_SEATS_PER_SPACE:
+        return "too-many-seats"
+    if command.deleted and not deletable_seats(tables, space_id).issuperset(command.deleted):
+        return "in-use"
+    return None
+
+
+def affected_by_seats(tables: Tables, command: ChangeSeats, now_ms: int) -> list[Booking]:
+    """The bookings of the seats that the change retires, seat by seat."""
+    retired = (each for each in command.changed if each.retired)
+    return [booking for each in retired for booking in spaces.affected_by_seat(tables, each, now_ms)]
+
+
+def deletable_seats(tables: Tables, space_id: str) -> set[str]:
+    """The seats of a space, listed or retired, that can be deleted."""
+    seats = tables.never_booked.seats_of(space_id)
+    queues = tables.waitlist.queues.get(space_id, {}) if seats else {}
+    return seats - {waiter.seat_id for queue in queues.values() for waiter in queue}
+
+
+def is_space_deletable(tables: Tables, space_id: str) -> bool:
+    """Whether the space was never booked, and nobody is waiting for a seat in it."""
+    waitlist = tables.waitlist
+    waited_for = space_id in waitlist.queues or space_id in waitlist.rechecks
+    return tables.never_booked.has_space(space_id) and not waited_for
+
+
+@rule(DeleteSpace, admin=True, bulk=True, grows=False)
+def delete_space(tables: Tables, context: ApplyContext, envelope: Envelope, command: DeleteSpace) -> Outcome:
+    """Delete a space that was never booked."""
+    actor = tables.accounts.sessions[envelope.session_id].user_id
+    space = tables.spaces.by_id.get(command.space_id)
+    if space is None:
+        return context.refuse("unknown-space")
+    if command.base_revision != space.revision:
+        return context.refuse("rules-changed")
+    if not is_space_deletable(tables, space.id):
+        return context.refuse("in-use")
+    position = context.record(SpaceDeleted(space.id, actor, context.now_ms))
+    audit.record(tables, context.index, position, actor, "space-deleted", space.id, space.name)
+    context.work += len(space.seats) + len(tables.accounts.own_limits) + len(tables.accounts.standings)
+    users.dismiss_staff(tables, context, actor, space.id)
+    for limits in list(tables.accounts.own_limits.values()):
+        policies = tuple(each for each in limits.policies if each.space_id != space.id)
+        if len(policies) < len(limits.policies):
+            tables.accounts.put_own_limits(replace(limits, policies=policies))
+    for text in [each for each in tables.notifications.texts.values() if each.space_id == space.id]:
+        tables.notifications.put_text(replace(text, subject="", opening=""))
+    tables.drop_space(space.id)
+    return Outcome("ok", context.index, position, SpaceChange(space.id, "", context.revision, 0, 0))
+
+
+def _store(tables: Tables, context: ApplyContext, actor: str, before: Space, command: ChangeSeats) -> None:
+    """Change the space once, and emit an event for each seat."""
+    put = (*command.changed, *command.added)
+    labels = tables.spaces.labels_of(before) | {each.seat_id: each.label for each in put}
+    gone = {*command.deleted, *(each.seat_id for each in put if each.retired)}
+    seats = tuple(Seat(seat_id, label) for seat_id, label in labels.items() if seat_id not in gone)
+    tables.note_new_seats(before.id, (each.seat_id for each in command.added))
+    for details in put:
+        tables.put_seat_details(details)
+    tables.put_space(replace(before, seats=seats, revision=context.revision))
+    tables.spaces.put_rules(spaces.rules_of(tables, before.id))
+    for seat_id in command.deleted:
+        known = tables.spaces.details_of(before.id, seat_id)
+        tables.drop_seat(before.id, seat_id)
+        zone = known.zone if known else ""
+        context.record(SeatDeleted(before.id, seat_id, zone, context.revision, actor, context.now_ms))
+    rebase_waiters(tables, context, before)
+    for details in put:
+        context.record(SeatRevised(details, context.revision, actor, context.now_ms))
+
+
+def _is_sound(tables: Tables, command: ChangeSeats) -> bool:
+    """Whether a node may have sent it: something to do, and each seat once."""
+    put = (*command.added, *command.changed)
+    count = len(put) + len(command.deleted)
+    fields = spaces.rules_of(tables, command.space_id).seat_fields
+    return (
+        0 < count <= 2 * MAX_SEATS_PER_SPACE
+        and len({*command.deleted, *(each.seat_id for each in put)}) == count
+        and all(
+            each.space_id == command.space_id
+            and spaces.are_details_sound(each)
+            and are_values_sound(fields, each.values)
+            and _adds_no_outage(tables, each)
+            for each in put
+        )
+    )
+
+
+def _adds_no_outage(tables: Tables, details: SeatDetails) -> bool:
+    known = tables.spaces.details_of(details.space_id, details.seat_id)
+    return set(details.outages) <= set(known.outages if known else ())

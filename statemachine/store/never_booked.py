@@ -1,0 +1,56 @@
+"""The spaces and seats that nobody has ever booked. Only these can be deleted, because no history, archived or not, refers to them."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+
+from deskraft.statemachine.spaces.inventory.model import NeverBooked
+from deskraft.statemachine.store.occupancy import Occupancy
+
+
+class NeverBookedStore:
+    """Empty before version 3: what was made earlier may have been booked, and is not in here."""
+
+    def __init__(self, occupancy: Occupancy) -> None:
+        self._occupancy = occupancy
+        self.by_space: dict[str, NeverBooked] = {}
+
+    def has_space(self, space_id: str) -> bool:
+        """Whether nothing in the space was ever booked."""
+        return space_id in self.by_space and not self.by_space[space_id].seat_ids
+
+    def seats_of(self, space_id: str) -> set[str]:
+        """The seats of a space that were never booked."""
+        row = self.by_space.get(space_id)
+        return set() if row is None else set(row.seat_ids or self._occupancy.seat_ids(space_id))
+
+    def put(self, row: NeverBooked) -> None:
+        """Add or replace the row of a space."""
+        self.by_space[row.space_id] = row
+
+    def add_seats(self, space_id: str, seat_ids: list[str]) -> None:
+        """Record new seats."""
+        if seat_ids and not self.has_space(space_id):
+            self.put(NeverBooked(space_id, tuple(sorted(self.seats_of(space_id).union(seat_ids)))))
+
+    def note_booking(self, space_id: str, seat_id: str) -> None:
+        """A booking refers to this seat now."""
+        row = self.by_space.get(space_id)
+        if row is not None:
+            self._drop(space_id, row.seat_ids or tuple(sorted(self.seats_of(space_id))), seat_id)
+
+    def drop_seat(self, space_id: str, seat_id: str) -> None:
+        """Forget a deleted seat."""
+        self._drop(space_id, self.by_space[space_id].seat_ids, seat_id)
+
+    def drop_space(self, space_id: str) -> None:
+        """Forget a deleted space."""
+        del self.by_space[space_id]
+
+    def _drop(self, space_id: str, seat_ids: tuple[str, ...], seat_id: str) -> None:
+        at = bisect_left(seat_ids, seat_id)
+        if at < len(seat_ids) and seat_ids[at] == seat_id:
+            if len(seat_ids) > 1:
+                self.put(NeverBooked(space_id, seat_ids[:at] + seat_ids[at + 1 :]))
+            else:
+                self.drop_space(space_id)
