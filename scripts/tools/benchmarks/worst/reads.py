@@ -73,6 +73,7 @@ for _route in (
     "admin/security-log/receipt",
     "admin/service-accounts",
     "admin/settings",
+    "admin/setup",
     "admin/sinks",
     "admin/sinks/{sink_id}",
     "admin/spaces",
