@@ -1,10 +1,11 @@
 """The web page and the OpenAPI viewer: built from `api/web` at start-up and served from memory.
 
 Nothing is asked of any other server than the members of the cluster, and nothing is inline: the content
-security policy allows scripts and styles from the node's own files alone, and by its hash the one that may come from another member.
+security policy allows scripts and styles from the node's own files alone, and by their hashes the two that may come from another member.
 
-**A first visit is eight requests.** The modules of the page are joined into `app.js` and `others.js` (`api/web_bundle.py`), their styles into
-`style.css` and the second of the two. Everything is compressed where that makes it smaller. `deskraft node --unbundled` serves the files as they are.
+**A first visit is eight requests.** The modules of the page are joined into `app.js`, `others.js` and `admin.js` (`api/web_bundle.py`), their
+styles into `style.css` and the latter two, which load on demand. Everything is compressed where that makes it smaller.
+`deskraft node --unbundled` serves the files as they are.
 The page names the first two reads of the API as preloads, so they travel beside the script: two round trips lead to the day.
 It also carries the name of the first space, which is painted before any script runs, and the words of `app.js` in the browser's language.
 
@@ -67,12 +68,14 @@ _FIRST_STYLES = (
     "screens/bell/style.css",
     *(f"screens/book/{name}.css" for name in ("bar", "grid", "plan", "style")),
 )
+_ADMIN = "screens/admin/"  # its styles come with `admin.js`, except those that other screens share
+_SHARED_STYLES = f"{_ADMIN}style.css"
 _ANONYMOUS_PROBLEMS = frozenset({
     "invalid-login", "login-taken", "outcome-unknown", "overloaded", "password-change-needed", "too-many-attempts", "unauthenticated", "unavailable",
     "unreachable", "user-blocked", "weak-password", "wrong-credentials",
 })  # fmt: skip
 _JOINED_LANGUAGES = ("en", "ru")  # their first words come in the page, the rest in `others.js`
-_OTHERS = ' data-others="/web/others.js"'
+_OTHERS = ' data-others="/web/others.js" data-admin="/web/admin.js"'
 _LANGUAGES = 'data-languages=""'
 _STYLES_GO_HERE = "<!-- styles -->"
 _PRELOADS_GO_HERE = "<!-- preloads -->"
@@ -185,12 +188,17 @@ class Site:
         files = " ".join(f'data-{code}="/web/{address}"' for code, address in served.items())
         for code, text in words.items():
             self.words[code] = f'<template id="words" {files}>{escape(text, quote=False)}</template>'
-        others = Bundle(sources, "others.js", first, f"/web/{addresses['app.js']}")
+        url = f"/web/{addresses['app.js']}"
+        others = Bundle(sources, "others.js", first, url, leaves="admin.")
         late = [name for name in sources if name.endswith(".css") and name not in (*_READER, *_FIRST_STYLES)]
-        text = with_styles(others.text, joined_styles(sources[name] for name in late))
-        digest = hashlib.sha256(text.encode()).digest()
-        self.policy = f" 'sha256-{base64.b64encode(digest).decode()}'"
-        addresses["others.js"] = self._add("others.js", text)
+        of_admin = [name for name in late if name.startswith(_ADMIN) and name != _SHARED_STYLES]
+        for file, bundle, sheets in (
+            ("others.js", others, [name for name in late if name not in of_admin]),
+            ("admin.js", Bundle(sources, "admin.js", others, url), of_admin),
+        ):
+            text = with_styles(bundle.text, joined_styles(sources[name] for name in sheets))
+            self.policy += f" 'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
+            addresses[file] = self._add(file, text)
         addresses["style.css"] = self._add(
             "style.css", joined_styles(sources[name] for name in _FIRST_STYLES)
         )

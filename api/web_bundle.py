@@ -9,8 +9,8 @@ Only the formatter's output style is supported: imports and exports begin a line
 so it is found by the first test that starts a node. rJSmin and rCSSmin remove comments and spaces. Names are not minified: that takes
 a parser, and compression gains most of it.
 
-A bundle may depend on an earlier one, whose modules it imports. It includes the translations that its scripts use; the last one gets
-all that are left.
+A bundle may depend on earlier ones, which have run before it and left their modules in the object `shared` of the first.
+The first includes the translations that its scripts use. A later one gets the rest, less those that it leaves to the next.
 """
 
 from __future__ import annotations
@@ -67,14 +67,18 @@ class Bundle:
         *,
         is_late: Callable[[str], bool] = lambda _: False,
         with_words: bool = True,
+        leaves: str = "",
     ) -> None:
-        """`url` is where `earlier` is served. Of keys that are put together, those that are late are left to the next bundle.
+        """`url` is where the first bundle is served. Of keys that are put together, those that are late are left to the next bundle.
 
+        A later bundle leaves to the next the keys with the prefix `leaves`, unless its scripts name them, with or without it.
         Without words its dictionaries are empty, and the caller delivers `words`.
         """
         self._is_late = is_late
         self._sources = sources
-        self._earlier = earlier
+        self._leaves = leaves
+        self._earlier: tuple[Bundle, ...] = () if earlier is None else (*earlier._earlier, earlier)
+        self._shared = [path for each in self._earlier for path in each._bodies]
         self._bodies: dict[str, str] = {}  # of the scripts, in the order in which they run
         self._dictionaries: dict[str, dict[str, Any]] = {}  # what is left of them
         self._waiting: list[str] = []
@@ -86,15 +90,17 @@ class Bundle:
             for path, words in self.words.items()
         ]
         parts += [f"const {_name(path)} = (()=>{{{body}}})();" for path, body in self._bodies.items()]
+        own, shared = (", ".join(map(_name, paths)) for paths in (self._bodies, self._shared))
         if earlier is None:
-            parts.append(f"export {{ {', '.join(map(_name, self._bodies))} }};")
+            parts.append(f"export const shared = {{ {own} }};")
         else:
-            parts.insert(0, f'import {{ {", ".join(map(_name, earlier._bodies))} }} from "{url}";')
+            parts.insert(0, f'import {{ shared }} from "{url}";\nconst {{ {shared} }} = shared;')
+            parts.append(f"Object.assign(shared, {{ {own} }});")
         self.text = "\n".join(parts)
 
     def _add(self, path: str) -> None:
         """A module, after those that it imports."""
-        if path in self._bodies or (self._earlier is not None and path in self._earlier._bodies):
+        if path in self._bodies or path in self._shared:
             return
         if path in self._waiting:
             raise BundleError(f"modules import each other in a circle: {' -> '.join([*self._waiting, path])}")
@@ -129,9 +135,16 @@ class Bundle:
 
     def _said(self, path: str, scripts: str) -> dict[str, Any]:
         words = self._dictionaries[path]
-        if self._earlier is not None:
-            return {key: text for key, text in words.items() if key not in self._earlier.words[path]}
         said, put_together = frozenset(_QUOTED.findall(scripts)), tuple(_TEMPLATE.findall(scripts))
+        if self._earlier:
+            stems = tuple(each for each in put_together if each != self._leaves)
+
+            def is_wanted(key: str) -> bool:
+                short = key.removeprefix(self._leaves)
+                return short == key or any(each in said or each.startswith(stems) for each in (key, short))
+
+            taken = {key for each in self._earlier for key in each.words[path]}
+            return {key: text for key, text in words.items() if key not in taken and is_wanted(key)}
         return {
             key: text
             for key, text in words.items()

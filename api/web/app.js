@@ -38,6 +38,7 @@ const found = (path) => views.find((each) => each.path === path && each.show);
 const complete = () =>
   busy(null, async () => {
     if (views === AT_FIRST) views = [book, ...(await others())];
+    if (partOf(route()) === "admin") views = [...new Set([...views, ...(await others("admin"))])];
     if (showing.view) drawNav();
   });
 

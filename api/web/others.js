@@ -10,7 +10,6 @@ import en from "./locales/en.json" with { type: "json" };
 import ru from "./locales/ru.json" with { type: "json" };
 import account from "./screens/account/index.js";
 import securityLog from "./screens/account/security_log.js";
-import admin from "./screens/admin/index.js";
 import cluster from "./screens/cluster/index.js";
 import desk from "./screens/desk/index.js";
 import door from "./screens/door/index.js";
@@ -34,7 +33,7 @@ deliver([
   desk,
   account,
   securityLog,
-  ...admin,
+  { path: "admin/spaces", title: "admin.nav", needs: "admin" }, // its pages come with admin.js
   cluster,
   ...door,
   week,

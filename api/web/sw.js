@@ -9,6 +9,7 @@ const worker = self;
 const KEPT = "page";
 const PATIENCE_MS = 4_000; // with a node that hangs
 const FILE = /\/web\/[0-9a-f]{24}[\w./-]+/g;
+const ON_DEMAND = /\/locales\/|\/admin\.js$/;
 
 const filesOf = (text) => text.match(FILE) ?? [];
 
@@ -19,7 +20,7 @@ async function keep(answer) {
   const files = filesOf(await answer.clone().text());
   const stays = ["/", ...files, ...filesOf((await before?.text()) ?? "")];
   const known = (await cache.keys()).map(({ url }) => new URL(url).pathname);
-  await cache.addAll(files.filter((path) => !path.includes("/locales/") && !known.includes(path)));
+  await cache.addAll(files.filter((path) => !ON_DEMAND.test(path) && !known.includes(path)));
   await cache.put("/", answer);
   for (const path of known) if (!stays.includes(path)) await cache.delete(path, { ignoreVary: true });
 }

@@ -154,7 +154,7 @@ async def open_page(browser: Browser) -> AsyncIterator[OpenPage]:
                 url = message.location["url"]
                 # The page asks one member after the other for its other screens, as for anything else; and
                 # the browser asks for the icon when it likes, perhaps after the node's death.
-                asked = "/web/" not in url or url.endswith(("/others.js", "/icon.svg"))
+                asked = "/web/" not in url or url.endswith(("/others.js", "/admin.js", "/icon.svg"))
                 refused = message.text.startswith(REFUSED) and asked
                 if message.type == "error" and not refused:
                     note(f"{message.text} ({message.location['url']}:{message.location['lineNumber']})")

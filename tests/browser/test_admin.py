@@ -53,7 +53,7 @@ async def as_admin(open_page: OpenPage, cluster: ProcessCluster, **options: Any)
 async def show(page: Page, route: str) -> None:
     """Go to a view of the administrator's, and wait until it is drawn."""
     await page.evaluate("(hash) => { location.hash = hash; }", f"#/admin/{route}")
-    await expect(page.locator("h1")).to_be_visible()
+    await expect(page.locator(f".view-admin-{route.partition('?')[0]} h1")).to_be_visible()
     await expect(page.locator("main [aria-busy]")).to_have_count(0)
 
 

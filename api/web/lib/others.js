@@ -1,45 +1,42 @@
-// Fetches the screens of others.js when they are wanted, from whichever member has them: the one that served
-// this page may be gone by then, or run another program.
+// Fetches the screens of others.js and admin.js when they are wanted, from whichever member has them: the one
+// that served this page may be gone by then, or run another program.
 //
-// The content security policy allows scripts of the page's own origin, and besides this one text, by its
-// hash. So it may come from any member, and nothing else may.
+// The content security policy allows scripts of the page's own origin, and besides these two texts, by their
+// hashes. So they may come from any member, and nothing else may.
 
 import { fetchFile } from "./api.js";
 import { byId } from "./dom.js";
 
-/** @type {(views: any[]) => void} */
-let arrived = () => {};
-/** @type {Promise<any[]>} */
-const views = new Promise((done) => {
-  arrived = done;
-});
-/** @type {Promise<void> | null} */
-let fetching = null;
+/** @type {Record<string, (views: any[]) => void>} */
+const arrived = {};
+/** @type {Record<string, Promise<any[]> | null>} */
+const fetching = {};
 
 /** @type {Record<string, Function>} Functions that come with others.js. */
 export const late = {};
 
-/** Called by others.js with its views. */
-export const deliver = (found) => arrived(found);
+/** Called by each file with its views. */
+export const deliver = (found, name = "others") => arrived[name](found);
 
-/** Those views; throws Problem when no member has them, and tries again when it is called again. */
-export async function others() {
-  fetching ??= run().catch((error) => {
-    fetching = null;
+/** The views of a file; throws Problem when no member has it, and tries again when it is called again. */
+export function others(name = "others") {
+  fetching[name] ??= run(name).catch((error) => {
+    fetching[name] = null;
     throw error;
   });
-  await fetching;
-  return views;
+  return fetching[name];
 }
 
-async function run() {
-  const { others: address } = byId("app").dataset;
-  if (!address) {
-    await import("../others.js"); // served one by one: deskraft node --unbundled
-    return;
-  }
-  const script = document.createElement("script");
-  script.type = "module";
-  script.textContent = await fetchFile(address);
-  document.head.append(script);
+async function run(name) {
+  const views = new Promise((done) => {
+    arrived[name] = done;
+  });
+  const address = byId("app").dataset[name];
+  if (address) {
+    const script = document.createElement("script");
+    script.type = "module";
+    script.textContent = await fetchFile(address);
+    document.head.append(script);
+  } else await import(`../${name}.js`); // served one by one: deskraft node --unbundled
+  return views;
 }

@@ -6,7 +6,7 @@ import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { isLive, placeName, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
-import { choice, field, form, Mistake } from "../admin/common.js";
+import { choice, field, form, Mistake } from "../admin/forms.js";
 import { durationText, slotsOf } from "../mine/labels.js";
 import { openMove } from "../mine/move.js";
 

@@ -9,7 +9,7 @@ import { user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
 import { busy, confirmDialog, dialog, empty, toast } from "../../lib/ui.js";
-import { check, choice, field, form } from "../admin/common.js";
+import { check, choice, field, form } from "../admin/forms.js";
 import { tended } from "../desk/actions.js";
 import { addressRow } from "../history/calendar.js";
 import { codePath, headline, qrCode } from "./parts.js";

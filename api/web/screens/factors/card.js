@@ -8,7 +8,7 @@ import { say } from "../../lib/i18n.js";
 import { dayName } from "../../lib/time.js";
 import { confirmDialog, dialog, toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
-import { button, fill, form } from "../admin/common.js";
+import { button, fill, form } from "../admin/forms.js";
 import { qrCode } from "../door/parts.js";
 import { createPasskey, worksHere } from "./passkeys.js";
 import { codeInput } from "./prove.js";

@@ -5,7 +5,7 @@ import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { placeName } from "../../lib/spaces.js";
-import { field, form } from "../admin/common.js";
+import { field, form } from "../admin/forms.js";
 
 /** Ask for both; of somebody else's booking for the note alone. Resolves with the booking, or undefined. */
 export function writeOn(booking) {
