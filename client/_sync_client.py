@@ -212,6 +212,7 @@ class Client(Blocking):
     book = call(_async_client.Client.book)
     book_local = call(_async_client.Client.book_local)
     basket = call(_async_client.Client.basket)
+    end = call(_async_client.Client.end)
     move = call(_async_client.Client.move)
     cancel = call(_async_client.Client.cancel)
     check_in = call(_async_client.Client.check_in)

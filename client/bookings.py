@@ -105,10 +105,17 @@ class Bookings(BaseClient):
         slots: int | None = None,
         key: str | None = None,
     ) -> Booking:
-        """Move a booking to another seat or time; omitted values are unchanged. If refused, it stays where it was."""
+        """Move a booking to another seat or time; omitted values are unchanged. If refused, it stays where it was.
+
+        More `slots` extend it, also while it runs.
+        """
         given = {"seat_id": seat_id, "starts_at": starts_at, "date": date, "time": clock, "slots": slots}
         body = {name: value for name, value in given.items() if value is not None}
         return await self._write(f"{_booking_path(booking_id)}/move", body, Booking, key=key, signed=True)
+
+    async def end(self, booking_id: str, *, key: str | None = None) -> Booking:
+        """Leave early: the booking ends with its running slot. Raises Refused: "booking-not-begun", "booking-completed"."""
+        return await self._write(f"{_booking_path(booking_id)}/end", {}, Booking, key=key, signed=True)
 
     async def cancel(self, booking_id: str, *, reason: str = "", key: str | None = None) -> Booking:
         """Give a booking back. The same answer when it is cancelled already."""

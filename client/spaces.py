@@ -80,13 +80,14 @@ class Browsing(BaseClient):
         fields: Sequence[str] = (),
         zone: str | None = None,
         near: str | None = None,
+        here: bool = False,
     ) -> list[Suggestion]:
         """The best free seats for a local time, or for a `part` of the day, such as "day": first those `near` the user with that login,
-        if their seat is visible to the caller, then the caller's usual and favourite seats.
+        if their seat is visible to the caller, then the caller's usual and favourite seats. With `here`, the running slot counts too.
         """
         query = {
             "date": date, "time": clock, "part": part, "slots": slots, "space_id": space_id,
-            "zone": zone, "near": near, **_having(attributes, fields),
+            "zone": zone, "near": near, "here": "true" if here else None, **_having(attributes, fields),
         }  # fmt: skip
         return (await self._read("/api/v1/suggestions", Suggestions, query, signed=self._signs)).items
 

@@ -196,5 +196,7 @@ MAX_TEXT_CHARS = 512  # logins, names, labels, password hashes
 # Alternatives offered with a refusal.
 MAX_ALTERNATIVES_SAME_SEAT = 3
 MAX_ALTERNATIVES_OTHER_SEATS = 3
+MAX_ALTERNATIVES_TRIED = 16  # free times of the seat that are checked against the policies
+MAX_DECLINED_SEATS = 3  # of one waitlist entry; then it is offered no seat that needs approval
 ALTERNATIVES_REACH_CELLS = 3 * 288  # how far in time from the request a free slot is looked for
 MAX_SEATS_EXAMINED = 128  # neighbouring seats examined

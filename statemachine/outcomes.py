@@ -62,6 +62,7 @@ Code = Literal[
     "booking-completed",  # too late to cancel
     "booking-cancelled",  # too late to move
     "booking-begun",  # the same
+    "booking-not-begun",  # too early to end it
     "booking-changed",  # the booking is not the one that a move was made from: resolve again
     "booking-requested",  # too early: staff has not approved it
     "not-requested",  # nothing to approve: it was answered or cancelled, or it has lapsed

@@ -248,6 +248,20 @@ SINCE: dict[str, int] = {
     "OpenRequest.restarted": 3,
     "Factor.needs_review": 3,
     "factor-review-needed": 3,
+    "EndBooking": 3,
+    "booking-not-begun": 3,
+    "ended": 3,
+    "change-declined": 3,
+    "BookingMoved.cause": 3,
+    "BookingMoved.reason": 3,
+    "BookingMoved.freed": 3,
+    "BookingMoved.approved": 3,
+    "BookingCancelled.freed": 3,
+    "BookingReleased.freed": 3,
+    "BookingApproved.freed": 3,
+    "OpenRequest.approved": 3,
+    "WaitlistEntry.slots_digest": 3,
+    "WaitlistEntry.declined_seats": 3,
 }
 
 _encoder = msgpack.Encoder()

@@ -17,7 +17,7 @@ from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.front_desk.model import WriteNote
-from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.series.model import CancelSeries, Series
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
@@ -89,7 +89,9 @@ async def _resolved(replica: Replica, user: User, command: Command, outcome: Out
         if command.from_booking_id not in ("", *series.booking_ids):
             raise Refusal("booking-not-found")
         return replace(outcome, code="ok", result=BasketResult(()))
-    if not isinstance(command, CancelBooking | CheckIn | WriteNote | AnswerRequest | MoveBooking):
+    if not isinstance(
+        command, CancelBooking | CheckIn | WriteNote | AnswerRequest | MoveBooking | EndBooking
+    ):
         raise Refusal("booking-not-found")  # a repeated move, for which no command could be made
     booking = await visible_booking(
         replica, user, command.want.booking_id if isinstance(command, MoveBooking) else command.booking_id

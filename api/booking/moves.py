@@ -1,4 +1,4 @@
-"""Moving a booking, and its change history."""
+"""Moving a booking, ending it early, and its change history."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.booking_lookup import visible_booking
-from deskraft.api.auth.handlers import execute_resolved, refusal_of
+from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, starter
-from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
-from deskraft.api.core.bodies import Body, Name, SlotCount
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, booking_answer
+from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer, raw_json_answer
@@ -21,8 +21,7 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_etag, etag, status_at
 from deskraft.statemachine.archive.answers import too_late
 from deskraft.statemachine.booking.bookings.model import Booking, BookingChange, BookSeat
-from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
 from deskraft.statemachine.record import CELL_MINUTES
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -57,7 +56,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/bookings/{booking_id}/move",
-    "Move a booking",
+    "Move, extend or shorten a booking",
     {200: BookingView},
     body=MoveBody,
     problems=MOVE_PROBLEMS,
@@ -106,6 +105,20 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
     reader_id = context.identity().user_id
     text = services.booking_texts.text(booking, services.replica.state, booking.status, reader_id)
     return raw_json_answer(text, outcome.index, extra=(etag(booking.revision),))
+
+
+@CALLS.post(
+    "/api/v1/bookings/{booking_id}/end",
+    "End a running booking early",
+    {200: BookingView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("booking-not-found", "booking-not-begun", "booking-completed", "booking-cancelled"),
+)
+async def end(context: RequestContext, body: EmptyBody) -> web.Response:
+    """It ends with the running slot, and the later slots go to the waitlist. In its last slot nothing changes."""
+    outcome = await submit(context, EndBooking(path_id(context, "booking_id", "booking-not-found")), body)
+    return booking_answer(context, outcome)
 
 
 def slots_of(length: int, space: Space) -> int:

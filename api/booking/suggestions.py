@@ -1,8 +1,8 @@
 """Ranks free seats for one-click booking: the user's usual seat, then favourites, then the last one used, then any other. A request to sit
 near a colleague puts the nearest seats first, if that colleague's seat is visible to the user.
 
-Among otherwise equal seats, those with fewer attributes come first, so a monitor stays free for someone who needs it. A suggestion reserves
-nothing: if the seat is taken by then, the client books the next.
+Among otherwise equal seats, those with fewer attributes come first, so a monitor stays free for someone who needs it. Only what the reader may book
+is suggested. A suggestion reserves nothing: if the seat is taken by then, the client books the next.
 """
 
 from __future__ import annotations
@@ -21,21 +21,24 @@ from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.bookings.resolve import parse_time
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.hidden_zones import is_hidden
-from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, grid_for, instant_of_cell, zone_of
+from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.availability import Wanted
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
+from deskraft.api.spaces.spaces.reader_limits import trial_place
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.node.replica import Replica, UnavailableError
-from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.bookings.placement import validate_slots
-from deskraft.statemachine.booking.policies import closed_zones, release_ms
+from deskraft.statemachine.booking import decision
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.placement import end_of
+from deskraft.statemachine.booking.policies import closed_zones
+from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.notifications.bursts import may_see_bookings
-from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import cells_between
@@ -86,6 +89,20 @@ PART = Parameter(
     "Instead of `time` and `slots`: one of the `day_parts` of the space, or `day`.",
     {"type": "string", "minLength": 1, "maxLength": MAX_TITLE_CHARACTERS},
     _parse_part,
+)
+
+
+def _parse_here(text: str) -> bool:
+    if text not in ("true", "false"):
+        raise parameter_refusal("here", "must be true or false")
+    return text == "true"
+
+
+HERE = Parameter(
+    "here",
+    "The running slot counts too. Book such a suggestion with `here`.",
+    {"type": "boolean", "default": False},
+    _parse_here,
 )
 
 
@@ -160,7 +177,7 @@ def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int
     "The best free seats for a time",
     {200: SuggestionsView},
     access="optional",
-    query=(DATE, TIME, SLOTS, PART, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),
+    query=(DATE, TIME, SLOTS, PART, HERE, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),
     problems=(
         "unknown-space",
         "off-grid",
@@ -208,7 +225,10 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
         end_cell = start_cell + slots * space.slot_cells
         colleague_at = _seat_near(state, space, start_cell, end_cell, reader_id, query.get("near", ""))
         order = {seat.id: place for place, seat in enumerate(space.seats)}
-        for seat in free_seats(state, space, start_cell, slots, reader_id, wanted, now_ms):
+        want = trial_place(state, space, start_cell, slots)
+        for seat in free_seats(
+            state, ApplyContext(0, now_ms), reader_id, want, wanted, here=query.get("here", False)
+        ):
             reasons = habits.reasons(space.id, seat.id)
             distance = FAR
             if colleague_at in order:
@@ -262,28 +282,24 @@ def _time_in(context: RequestContext, state: State, space: Space, now_ms: int) -
     """The first cell of the wanted time in a space, and its slots. Raises `Refusal`."""
     query = context.query
     if "part" in query:
-        return slots_of_part(space, state.spaces.rules.get(space.id), query["date"], query["part"], now_ms)
+        rules, here = state.spaces.rules.get(space.id), query.get("here", False)
+        return slots_of_part(space, rules, query["date"], query["part"], now_ms, running=here)
     return cell_of_local(space, query["date"], query["time"]), query.get("slots", 1)
 
 
 def free_seats(
-    state: State, space: Space, start_cell: int, slots: int, reader_id: str, wanted: Wanted, now_ms: int
+    state: State, context: ApplyContext, reader_id: str, want: BookSeat, wanted: Wanted, *, here: bool
 ) -> Iterator[Seat]:
-    """The seats that a user could book for these slots, in the space's order; none if the time is not bookable. "" is an anonymous user."""
-    grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
-    if (
-        start_cell * CELL_MS <= now_ms
-        or validate_slots(grid, space.slot_minutes, start_cell, slots) is not None
-    ):
+    """The seats that a user could book at the time of `want`, in the space's order. "" is an anonymous user."""
+    if decision.decide(state, context, reader_id, want, begun=here, any_seat=True) is not None:
         return
+    space = state.spaces.by_id[want.space_id]
     closed = closed_zones(state, reader_id, space.id)
-    end_cell = start_cell + slots * space.slot_cells
+    start_cell, end_cell = want.start_cell, end_of(want)
     for seat in space.seats:
-        if not wanted.has(state, space.id, seat.id):
-            continue
-        details = state.spaces.details_of(space.id, seat.id)
-        zone = closed.get(details.zone) if closed and details is not None else None
-        if zone is not None and not 0 < release_ms(zone, start_cell) <= now_ms:
+        if not wanted.has(state, space.id, seat.id) or decision.seat_breach(
+            state, context, closed, want, seat.id
+        ):
             continue
         days = state.occupancy.seat(space.id, seat.id)
         assert days is not None, "a seat of a space has its days"

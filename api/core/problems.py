@@ -321,7 +321,9 @@ KINDS: dict[str, Kind] = {
     "past": Kind(422, "That time has already started"),
     "seat-taken": Kind(409, "The seat is taken at that time", "See `alternatives` for free ones."),
     "booking-not-found": Kind(404, "You have no such booking"),
-    "booking-completed": Kind(409, "The booking is over", "A completed booking cannot be cancelled."),
+    "booking-completed": Kind(
+        409, "The booking is over", "A completed booking cannot be changed or cancelled."
+    ),
     "booking-requested": Kind(409, "The booking is not approved yet", "Staff has to approve it first."),
     "not-requested": Kind(
         409,
@@ -337,7 +339,12 @@ KINDS: dict[str, Kind] = {
     "waitlist-full": Kind(409, "This waitlist is full"),
     "series-not-found": Kind(404, "You have no such series"),
     "booking-cancelled": Kind(409, "The booking is cancelled", "A cancelled booking cannot be changed."),
-    "booking-begun": Kind(409, "The booking has started", "A booking that has started cannot be moved."),
+    "booking-begun": Kind(
+        409,
+        "The booking has started",
+        "You can change its end with `slots`, or end it early. Only staff can change its seat.",
+    ),
+    "booking-not-begun": Kind(409, "The booking has not started", "Cancel or shorten it instead."),
     "booking-changed": Kind(503, "The booking is being changed", "Nothing was done.", retry=True),
     "too-many-changes": Kind(409, "The booking has been changed too often", "Cancel it and book again."),
     "user-blocked": Kind(403, "This user is blocked", "Ask an administrator."),

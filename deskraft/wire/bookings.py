@@ -104,6 +104,8 @@ class StepView(Struct, frozen=True):
             "cancelled",
             "released",
             "completed",
+            "ended",
+            "change-declined",
         ),
     ]
     at: Instant

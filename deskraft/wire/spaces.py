@@ -7,7 +7,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from deskraft.wire.bookings import BookingView
+from deskraft.wire.bookings import BookingView, Left, NextStart, Until
 from deskraft.wire.fields import Attribute, Instant, known
 from deskraft.wire.groups import GroupNameView
 
@@ -34,6 +34,23 @@ class SeatDayView(Struct, frozen=True):
     slots: list[SlotState]
 
 
+class RunningSlotView(Struct, frozen=True):
+    """The slot that has begun and is not over. Its state is `past`, but it can be booked with `here`."""
+
+    slot: Annotated[int, Meta(description="Its index in `slots`.")]
+    free: Annotated[list[str], Meta(description="Ids of the seats that are free for all of it.")]
+
+
+class SlotRefusalView(Struct, frozen=True):
+    """Why the reader cannot book a slot on any seat, as the refusal of that booking would say it."""
+
+    code: str
+    limit: int | None = None
+    left: Left = None
+    until: Until = None
+    next_start: NextStart = None
+
+
 class AvailabilityView(Struct, frozen=True):
     """A space on one local day."""
 
@@ -42,6 +59,17 @@ class AvailabilityView(Struct, frozen=True):
     timezone: str
     slots: list[SlotView]
     seats: list[SeatDayView]
+    running: Annotated[RunningSlotView | None, Meta(description="Left out unless a slot is running.")] = None
+    refusals: Annotated[
+        list[SlotRefusalView | None],
+        Meta(
+            description="One for each slot, for a new booking of the reader's own. Left out when none is refused."
+        ),
+    ] = []
+    max_minutes: Annotated[
+        int | None,
+        Meta(description="The longest booking that the reader's policy and quotas still allow on this date."),
+    ] = None
 
 
 class SeatHistoryView(Struct, frozen=True):

@@ -41,6 +41,10 @@ _WORDS: dict[type, dict[Language, str]] = {
     },
     BookingCheckedIn: {"en": "Checked in", "ru": "Отметка о приходе"},
 }
+_CAUSES: dict[str, dict[Language, str]] = {
+    "ended": {"en": "Ended early", "ru": "Завершено досрочно"},
+    "declined": {"en": "Change declined", "ru": "Изменение отклонено"},
+}
 _TEST: dict[Language, str] = {"en": "Deskraft: this is a test.", "ru": "Deskraft: это проверка."}
 _MARKS = re.compile(r"([\\`*_{}\[\]()#+.!|~<>@-])")  # of Markdown, and what mentions somebody
 
@@ -56,6 +60,8 @@ def line_about(event: Event, state: State, language: Language) -> str | None:
     booking: Booking | None = getattr(event, "booking", None)
     if words is None or booking is None:
         return None
+    if isinstance(event, BookingMoved) and event.cause:
+        words = _CAUSES[event.cause]
     line = f"{words[language]}: {_place(state, booking, language)}"
     before: Booking | None = getattr(event, "before", None)
     return line if before is None else f"{line} ← {_place(state, before, language)}"

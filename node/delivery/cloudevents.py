@@ -54,6 +54,7 @@ from deskraft.statemachine.accounts.users.model import (
 )
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import (
+    Alternative,
     Booking,
     BookingAffected,
     BookingCancelled,
@@ -175,7 +176,7 @@ def instant(at_ms: int) -> str:
 # --- bookings -------------------------------------------------------------------------------------------------
 
 
-def _place_of(record: Booking) -> Data:
+def _place_of(record: Booking | Alternative) -> Data:
     return {
         "space_id": record.space_id,
         "seat_id": record.seat_id,
@@ -184,8 +185,12 @@ def _place_of(record: Booking) -> Data:
     }
 
 
-def _state_of(booking: Booking, state: str) -> Data:
+def _state_of(booking: Booking | Alternative, state: str) -> Data:
     return {**_place_of(booking), "state": state}
+
+
+def _freed(*places: Booking | Alternative) -> list[Data]:
+    return [_state_of(each, "free") for each in places]
 
 
 def seat_states(*states: Data) -> Seen:
@@ -232,14 +237,17 @@ def _booked(event: SeatBooked) -> EventStory:
 
 def _cancelled(event: BookingCancelled) -> EventStory:
     more = {"by_user_id": event.by_user_id, "reason": event.reason}
-    return _booking_story("cancelled", event, seat_states(_state_of(event.booking, "free")), more)
+    return _booking_story("cancelled", event, seat_states(*_freed(*event.freed, event.booking)), more)
 
 
 def _moved(event: BookingMoved) -> EventStory:
     before = event.before
-    public = seat_states(_state_of(before, "free"), _state_of(event.booking, "taken"))
+    held = [_state_of(each, "taken") for each in (event.approved, event.booking) if each is not None]
+    public = seat_states(*_freed(*event.freed, before), *held)
     spaces = tuple(dict.fromkeys((before.space_id, event.booking.space_id)))
-    more = {"before": _place_of(before), "by_user_id": event.by_user_id}
+    more: Data = {"before": _place_of(before), "by_user_id": event.by_user_id or None}
+    if event.cause:
+        more |= {"cause": event.cause, "reason": event.reason}
     return _booking_story("moved", event, public, more, spaces)
 
 
@@ -256,7 +264,7 @@ def _noted(event: BookingNoted) -> EventStory:
 
 
 def _released(event: BookingReleased) -> EventStory:
-    return _booking_story("released", event, seat_states(_state_of(event.booking, "free")))
+    return _booking_story("released", event, seat_states(*_freed(*event.freed, event.booking)))
 
 
 def _requested(event: BookingRequested) -> EventStory:
@@ -265,7 +273,8 @@ def _requested(event: BookingRequested) -> EventStory:
 
 
 def _approved(event: BookingApproved) -> EventStory:
-    return _booking_story("approved", event, more={"by_user_id": event.by_user_id})
+    public = seat_states(*_freed(*event.freed)) if event.freed else None
+    return _booking_story("approved", event, public, {"by_user_id": event.by_user_id})
 
 
 def _declined(event: BookingDeclined) -> EventStory:

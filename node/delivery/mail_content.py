@@ -84,6 +84,10 @@ class _Words(NamedTuple):
     promoted: tuple[str, str]
     turn: str
     moved: tuple[str, str]
+    ended: tuple[str, str]
+    change_declined: tuple[str, str]
+    change_lapsed: str
+    change_waits: str
     moved_for_you: str
     moved_by_deputy: str
     cancelled: tuple[str, str]
@@ -126,6 +130,10 @@ _WORDS: dict[Language, _Words] = {
         promoted=("The seat is yours: {what}", "Your turn on the waitlist has come: the seat is booked for you."),
         turn="Your turn on the waitlist has come.",
         moved=("Moved: {what}", "You moved your booking."),
+        ended=("Ended early: {what}", "Your booking was ended early. The rest of its time is free for others."),
+        change_declined=("Change declined: {what}", "A member of staff has declined the change. Your booking stays as it was approved."),
+        change_lapsed="Nobody approved the change in time. Your booking stays as it was approved.",
+        change_waits="A member of staff has to approve the change. If it is declined, you keep the booking as it was.",
         moved_for_you="A member of staff has moved your booking.",
         moved_by_deputy="Somebody you let book for you has moved your booking.",
         cancelled=("Cancelled: {what}", "You cancelled your booking."),
@@ -173,6 +181,10 @@ _WORDS: dict[Language, _Words] = {
         promoted=("Место ваше: {what}", "Ваша очередь подошла: место забронировано за вами."),
         turn="Ваша очередь подошла.",
         moved=("Перенесено: {what}", "Вы перенесли бронь."),
+        ended=("Завершено досрочно: {what}", "Бронь завершена досрочно. Оставшееся время могут занять другие."),
+        change_declined=("Изменение отклонено: {what}", "Администратор отклонил изменение. Прежняя бронь остаётся в силе."),
+        change_lapsed="Изменение никто не подтвердил вовремя. Прежняя бронь остаётся в силе.",
+        change_waits="Изменение должен подтвердить администратор. Если его отклонят, прежняя бронь останется в силе.",
         moved_for_you="Администратор перенёс вашу бронь.",
         moved_by_deputy="Вашу бронь перенёс тот, кому вы это разрешили.",
         cancelled=("Отменено: {what}", "Вы отменили бронь."),
@@ -225,11 +237,20 @@ def about(event: Event, state: State, language: Language) -> MailContent | None:
                 opening = f"{words.turn} {words.waits}"
                 return _letter(state, language, booking, "requested", words.requested[0], opening)
             return _letter(state, language, booking, "promoted", *words.promoted)
-        case BookingMoved(booking=booking, before=before, by_user_id=by):
+        case BookingMoved(booking=booking, before=before, cause="ended"):
+            struck = _facts(state, language, before)[:2]
+            return _letter(state, language, booking, "moved", *words.ended, struck=struck)
+        case BookingMoved(booking=booking, by_user_id=by, cause="declined", reason=reason):
+            subject, opening = words.change_declined
+            opening = opening if by else words.change_lapsed
+            return _letter(state, language, booking, "moved", subject, opening, reason=reason)
+        case BookingMoved(booking=booking, before=before, by_user_id=by, approved=approved):
             ways = words.moved[1], words.moved_by_deputy, words.moved_for_you
             opening = _by_whom(state, by, booking, *ways)
             struck = _facts(state, language, before)[:2]
-            waits = (words.waits,) if booking.status == "requested" else ()
+            waits = (
+                (words.change_waits if approved else words.waits,) if booking.status == "requested" else ()
+            )
             return _letter(
                 state, language, booking, "moved", words.moved[0], opening, struck=struck, remarks=waits
             )

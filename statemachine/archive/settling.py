@@ -15,7 +15,8 @@ from deskraft.statemachine.accounts.users.model import GUEST, NOBODY
 from deskraft.statemachine.archive.rows import Facts, Personal, Row
 from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
-from deskraft.statemachine.booking.policies import MINUTE_MS, policy_for
+from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.policies import DECISION_VERSION, MINUTE_MS, policy_for
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS, ARCHIVE_STEP
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -94,8 +95,9 @@ def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, 
         position = tables.booking_positions.leave(user_id, ids, at, booking.end_cell)
     if booking.status in LIVE:
         tables.occupancy.drop_archived(booking)
-        if user_id not in NOBODY and booking.start_cell >= tables.now_ms // CELL_MS - USAGE_KEPT_CELLS:
-            tables.archive.add_usage(booking)
+    counts = booking.status in LIVE or (tables.version >= DECISION_VERSION and used_cells(booking) > 0)
+    if counts and user_id not in NOBODY and booking.start_cell >= tables.now_ms // CELL_MS - USAGE_KEPT_CELLS:
+        tables.archive.add_usage(booking)
     facts = Facts(
         booking.id,
         booking.space_id,

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Redaction, Row, chained, was_used
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.cluster.lost_segments.model import LostRows
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 from deskraft.statemachine.record import CELLS_PER_DAY, Record
@@ -173,7 +174,7 @@ class ArchiveStore:
         start = booking.start_cell
         known = self._usage_of(booking.user_id, booking.space_id, start // USAGE_PERIOD_CELLS)
         at, after = bisect_left(known.starts, start), bisect_left(known.starts, start + 1)
-        cells = sum(known.cells[at:after]) + booking.end_cell - start
+        cells = sum(known.cells[at:after]) + used_cells(booking)
         self.put_usage(
             replace(
                 known,

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.history import placed_at_ms
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.checkin.model import PendingCheckIn
 from deskraft.statemachine.limits import LATE_MS
 from deskraft.statemachine.record import CELL_MS
@@ -22,7 +22,7 @@ RESTARTS_VERSION = 3
 def check_in_due_ms(tables: Tables, booking: Booking) -> int:
     """When the booking is released unless its holder checks in; 0 if it will not be."""
     pending = tables.check_ins.expected.get(booking.id)
-    if pending is None or booking.status != "confirmed" or not _grace_ms(tables, booking):
+    if pending is None or booking.status not in LIVE or not _grace_ms(tables, booking):
         return 0
     return pending.due_ms if pending.due_ms < booking.end_cell * CELL_MS else 0
 

@@ -31,6 +31,7 @@ from deskraft.statemachine.accounts.tokens.model import AccessToken
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import NOBODY, AccountStatus, User
 from deskraft.statemachine.archive.store import ArchiveMark
+from deskraft.statemachine.booking.approval.held_places import held_besides, occupy
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, BookingDetails
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
@@ -46,6 +47,7 @@ from deskraft.statemachine.delivery.notifications.model import Burst, Notificati
 from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.event_log import FeedRow
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.outcomes import Outcome, Remembered
 from deskraft.statemachine.snapshot import archive_tables
 from deskraft.statemachine.snapshot.frames import SnapshotError, require
@@ -281,7 +283,7 @@ def _load_check_in_rule(tables: Tables, rule: CheckInRule) -> None:
 @_table("expected", PendingCheckIn, lambda tables, _: listed(tables.check_ins.expected.values()))
 def _load_expected(tables: Tables, expected: PendingCheckIn) -> None:
     booking = tables.bookings.by_id.get(expected.booking_id)
-    require(booking is not None and booking.status == "confirmed", "nobody can be expected")
+    require(booking is not None and booking.status in LIVE, "nobody can be expected")
     require(expected.booking_id not in tables.check_ins.expected, "somebody is expected twice")
     tables.check_ins.put_expected(expected)
 
@@ -481,6 +483,11 @@ def _load_request(tables: Tables, request: OpenRequest) -> None:
     require(booking is not None and booking.status == "requested", "nobody has asked for anything")
     require(request.booking_id not in tables.requests.open, "somebody has asked twice")
     tables.requests.put(request)
+    if booking is not None and request.approved is not None:
+        place = request.approved
+        require(0 < place.end_cell - place.start_cell <= MAX_BOOKING_CELLS, "an approved place of no time")
+        require(occupy(tables, held_besides(booking, place)), "an approved place that is not free")
+        tables.requests.note_approved(booking.user_id, booking.id, place)
 
 
 @_table(

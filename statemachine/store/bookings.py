@@ -16,6 +16,7 @@ from deskraft.statemachine.booking.bookings.model import (
     BookingDetails,
     FullBooking,
 )
+from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.keys import day_name, days_of
 from deskraft.statemachine.limits import GUEST_KEPT_MS
@@ -65,6 +66,8 @@ class BookingStore:
         self.live_by_seat: dict[str, dict[int, tuple[str, ...]]] = {}
         # Cancelled or released after they had begun, by `day_name` of the space and the start: the front desk shows them.
         self.ended_early: dict[str, dict[str, None]] = {}
+        # Cancelled after some use, by `seat_name` of the space and the user: they count in quotas.
+        self.used_by_user: dict[str, dict[str, None]] = {}
         self._totals = QuotaTotals()
 
     def add(self, booking: Booking) -> None:
@@ -193,6 +196,20 @@ class BookingStore:
         if booking.cancelled_at_ms >= booking.start_cell * CELL_MS:
             name = day_name(booking.space_id, booking.start_cell // CELLS_PER_DAY)
             self.ended_early.setdefault(name, {})[booking.id] = None
+            if booking.user_id not in NOBODY and used_cells(booking):
+                self.used_by_user.setdefault(seat_name(booking.space_id, booking.user_id), {})[booking.id] = (
+                    None
+                )
+
+    def partly_used(self, user_id: str, space_id: str) -> list[Booking]:
+        """A user's bookings in a space that were cancelled after some use, in no particular order."""
+        return [self.by_id[each] for each in self.used_by_user.get(seat_name(space_id, user_id), ())]
+
+    def _leave_used(self, booking: Booking) -> None:
+        if used := self.used_by_user.get(name := seat_name(booking.space_id, booking.user_id)):
+            used.pop(booking.id, None)
+            if not used:
+                del self.used_by_user[name]
 
     def move(self, booking: Booking) -> None:
         """Replace a live booking by the same one at another place or of another status. The caller has seen to the cells of both."""
@@ -232,6 +249,8 @@ class BookingStore:
         if before.status in LIVE:
             self._leave_days(before)
             self._leave_user(before)
+        else:
+            self._leave_used(before)
         self._replace(booking)
         if self.details.pop(booking.id, None) is not None:
             self._timers.cancel(GUEST_DUE + booking.id)
@@ -249,6 +268,7 @@ class BookingStore:
         elif ended := self.ended_early.get(
             name := day_name(booking.space_id, booking.start_cell // CELLS_PER_DAY)
         ):
+            self._leave_used(booking)
             ended.pop(booking.id, None)
             if not ended:
                 del self.ended_early[name]

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from deskraft.statemachine.booking.approval.model import OpenRequest
+from deskraft.statemachine.booking.bookings.model import Alternative
 from deskraft.statemachine.store.timers import REQUEST_DUE, Timers
 
 
@@ -12,13 +15,29 @@ class RequestStore:
     def __init__(self, timers: Timers) -> None:
         self._timers = timers
         self.open: dict[str, OpenRequest] = {}  # by booking
+        # Derived: the approved places of pending changes by user and booking, and the user of each.
+        self.approved_by_user: dict[str, dict[str, Alternative]] = {}
+        self._users: dict[str, str] = {}
 
     def put(self, request: OpenRequest) -> None:
         """Wait for an answer."""
         self.open[request.booking_id] = request
         self._timers.set(REQUEST_DUE + request.booking_id, request.due_ms)
 
+    def note_approved(self, user_id: str, booking_id: str, place: Alternative) -> None:
+        """Index the approved place of a request until that is dropped."""
+        self._users[booking_id] = user_id
+        self.approved_by_user.setdefault(user_id, {})[booking_id] = place
+
+    def approved_of(self, user_id: str) -> Mapping[str, Alternative]:
+        """The approved places that a user holds besides their bookings, by booking."""
+        return self.approved_by_user.get(user_id, {})
+
     def drop(self, booking_id: str) -> None:
         """Remove a booking's open approval request."""
         if self.open.pop(booking_id, None) is not None:
             self._timers.cancel(REQUEST_DUE + booking_id)
+            if (user_id := self._users.pop(booking_id, None)) is not None:
+                del self.approved_by_user[user_id][booking_id]
+                if not self.approved_by_user[user_id]:
+                    del self.approved_by_user[user_id]

@@ -190,6 +190,7 @@ METHODS = {
     "GET /api/v1/bookings/{booking_id}": how("booking", "b1", command="steps"),
     "POST /api/v1/bookings/{booking_id}/cancel": how("cancel", "b1", command="cancel"),
     "POST /api/v1/bookings/basket": how("basket", [WISH], command="basket"),
+    "POST /api/v1/bookings/{booking_id}/end": how("end", "b1", command="end"),
     "POST /api/v1/bookings/{booking_id}/move": how("move", "b1", command="move"),
     "GET /api/v1/bookings/{booking_id}/history": how("steps", "b1", command="steps"),
     "POST /api/v1/bookings/{booking_id}/checkin": how("check_in", "b1", command="checkin"),

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import budget, limits
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import OpenSession
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings import placement
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
@@ -51,9 +51,8 @@ def could_have(state, waiter, seat_id):
         waiter.status == "waiting"
         and placement.would_take(state, waiter, seat_id)
         and not (standing and standing.blocked_at_ms)
-        and placement.validate_placement(state, context, want) is None
+        and decision.decide(state, context, waiter.user_id, want) is None
         and placement.is_free(state, want)
-        and policies.check_booking_policy(state, context, waiter.user_id, want) is None
     )
 
 
@@ -323,9 +322,9 @@ def test_policies_are_checked_once_for_a_waiter_however_many_seats_are_free(monk
     office.ok(office.want("other", "A0", 2), "ann")
     for hours in range(2, 7):
         office.ok(JoinWaitlist(f"w{hours}", office.want(f"got{hours}", "", 1, 0, hours)), "ann")
-    checks, check = [], policies.check_booking_policy
+    checks, check = [], decision.decide
     monkeypatch.setattr(
-        policies, "check_booking_policy", lambda *terms: checks.append(terms) or check(*terms)
+        decision, "decide", lambda *terms, **more: checks.append(terms) or check(*terms, **more)
     )
     office.ok(CancelBooking("other"), "ann")
     assert len(checks) == 5

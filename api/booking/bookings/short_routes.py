@@ -31,6 +31,7 @@ from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
 from deskraft.api.spaces.spaces.lookup import seat_matches, space_named
 from deskraft.statemachine.booking.bookings.placement import missing_place
+from deskraft.statemachine.booking.policies import is_staff
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingsView, BookingView
@@ -81,8 +82,17 @@ def _time(context: RequestContext, body: BookBody) -> Callable[[State, Space], t
         if name in body.sent:
             raise Refusal("invalid-body", errors=[(f"/{name}", "stands beside part")])
     day, _ = local_of(body.date, "00:00")
-    now_ms = context.services.replica.now_ms
-    return lambda state, space: slots_of_part(space, state.spaces.rules.get(space.id), day, part, now_ms())
+
+    def slots(state: State, space: Space) -> tuple[int, int]:
+        actor_id = context.identity().user_id
+        for_another = body.guest is not None or body.user_id not in (None, actor_id)
+        running = body.here
+        if for_another:
+            running = actor_id in state.accounts.users and is_staff(state, actor_id, space.id)
+        rules, now_ms = state.spaces.rules.get(space.id), context.services.replica.now_ms()
+        return slots_of_part(space, rules, day, part, now_ms, running=running)
+
+    return slots
 
 
 @CALLS.post(

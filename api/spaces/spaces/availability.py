@@ -3,7 +3,7 @@
 This is the most requested view, so it is made cheap. What depends only on the rules of the space and the date (slots with their times,
 the parts of the JSON text around the rows) is prepared once per day and revision, and a row is looked up by the seat's occupancy bits,
 since most seats look alike. The full response is built once for each change of a booking on that day and each slot that begins. A user
-with a booking there gets the same with other rows for their seats.
+with a booking there gets the same with other rows for their seats, and one whom limits bind gets them appended (`reader_limits.py`).
 
 A slot is `past` once it has begun, booked or not; else `mine` or `taken`; else `closed` while the seat is out of service; else
 `reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
@@ -19,12 +19,14 @@ import msgspec
 
 from deskraft.api.core.content import Content, KeptAnswers
 from deskraft.api.core.local_time import instant_of_cell, window_of, zone_of
+from deskraft.api.spaces.spaces.reader_limits import limits_json
 from deskraft.statemachine.booking.policies import MINUTE_MS, closed_zones
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Attribute, Space, ZoneRules
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, meets
 from deskraft.statemachine.state import State
+from deskraft.wire.spaces import RunningSlotView
 
 MAX_REMEMBERED_PAGES = 512  # beyond it: day pages are rebuilt
 MAX_REMEMBERED_ROWS = 256  # of one page; with all pages remembered some tens of megabytes
@@ -113,18 +115,48 @@ class DayPage:
         released = (
             tuple((name, self._released(zone, now_ms)) for name, zone in closed.items()) if closed else ()
         )
-        name = (self._name, reader_id if has_some else "", self._begun(now_ms), released)
+        begun = self._begun(now_ms)
+        running = begun > 0 and now_ms < (self._start_cell + begun * self._slot_cells) * CELL_MS
+        limits = limits_json(kept, state, space, self._name[1], reader_id, now_ms)
+        name = (self._name, reader_id if has_some else "", begun, running, released, limits)
         content = kept.get(name, changed_index, now_ms)
         if content is None:
             mine = self._bits_of_user(state, space.id, reader_id) if has_some else {}
             parts = self._overlaid(state, space.id, mine, closed, now_ms, changed_index)
-            content = kept.keep(name, Content(b"".join(parts)), state.index)
+            now = b""
+            if running:
+                now = self._running(kept, state, space.id, begun - 1, released, changed_index)
+            content = kept.keep(name, Content(b"".join((*parts, now, limits, b"}"))), state.index)
         return content
+
+    def _running(
+        self,
+        kept: KeptAnswers,
+        state: State,
+        space_id: str,
+        slot: int,
+        released: tuple[tuple[str, int], ...],
+        changed_index: int,
+    ) -> bytes:
+        """The member `running`, after a comma. `released`: how many slots of each closed zone the reader may book."""
+        reserved = frozenset(zone for zone, count in released if count <= slot)
+        name = (self._name, "running", slot, reserved)
+        content = kept.get(name, changed_index, 0)
+        if content is None:
+            mask = self._slot_mask << slot * self._slot_cells
+            free = [
+                seat_id
+                for seat_id, _, out, zone in self._seats
+                if zone not in reserved and not (out | self._taken(state, space_id, seat_id)) & mask
+            ]
+            text = b',"running":' + msgspec.json.encode(RunningSlotView(slot, free))
+            content = kept.keep(name, Content(text), state.index)
+        return content.body
 
     def _parts(
         self, state: State, space_id: str, mine: dict[str, int], closed: dict[str, ZoneRules], now_ms: int
     ) -> list[bytes]:
-        """The head, three parts for each seat that is shown, the second of which is its row, and the end."""
+        """The head, three parts for each seat that is shown, the second of which is its row, and the end of the list."""
         begun = self._begun(now_ms)
         parts = [self._head]
         released = self._slot_count
@@ -138,7 +170,7 @@ class DayPage:
             parts += (seat_part, self._row((begun, taken, mine.get(seat_id, 0), out, released)), b"},")
         if len(parts) > 1:
             parts[-1] = b"}"
-        parts.append(b"]}")
+        parts.append(b"]")
         return parts
 
     def _overlaid(

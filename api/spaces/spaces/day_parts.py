@@ -16,9 +16,12 @@ WHOLE_DAY = "day"  # no space can call a part so
 
 
 def slots_of_part(
-    space: Space, rules: SpaceRules | None, day: date, name: str, now_ms: int
+    space: Space, rules: SpaceRules | None, day: date, name: str, now_ms: int, *, running: bool = False
 ) -> tuple[int, int]:
-    """The first cell of a part of a local day, and how many slots it has. Raises `Refusal` when it has none left."""
+    """The first cell of a part of a local day, and how many slots it has. `running`: the slot that has begun counts too.
+
+    Raises `Refusal` when it has none left.
+    """
     start_cell, count = window_of(space, day, rules)
     starts = [start_cell + number * space.slot_cells for number in range(count)]
     if name != WHOLE_DAY:
@@ -31,7 +34,7 @@ def slots_of_part(
         starts = [each for each in starts if first <= each and each + space.slot_cells <= end]
     if not starts:
         raise Refusal("closed")
-    ahead = [each for each in starts if each * CELL_MS > now_ms]
+    ahead = [each for each in starts if (each + space.slot_cells * running) * CELL_MS > now_ms]
     if not ahead:
         raise Refusal("past")
     return ahead[0], len(ahead)

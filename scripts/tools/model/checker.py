@@ -20,6 +20,12 @@ def complaints(state: State) -> list[str]:
             if place in taken:
                 found.append(f"{booking.id} and {taken[place]} hold {place}")
             taken[place] = booking.id
+    for request in state.requests.open.values():
+        if (kept := request.approved) is not None:
+            for cell in range(kept.start_cell, kept.end_cell):
+                place = (kept.space_id, kept.seat_id, cell)
+                if taken.setdefault(place, request.booking_id) != request.booking_id:
+                    found.append(f"{request.booking_id} and {taken[place]} hold {place}")
     by_seat = [
         booking_id
         for days in state.bookings.live_by_seat.values()

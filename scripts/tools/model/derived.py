@@ -46,6 +46,16 @@ def _ended_early(state: State) -> object:
     return state.bookings.ended_early
 
 
+def _used_by_user(state: State) -> object:
+    """Rules only add up what they find there."""
+    return state.bookings.used_by_user
+
+
+def _approved_by_user(state: State) -> object:
+    """Rules only add up and count what they find there."""
+    return state.requests.approved_by_user
+
+
 def _queues(state: State) -> object:
     """Rules sort the spaces and days that they walk over."""
     return state.waitlist.queues
@@ -85,6 +95,8 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "occupancy": _occupancy,
     "feed": _feed,
     "bookings.ended_early": _ended_early,
+    "bookings.used_by_user": _used_by_user,
+    "requests.approved_by_user": _approved_by_user,
     "bookings.live_by_day": _live_by_day,
     "bookings.live_by_seat": _live_by_seat,
     "bookings.live_by_user": _live_by_user,

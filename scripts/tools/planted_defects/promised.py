@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 import pytest
@@ -11,17 +12,17 @@ from deskraft.statemachine.accounts.revocation import rules as revocation
 from deskraft.statemachine.accounts.revocation.model import Access, Cause, ended_by
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import AccountErased, EraseAccount
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking import decision, deprecated, personal_limits, policies
 from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import cancellation
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
-from deskraft.statemachine.booking.bookings.placement import claim, confirm, validate_placement
+from deskraft.statemachine.booking.bookings.placement import claim, confirm
 from deskraft.statemachine.booking.series import rules as series
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.booking.waitlist.rules import promote
 from deskraft.statemachine.event_log import BEGINNING
 from deskraft.statemachine.limits import MAX_CELL
-from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces import rules as spaces
 from deskraft.statemachine.spaces.spaces.model import (
@@ -63,7 +64,7 @@ def with_quotas() -> Settings:
 
 def only_that_day_counts(patch: pytest.MonkeyPatch) -> None:
     """What a user has on the other days of a week or a month is not found."""
-    as_it_is = policies._too_much
+    as_it_is = deprecated._too_much
 
     def of_one_day(
         tables: Tables,
@@ -71,18 +72,26 @@ def only_that_day_counts(patch: pytest.MonkeyPatch) -> None:
         user_id: str,
         want: BookSeat,
         leaving: Booking | None,
-        others: policies.Places,
+        others: deprecated.Places,
     ) -> policies.Breach | None:
-        day = policies._window_of(want.grid, want.start_cell)
+        day = deprecated._window_of(want.grid, want.start_cell)
         want = structs.replace(want, grid=structs.replace(want.grid, week=day, month=day))
         return as_it_is(tables, policy, user_id, want, leaving, others)
 
-    patch.setattr(policies, "_too_much", of_one_day)
+    patch.setattr(deprecated, "_too_much", of_one_day)
+    quotas = personal_limits.Change.quotas
+
+    def of_the_date(change: personal_limits.Change) -> Iterator[tuple[Code, int, tuple[int, int]]]:
+        date = personal_limits.date_of(change.want.grid, change.start)
+        return ((code, limit, date) for code, limit, _ in quotas(change))
+
+    patch.setattr(personal_limits.Change, "quotas", of_the_date)
 
 
 def anybody_is_staff(patch: pytest.MonkeyPatch) -> None:
     """Whose front desk it is is not looked up."""
-    patch.setattr(policies, "is_staff", lambda *_: True)
+    for module in (policies, personal_limits, deprecated):
+        patch.setattr(module, "is_staff", lambda *_: True)
 
 
 def lists_are_not_compared(patch: pytest.MonkeyPatch) -> None:
@@ -114,7 +123,8 @@ def anybody_administers(patch: pytest.MonkeyPatch) -> None:
 
 def no_policy_binds(patch: pytest.MonkeyPatch) -> None:
     """Nobody counts what a user has."""
-    patch.setattr(policies, "check_booking_policy", lambda *_, **__: None)
+    patch.setattr(deprecated, "check_booking_policy", lambda *_, **__: None)
+    patch.setattr(personal_limits, "first_breach", lambda *_: None)
 
 
 def blocking_ends_nothing(patch: pytest.MonkeyPatch) -> None:
@@ -137,13 +147,8 @@ def baskets_in_part(patch: pytest.MonkeyPatch) -> None:
 
     def in_part(tables: Tables, entry: ApplyContext, user_id: str, items: tuple[BookSeat, ...]) -> Outcome:
         first = items[0]
-        allowed = policies.check_booking_policy(tables, entry, user_id, first) is None
-        if (
-            len(items) > 1
-            and allowed
-            and validate_placement(tables, entry, first) is None
-            and claim(tables, first)
-        ):
+        allowed = decision.decide(tables, entry, user_id, first) is None
+        if len(items) > 1 and allowed and claim(tables, first):
             confirm(tables, entry, user_id, first)
             rest = as_it_is(tables, entry, user_id, items[1:])
             if not rest.ok:
@@ -189,7 +194,7 @@ def the_day_is_local(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """
     if not guarded:
         patch.setattr(
-            policies,
+            deprecated,
             "_window_of",
             lambda _grid, cell: (cell - cell % CELLS_PER_DAY, cell - cell % CELLS_PER_DAY + CELLS_PER_DAY),
         )

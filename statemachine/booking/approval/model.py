@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.record import Record
 
 
@@ -12,6 +12,7 @@ class OpenRequest(Record, frozen=True):
     booking_id: str
     due_ms: int
     restarted: bool = False
+    approved: Alternative | None = None  # of a changed booking: the place that it returns to if declined
 
 
 class AnswerRequest(Record, frozen=True, tag=76):
@@ -36,6 +37,7 @@ class BookingApproved(Record, frozen=True, tag="booking-approved"):
     booking: Booking
     by_user_id: str
     at_ms: int
+    freed: tuple[Alternative, ...] = ()  # what it still held of its approved place
 
 
 class BookingDeclined(Record, frozen=True, tag="booking-declined"):

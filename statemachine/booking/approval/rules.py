@@ -8,6 +8,8 @@ waited for. Bookings that staff makes or moves are approved implicitly.
 log time (`statemachine/upkeep.py`), at its start at the latest, and is `declined` without an actor. A declined seat is offered to the waitlist in
 the same entry; the resulting booking is a request again.
 
+**A change** of a confirmed booking that needs approval also holds the approved place (`held_places.py`), and returns there if declined.
+
 No check-in is expected and no reminder sent before approval. A user who requested the seat while at it is checked in on approval.
 """
 
@@ -17,11 +19,15 @@ from msgspec import structs
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import deadlines, policies
+from deskraft.statemachine.booking.approval.held_places import approved_place, may_check_in, vacate_approved
 from deskraft.statemachine.booking.approval.model import AnswerRequest, BookingApproved
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, decline, why_not_found
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import schedule_follow_ups
 from deskraft.statemachine.booking.checkin import rules as checkin
+from deskraft.statemachine.booking.moves.relocation import relocate
+from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.limits import MAX_REASON_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -45,24 +51,32 @@ def answer_request(
         return context.refuse("malformed")
     if before.status == ("confirmed" if command.approved else "declined"):
         return Outcome("ok", context.index, len(context.events), before)
+    if not command.approved and history.steps_of(tables, before)[-1].kind == "change-declined":
+        return Outcome("ok", context.index, len(context.events), before)
     if before.status != "requested":
         return context.refuse("not-requested")
     if not command.approved:
-        booking, position = decline(tables, context, before, actor_id, command.reason)
+        booking, position = _refuse(tables, context, before, actor_id, command.reason)
         audit.record_for_another(tables, context, position, actor_id, "request-declined", booking)
         return Outcome("ok", context.index, position, booking)
     booking = structs.replace(before, status="confirmed", revision=context.revision)
-    restarted = tables.requests.open[booking.id].restarted
+    request = tables.requests.open[booking.id]
+    start_was_approved = may_check_in(tables, before)
+    freed = vacate_approved(tables, before)
     tables.requests.drop(booking.id)
     tables.bookings.move(booking)
-    schedule_follow_ups(tables, context, booking)
+    context.verdicts.pop(booking.user_id, None)
+    schedule_follow_ups(tables, context, booking, expect=not start_was_approved)
     if history.is_checked_in(tables, booking):  # before it was changed and became a request
         tables.check_ins.drop_expected(booking.id)
     history.note(tables, context, before, booking, "confirmed", actor_id, command.reason)
-    position = context.record(BookingApproved(booking, actor_id, context.now_ms))
+    position = context.record(BookingApproved(booking, actor_id, context.now_ms, freed))
     audit.record_for_another(tables, context, position, actor_id, "request-approved", booking)
-    if booking.start_cell * CELL_MS <= context.now_ms:
-        if restarted and history.placed_at_ms(tables, booking) < booking.start_cell * CELL_MS:
+    if request.approved is not None:
+        offer_places(tables, context, freed)
+        serve_again(tables, context, booking.user_id)
+    if booking.start_cell * CELL_MS <= context.now_ms and not start_was_approved:
+        if request.restarted and history.placed_at_ms(tables, booking) < booking.start_cell * CELL_MS:
             deadlines.grant_grace(
                 tables, booking
             )  # it began during an outage: nobody has been seen at the seat
@@ -73,4 +87,14 @@ def answer_request(
 
 def lapse(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """Nobody has answered a request in time."""
-    decline(tables, context, tables.bookings.by_id[booking_id], "", "")
+    _refuse(tables, context, tables.bookings.by_id[booking_id], "", "")
+
+
+def _refuse(
+    tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
+) -> tuple[Booking, int]:
+    """Decline a new booking, or put a changed one back. Returns it, and the position of the event."""
+    approved = approved_place(tables, before)
+    if approved is None:
+        return decline(tables, context, before, by_user_id, reason)
+    return relocate(tables, context, before, approved, by_user_id, cause="declined", reason=reason)

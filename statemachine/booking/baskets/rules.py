@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import cast
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether, ItemResult
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
@@ -19,9 +19,8 @@ from deskraft.statemachine.booking.bookings.placement import (
     confirm,
     conflict_reason,
     end_of,
-    free_places,
-    validate_placement,
 )
+from deskraft.statemachine.booking.offers import alternatives_to
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -53,35 +52,29 @@ def book_all(
     tables: Tables, context: ApplyContext, user_id: str, items: tuple[BookSeat, ...], for_user_id: str = ""
 ) -> Outcome:
     """Take all places, or none and say why. `for_user_id`: whose they will be, if not the user's."""
-    faults = [validate_placement(tables, context, item) for item in items]
+    denials = [
+        decision.decide(tables, context, user_id, item, for_user_id, beside=items[:place])
+        for place, item in enumerate(items)
+    ]
+    faults = [each[0] if each is not None and each[1] is None else None for each in denials]
     for code in RESOLVE_AGAIN:
         if code in faults:
             return context.refuse(code)
     for fault in faults:
         if fault is not None:
             return _refusal(context, fault, [ItemResult(each or "ok") for each in faults])
-    breaches = [
-        policies.check_booking_policy(
-            tables, context, user_id, item, beside=items[:place], for_user_id=for_user_id
-        )
-        for place, item in enumerate(items)
-    ]
-    for breach in breaches:
-        if breach is not None:
-            return _refusal(
-                context,
-                breach[0],
-                [ItemResult("ok") if each is None else beyond(tables, each) for each in breaches],
-            )
+    for denial in denials:
+        if denial is not None:
+            results = [ItemResult("ok") if each is None else beyond(tables, each) for each in denials]
+            return _refusal(context, denial[0], results)
     claimed = [claim(tables, item) for item in items]
     if not all(claimed):
-        asks = policies.whose_zones(tables, user_id, for_user_id or user_id, items[0].space_id)
-        results = [
-            ItemResult("ok")
-            if has
-            else ItemResult(conflict_reason(tables, item), None, free_places(tables, asks, item))
-            for item, has in zip(items, claimed, strict=True)
-        ]
+        results = [ItemResult("ok")] * len(items)
+        for place, item in enumerate(items):
+            if not claimed[place]:
+                others = items[:place] + items[place + 1 :]
+                alternatives = alternatives_to(tables, context, user_id, item, for_user_id, beside=others)
+                results[place] = ItemResult(conflict_reason(tables, item), None, alternatives)
         for item, has in zip(items, claimed, strict=True):
             if has:
                 unclaim(tables, item)
@@ -110,9 +103,11 @@ def unclaim(tables: Tables, want: BookSeat) -> None:
     tables.occupancy.release(days, want.start_cell, end_of(want))
 
 
-def beyond(tables: Tables, breach: policies.Breach, booking: Booking | None = None) -> ItemResult:
-    """The result of a request that exceeds a policy limit; `booking` is the one that stays as it is."""
-    code, limit = breach
+def beyond(tables: Tables, denial: decision.Denial, booking: Booking | None = None) -> ItemResult:
+    """The result of a request that `decide` refuses; `booking` is the one that stays as it is."""
+    code, limit = denial
+    if limit is None:
+        return ItemResult(code, booking)
     if tables.version < ITEMS_SAY_WHAT_IS_LEFT:
         return ItemResult(code, booking, (), limit.value)
     return ItemResult(

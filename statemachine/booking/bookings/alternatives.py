@@ -6,7 +6,7 @@ bitmap, and a limited number of its neighbours at the same time.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import lru_cache
 from itertools import islice
 
@@ -59,9 +59,10 @@ def find_alternatives(
     command: BookSeat,
     now_ms: int,
     may: Callable[[str, int], bool] = lambda _seat_id, _start_cell: True,
+    tried: int = MAX_ALTERNATIVES_SAME_SEAT,
 ) -> tuple[Alternative, ...]:
     """Free places for the same number of slots: the nearest times on the seat, then other seats at the time. None but those that one
-    `may` book, given a seat and the cell at which it begins.
+    `may` book, given a seat and the cell at which it begins; it is asked about `tried` times at most.
     """
     space_id = command.space_id
     start = command.start_cell
@@ -74,10 +75,12 @@ def find_alternatives(
     last = min(start + ALTERNATIVES_REACH_CELLS, last_window[0] + last_window[1] * grid.slot_cells)
     last = max(first, last)  # around a start of some days ago, all that is in reach is over
     taken = cells_between(days, first, last) | occupancy.out_cells(space_id, command.seat_id, first, last)
+    nearest = islice(_nearest_starts(taken, first, last, command), tried)
     found = [
         Alternative(space_id, command.seat_id, other, other + length)
-        for other in _nearest_starts(taken, first, last, command)
-        if may(command.seat_id, other)
+        for other in islice(
+            (each for each in nearest if may(command.seat_id, each)), MAX_ALTERNATIVES_SAME_SEAT
+        )
     ]
     free = occupancy.free_neighbours(space_id, command.seat_id, start, start + length)
     others = (seat_id for seat_id in free if may(seat_id, start))
@@ -88,7 +91,7 @@ def find_alternatives(
     return tuple(found)
 
 
-def _nearest_starts(taken: int, first: int, last: int, command: BookSeat) -> list[int]:
+def _nearest_starts(taken: int, first: int, last: int, command: BookSeat) -> Iterator[int]:
     """Cells at which the command's slots of its grid are free, the nearest to its start first, the later of two
     equals first. Bit 0 of `taken` is the cell `first`; nothing is looked for from `last` on.
     """
@@ -96,17 +99,15 @@ def _nearest_starts(taken: int, first: int, last: int, command: BookSeat) -> lis
     free = taken ^ ((1 << (last - first)) - 1)
     good = _starts_of_runs(free, slots * grid.slot_cells) & _slot_starts(grid, slots, first)
     here = max(0, start - first)  # one that has begun may be asked for: then everything is later
-    nearest: list[int] = []
-    while good and len(nearest) < MAX_ALTERNATIVES_SAME_SEAT:
+    while good:
         later = good >> here
         earlier = good & ((1 << here) - 1)
         # cells from `start` on to the next candidate
         after = (later & -later).bit_length() - 1 if later else last
         before = here - earlier.bit_length() + 1 if earlier else last  # and back to the one before
         chosen = here + after if after <= before else here - before
-        nearest.append(first + chosen)
+        yield first + chosen
         good ^= 1 << chosen
-    return nearest
 
 
 def _starts_of_runs(free: int, length: int) -> int:

@@ -10,11 +10,18 @@ from typing import Literal
 
 from deskraft.statemachine.accounts.users.model import GUEST
 from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.held_places import vacate_approved
 from deskraft.statemachine.booking.approval.model import BookingDeclined
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingCancelled
 from deskraft.statemachine.booking.checkin.model import BookingReleased
-from deskraft.statemachine.booking.waitlist.rules import drop_promoted, offer, serve_again
+from deskraft.statemachine.booking.waitlist.rules import (
+    drop_promoted,
+    keep_position,
+    offer,
+    offer_places,
+    serve_again,
+)
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -43,32 +50,42 @@ def cancel_and_free(
     tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
 ) -> Booking:
     """Cancel a live booking and free its cells. For a guest, the reason is stored only in the history, which is erased with the guest."""
+    freed = vacate_approved(tables, before)
     booking = _end(tables, context, before, "cancelled", by_user_id, reason)
     if before.user_id == GUEST:
         reason = ""
-    context.record(BookingCancelled(booking, by_user_id, context.now_ms, reason))
-    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
-    serve_again(tables, context, before.user_id)
+    context.record(BookingCancelled(booking, by_user_id, context.now_ms, reason, freed))
+    _serve_waiters(tables, context, before, freed)
     return booking
 
 
 def release(tables: Tables, context: ApplyContext, before: Booking) -> None:
     """Release a no-show's live booking and free its cells."""
+    freed = vacate_approved(tables, before)
     booking = _end(tables, context, before, "released", "", "")
-    context.record(BookingReleased(booking, context.now_ms))
-    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
-    serve_again(tables, context, before.user_id)
+    context.record(BookingReleased(booking, context.now_ms, freed))
+    _serve_waiters(tables, context, before, freed)
 
 
 def decline(
     tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
 ) -> tuple[Booking, int]:
     """Decline a request and free its cells; an empty `by_user_id` means that it expired. Returns the booking and the event's position."""
+    promoted = drop_promoted(tables, before)
     booking = _end(tables, context, before, "declined", by_user_id, reason)
     position = context.record(BookingDeclined(booking, by_user_id, context.now_ms, reason))
-    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
-    serve_again(tables, context, before.user_id)
+    if promoted is not None:
+        keep_position(tables, context, promoted, booking)
+    _serve_waiters(tables, context, before, ())
     return booking, position
+
+
+def _serve_waiters(
+    tables: Tables, context: ApplyContext, before: Booking, freed: tuple[Alternative, ...]
+) -> None:
+    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
+    offer_places(tables, context, freed)
+    serve_again(tables, context, before.user_id)
 
 
 def _end(

@@ -53,11 +53,15 @@ def steps_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
 
 def is_checked_in(tables: Tables, booking: Booking) -> bool:
     """Whether the booking has a check-in for its current time."""
+    undone = False  # the steps of a declined change do not count
     for step in reversed(tables.bookings.steps_of(booking)):
         if step.start_cell != booking.start_cell:
-            return False
-        if step.kind == "checked-in":
+            if not undone:
+                return False
+        elif step.kind == "checked-in":
             return True
+        else:
+            undone = step.kind == "change-declined"
     return False
 
 

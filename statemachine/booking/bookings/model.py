@@ -9,7 +9,16 @@ from deskraft.statemachine.record import Record
 BookingStatus = Literal["confirmed", "cancelled", "released", "requested", "declined"]
 LIVE: tuple[BookingStatus, ...] = ("confirmed", "requested")  # the seat is taken
 StepKind = Literal[
-    "confirmed", "promoted", "moved", "checked-in", "cancelled", "released", "requested", "declined"
+    "confirmed",
+    "promoted",
+    "moved",
+    "checked-in",
+    "cancelled",
+    "released",
+    "requested",
+    "declined",
+    "ended",
+    "change-declined",
 ]
 
 
@@ -65,7 +74,7 @@ class FullBooking(Booking, frozen=True, tag="full-booking"):
 
 
 class Alternative(Record, frozen=True):
-    """A free place to offer instead of a taken one."""
+    """A seat for a range of cells, such as one to offer instead of a taken one."""
 
     space_id: str
     seat_id: str
@@ -127,6 +136,7 @@ class BookingCancelled(Record, frozen=True, tag="booking-cancelled"):
     by_user_id: str
     at_ms: int
     reason: str = ""
+    freed: tuple[Alternative, ...] = ()  # what it still held of its approved place
 
 
 class BookingAffected(Record, frozen=True, tag="booking-affected"):

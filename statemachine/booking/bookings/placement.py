@@ -10,8 +10,7 @@ from typing import Literal
 
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.model import BookingRequested, OpenRequest
-from deskraft.statemachine.booking.bookings.alternatives import find_alternatives
-from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid, SeatBooked
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid, SeatBooked
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded, WaitlistEntry
 from deskraft.statemachine.limits import (
     MAX_BOOKING_CELLS,
@@ -94,18 +93,6 @@ def missing_place(
     return "unknown-seat" if seat_id and gone else None
 
 
-def free_places(tables: Tables, actor_id: str, want: BookSeat) -> tuple[Alternative, ...]:
-    """Alternatives to a valid request that cannot be claimed."""
-    closed = policies.closed_zones(tables, actor_id, want.space_id)
-    if not closed:
-        return tables.alternatives.find(want, tables.now_ms)
-
-    def may(seat_id: str, start_cell: int) -> bool:
-        return policies.reserving(tables, closed, want.space_id, seat_id, start_cell) is None
-
-    return find_alternatives(tables.occupancy, want, tables.now_ms, may)
-
-
 def is_retired(tables: Tables, space_id: str, seat_id: str) -> bool:
     """Whether a seat that once was there has been retired."""
     details = tables.spaces.details_of(space_id, seat_id)
@@ -142,7 +129,7 @@ def confirm(
     )
     tables.bookings.add(booking)
     if due_ms:
-        ask_staff(tables, context, booking, due_ms)
+        ask_staff(tables, context, booking, OpenRequest(booking.id, due_ms))
         context.record(BookingRequested(booking, now_ms, by_user_id))
         return booking
     schedule_follow_ups(tables, context, booking)
@@ -150,16 +137,20 @@ def confirm(
     return booking
 
 
-def ask_staff(tables: Tables, context: ApplyContext, booking: Booking, due_ms: int) -> None:
+def ask_staff(tables: Tables, context: ApplyContext, booking: Booking, request: OpenRequest) -> None:
     """Staff has to approve a booking from now on, and will hear of it where that is wanted."""
-    tables.requests.put(OpenRequest(booking.id, due_ms))
+    tables.requests.put(request)
+    if request.approved is not None:
+        tables.requests.note_approved(booking.user_id, booking.id, request.approved)
     if tables.notifications.approvers:
         tables.notifications.gather("requests", booking.space_id, context.index, context.now_ms)
 
 
-def schedule_follow_ups(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+def schedule_follow_ups(
+    tables: Tables, context: ApplyContext, booking: Booking, *, expect: bool = True
+) -> None:
     """From now on the user of a confirmed booking is expected and reminded, and colleagues will hear of it, where that is wanted."""
-    if tables.check_ins.rules:
+    if tables.check_ins.rules and expect:
         tables.check_ins.expect(booking)
     if tables.notifications.settings:
         tables.notifications.remind(booking, context.now_ms)

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, cancel_and_free, why_not_found
 from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking
 from deskraft.statemachine.booking.bookings.placement import (
     claim,
     confirm,
     conflict_reason,
-    free_places,
-    validate_placement,
 )
+from deskraft.statemachine.booking.offers import alternatives_to
 from deskraft.statemachine.limits import MAX_REASON_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -32,16 +31,13 @@ def book_seat(
     begun: bool = False,
 ) -> Outcome:
     """Book a seat for the session's user or another; `begun` allows a slot that has begun. `State` has validated the session."""
-    fault = validate_placement(tables, context, command, begun=begun)
-    if fault is not None:
-        return context.refuse(fault)
     user_id = tables.accounts.sessions[envelope.session_id].user_id
-    breach = policies.check_booking_policy(tables, context, user_id, command, for_user_id=for_user_id)
-    if breach is not None:
-        return context.refuse(breach[0], details=breach[1])
+    denial = decision.decide(tables, context, user_id, command, for_user_id, begun=begun)
+    if denial is not None:
+        return context.refuse(denial[0], details=denial[1])
     if not claim(tables, command):
-        asks = policies.whose_zones(tables, user_id, for_user_id or user_id, command.space_id)
-        return context.refuse(conflict_reason(tables, command), free_places(tables, asks, command))
+        alternatives = alternatives_to(tables, context, user_id, command, for_user_id)
+        return context.refuse(conflict_reason(tables, command), alternatives)
     booking = confirm(tables, context, for_user_id or user_id, command, user_id if for_user_id else "")
     return Outcome("ok", context.index, len(context.events) - 1, booking)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.record import Record
 
 
@@ -48,6 +48,7 @@ class BookingReleased(Record, frozen=True, tag="booking-released"):
 
     booking: Booking
     at_ms: int
+    freed: tuple[Alternative, ...] = ()  # what it still held of its approved place
 
 
 class CheckInSet(Record, frozen=True, tag="check-in-set"):

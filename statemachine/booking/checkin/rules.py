@@ -10,6 +10,7 @@ entry. Earlier bookings keep the rules they were made under; clearing the grace 
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking.approval.held_places import may_check_in
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, release, why_not_found
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -56,7 +57,7 @@ def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     booking = booking_for(tables, user_id, command.booking_id)
     if booking is None:
         return context.refuse(why_not_found(tables, command.booking_id))
-    if booking.status != "confirmed":
+    if not may_check_in(tables, booking):
         return context.refuse("booking-requested" if booking.status == "requested" else "booking-cancelled")
     if booking.end_cell * CELL_MS <= context.now_ms:
         return context.refuse("booking-completed")

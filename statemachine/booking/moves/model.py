@@ -1,9 +1,13 @@
-"""Moving a booking: command and event."""
+"""Moving a booking, and ending it early: commands and event."""
 
 from __future__ import annotations
 
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from typing import Literal
+
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.record import Record
+
+Cause = Literal["", "ended", "declined"]
 
 
 class MoveBooking(Record, frozen=True, tag=31):
@@ -15,14 +19,35 @@ class MoveBooking(Record, frozen=True, tag=31):
     want: BookSeat
 
 
+class EndBooking(Record, frozen=True, tag=220):
+    """Leave early: a running booking ends with its running slot, and the later slots are free."""
+
+    booking_id: str
+
+
 class BookingMoved(Record, frozen=True, tag="booking-moved"):
-    """A booking has another place. `before` is the record that it replaces."""
+    """A booking has another place or length. `before` is the record that it replaces.
+
+    `cause`: its user left early, or it is back at its approved place because staff declined a change, for `reason`, or did not answer
+    (no `by_user_id`). While a change waits for approval, the booking also holds the place `approved`; `freed` is what it held so before.
+    """
 
     booking: Booking
     before: Booking
     by_user_id: str
     at_ms: int
+    cause: Cause = ""
+    reason: str = ""
+    freed: tuple[Alternative, ...] = ()
+    approved: Alternative | None = None
 
 
-MoveCommand = MoveBooking
+def at_its_time(booking: Booking, seat_id: str, rules_revision: str) -> BookSeat:
+    """The request for another seat at the time that a booking has, which may be no run of today's slots: the one slot of a grid of its own."""
+    length = booking.end_cell - booking.start_cell
+    grid = DayGrid(rules_revision, length, ((booking.start_cell, 1),))
+    return BookSeat(booking.id, booking.space_id, seat_id, booking.start_cell, 1, grid)
+
+
+MoveCommand = MoveBooking | EndBooking
 MoveEvent = BookingMoved

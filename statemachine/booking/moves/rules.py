@@ -1,147 +1,135 @@
-"""Moves a booking atomically to another seat or time.
+"""Moves, extends, shortens or ends a booking, atomically.
 
-The booking keeps its id, its user and its history. One command releases the old place and claims the new one; if the new one is
-unavailable, the old one is kept. To undo a move, move back.
+The booking keeps its id, its user and its history; if the new place is unavailable, it keeps the old one. What is allowed is decided by
+`decision.py`, from what the change gains and gives up.
 
-**A booking that has begun** cannot move, except that staff may assign another seat for the same time, such as when one is broken.
+**A running booking** keeps its start. Whoever may act for its user can change its end, and staff can also assign another seat. Leaving
+early keeps the running slot, which nobody else could book in full.
 
-**Approval** (`statemachine/booking/approval/rules.py`) is checked as for a new booking. An approved booking may move to another seat of its zone
-at the same time; any other move to a place that needs approval makes it a request again. A move by staff counts as approval.
-
-**Unchanged parts are not revalidated.** Slots, hours and policies may have changed since the booking was made. Another seat at the
-same time is therefore checked for the seat alone, and policies apply only to what the move adds (`policies.py`).
+**Approval** is checked as for a new booking. An approved booking may shrink, or take another seat of its zone at the same time; any other
+change to a place that needs approval makes it a request, which also holds the approved place until it is answered. A move by staff
+counts as approval.
 """
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.accounts.users.model import GUEST
-from deskraft.statemachine.booking import policies
-from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, DayGrid
-from deskraft.statemachine.booking.bookings.placement import (
-    ask_staff,
-    claim,
-    conflict_reason,
-    end_of,
-    end_waits,
-    free_places,
-    is_retired,
-    notify_colleagues,
-    validate_placement,
+from deskraft.statemachine.booking import decision, policies
+from deskraft.statemachine.booking.approval.held_places import (
+    approved_booking,
+    approved_place,
+    may_check_in,
+    place_of,
 )
-from deskraft.statemachine.booking.moves.model import BookingMoved, MoveBooking
-from deskraft.statemachine.booking.waitlist.rules import offer, serve_again
-from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
+from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
+from deskraft.statemachine.booking.bookings.placement import end_of, end_waits
+from deskraft.statemachine.booking.checkin.rules import arrive
+from deskraft.statemachine.booking.moves import deprecated
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
+from deskraft.statemachine.booking.moves.relocation import relocate
+from deskraft.statemachine.booking.offers import alternatives_to
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 @rule(MoveBooking, places=lambda command: (command.want,), attributed=False)
 def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, command: MoveBooking) -> Outcome:
-    """Move a booking. `State` has validated the session."""
+    """Move a booking, or change its length. `State` has validated the session."""
+    if tables.version < policies.DECISION_VERSION:
+        return deprecated.move_booking(tables, context, envelope, command)
     want = command.want
-    user_id = tables.accounts.sessions[envelope.session_id].user_id
-    before = booking_for(tables, user_id, want.booking_id)
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = booking_for(tables, actor_id, want.booking_id)
     if before is None:
         return context.refuse(why_not_found(tables, want.booking_id))
-    if before.user_id != user_id and not policies.may_act_for(tables, user_id, before.user_id, want.space_id):
+    user_id = before.user_id
+    if user_id != actor_id and not policies.may_act_for(tables, actor_id, user_id, want.space_id):
         return context.refuse("forbidden")  # no rights in the target space
-    stays = (before.space_id, before.start_cell, before.end_cell) == (
-        want.space_id,
-        want.start_cell,
-        end_of(want),
-    )
-    begun = stays and before.status == "confirmed" and policies.is_staff(tables, user_id, want.space_id)
-    fault = _immovable(tables, context, before, begun=begun)
-    if fault is None and before.revision != command.from_revision:
-        fault = "booking-changed"
-    if fault is not None:
+    if (fault := _why_over(context, before)) is not None:
         return context.refuse(fault)
-    if stays:
-        if want.seat_id == before.seat_id:
-            return Outcome("ok", context.index, len(context.events), before)  # it is there already
+    if before.revision != command.from_revision:
+        return context.refuse("booking-changed")
+    place = Alternative(want.space_id, want.seat_id, want.start_cell, end_of(want))
+    if place == place_of(before):
+        return Outcome("ok", context.index, len(context.events), before)  # it is there already
+    if replace(place, seat_id=before.seat_id) == place_of(before):
         want = at_its_time(before, want.seat_id, want.grid.rules_revision)
-        if tables.occupancy.seat(want.space_id, want.seat_id) is None or is_retired(
-            tables, want.space_id, want.seat_id
-        ):
-            fault = "unknown-seat"
-    else:
-        fault = validate_placement(tables, context, want, new=False)
-    if fault is not None:
-        return context.refuse(fault)
-    breach = policies.check_cancel_policy(
-        tables, context, user_id, before, instead=want
-    ) or policies.check_booking_policy(tables, context, user_id, want, leaving=before)
-    if breach is not None:
-        return context.refuse(breach[0], details=breach[1])
-    days = tables.occupancy.seat(before.space_id, before.seat_id)
-    assert days is not None, "a booking's seat does not go away"
-    tables.occupancy.release(days, before.start_cell, before.end_cell)
-    if not claim(tables, want):
-        regained = tables.occupancy.claim(days, before.start_cell, before.end_cell)
-        assert regained, "nothing happened in between"
-        asks = policies.whose_zones(tables, user_id, before.user_id, want.space_id)
-        return context.refuse(conflict_reason(tables, want), free_places(tables, asks, want))
-    end_waits(tables, context, before.user_id, want)
-    due_ms = policies.answer_due_ms(tables, user_id, before.user_id, want, leaving=before)
-    booking = Booking(
-        before.id,
-        want.space_id,
-        want.seat_id,
-        before.user_id,
-        want.start_cell,
-        end_of(want),
-        "requested" if due_ms else "confirmed",
-        before.created_at_ms,
-        0,
-        context.revision,
+    denial = decision.decide(tables, context, actor_id, want, leaving=before)
+    if denial is not None:
+        return context.refuse(denial[0], details=denial[1])
+    if (conflict := _conflict(tables, before, place)) is not None:
+        return context.refuse(
+            conflict, alternatives_to(tables, context, actor_id, want, user_id, leaving=before)
+        )
+    end_waits(tables, context, user_id, want)
+    is_waiting_at_seat = before.start_cell * CELL_MS <= context.now_ms and not may_check_in(tables, before)
+    booking, position = relocate(
+        tables, context, before, place, actor_id, _due_ms(tables, actor_id, before, want)
     )
-    tables.bookings.move(booking)
-    context.verdicts.pop(booking.user_id, None)
-    context.work += len(tables.bookings.by_user.get(booking.user_id, ())) // 32
-    was_confirmed = before.status == "confirmed" or history.is_checked_in(tables, before)
-    stays_here = before.id not in tables.check_ins.expected and before.start_cell == booking.start_cell
-    tables.requests.drop(booking.id)
-    tables.check_ins.drop_expected(booking.id)
-    if due_ms:
-        tables.notifications.drop_reminder(booking.id)
-        ask_staff(tables, context, booking, due_ms)
-    else:
-        # Another seat at the same time keeps the check-in.
-        if not (was_confirmed and stays_here):
-            tables.check_ins.expect(booking)
-        tables.notifications.remind(booking, context.now_ms)
-        notify_colleagues(tables, context, booking)
-    if before.user_id == GUEST:
-        tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)
-    history.note(tables, context, before, booking, "moved", user_id)
-    position = context.record(BookingMoved(booking, before, user_id, context.now_ms))
-    audit.record_for_another(tables, context, position, user_id, "booking-moved", booking)
-    offer(tables, context, before.space_id, before.seat_id, before.start_cell, before.end_cell)
-    serve_again(tables, context, before.user_id)
+    audit.record_for_another(tables, context, position, actor_id, "booking-moved", booking)
+    if is_waiting_at_seat and booking.status == "confirmed":
+        arrive(tables, context, booking, actor_id)
     return Outcome("ok", context.index, position, booking)
 
 
-def at_its_time(booking: Booking, seat_id: str, rules_revision: str) -> BookSeat:
-    """The request for another seat at the time that a booking has, which may be no run of today's slots: the one slot of a grid of its own."""
-    length = booking.end_cell - booking.start_cell
-    grid = DayGrid(rules_revision, length, ((booking.start_cell, 1),))
-    return BookSeat(booking.id, booking.space_id, seat_id, booking.start_cell, 1, grid)
+@rule(EndBooking, grows=False, attributed=False)
+def end_booking(tables: Tables, context: ApplyContext, envelope: Envelope, command: EndBooking) -> Outcome:
+    """End a running booking with its running slot. In its last slot nothing changes."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = booking_for(tables, actor_id, command.booking_id)
+    if before is None:
+        return context.refuse(why_not_found(tables, command.booking_id))
+    if (fault := _why_over(context, before)) is not None:
+        return context.refuse(fault)
+    ran_ms = context.now_ms - before.start_cell * CELL_MS
+    if ran_ms < 0:
+        return context.refuse("booking-not-begun")
+    slot_cells = tables.spaces.by_id[before.space_id].slot_cells
+    end_cell = before.start_cell + max(1, -(-ran_ms // (slot_cells * CELL_MS))) * slot_cells
+    if end_cell >= before.end_cell:
+        return Outcome("ok", context.index, len(context.events), before)
+    place = replace(place_of(before), end_cell=end_cell)
+    approved = approved_booking(tables, before)
+    due_ms = 0
+    if approved is None or replace(place_of(approved), end_cell=min(end_cell, approved.end_cell)) != place:
+        due_ms = min(tables.requests.open[before.id].due_ms, end_cell * CELL_MS)
+    booking, position = relocate(tables, context, before, place, actor_id, due_ms, "ended")
+    audit.record_for_another(tables, context, position, actor_id, "booking-ended", booking)
+    return Outcome("ok", context.index, position, booking)
 
 
-def _immovable(tables: Tables, context: ApplyContext, booking: Booking, *, begun: bool) -> Code | None:
-    """Why a booking has to stay; `begun`: it may have begun."""
+def _why_over(context: ApplyContext, booking: Booking) -> Code | None:
     if booking.status not in LIVE:
         return "booking-cancelled"
-    if booking.end_cell * CELL_MS <= context.now_ms:
-        return "booking-completed"
-    if booking.start_cell * CELL_MS <= context.now_ms and not begun:
-        return "booking-begun"
-    if len(tables.bookings.steps_by_booking.get(booking.id, ())) >= MAX_STEPS_PER_BOOKING:
-        return "too-many-changes"
-    return None
+    return "booking-completed" if booking.end_cell * CELL_MS <= context.now_ms else None
+
+
+def _conflict(tables: Tables, booking: Booking, place: Alternative) -> Code | None:
+    """Why the cells of a valid place that the booking does not hold yet cannot be had."""
+    space_id, seat_id, start, end = place.space_id, place.seat_id, place.start_cell, place.end_cell
+    own = 0
+    for held in (place_of(booking), approved_place(tables, booking)):
+        if held is not None and (held.space_id, held.seat_id) == (space_id, seat_id):
+            first, last = max(start, held.start_cell), min(end, held.end_cell)
+            own |= ((1 << last - first) - 1) << first - start if first < last else 0
+    if tables.occupancy.out_cells(space_id, seat_id, start, end) & ~own:
+        return "out-of-service"
+    days = tables.occupancy.seat(space_id, seat_id)
+    assert days is not None, "a valid place has a seat"
+    return "seat-taken" if cells_between(days, start, end) & ~own else None
+
+
+def _due_ms(tables: Tables, actor_id: str, before: Booking, want: BookSeat) -> int:
+    """The approval deadline of the new place; 0: none is needed. Shortening a request does not give staff more time."""
+    due_ms = policies.answer_due_ms(tables, actor_id, before.user_id, want, approved_booking(tables, before))
+    request = tables.requests.open.get(before.id)
+    if request is not None and decision.only_gives_back(before, want):
+        return min(due_ms, request.due_ms)
+    return due_ms

@@ -11,7 +11,7 @@ for each. All of a user's bookings on given days, in a series or not, can be can
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import on_behalf, policies
+from deskraft.statemachine.booking import decision, on_behalf, policies
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.approval.rules import answer_request
 from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
@@ -28,10 +28,10 @@ from deskraft.statemachine.booking.bookings.placement import (
     claim,
     conflict_reason,
     end_of,
-    free_places,
     validate_placement,
 )
 from deskraft.statemachine.booking.moves import rules as moves
+from deskraft.statemachine.booking.offers import alternatives_to
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
     BookSeries,
@@ -92,6 +92,11 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
             if code in faults:
                 return context.refuse(code)
         results = [_book_item(tables, context, user_id, item, for_user_id) for item in items]
+        if tables.version >= policies.DECISION_VERSION:
+            results = [
+                _with_alternatives(tables, context, user_id, item, for_user_id, result)
+                for item, result in zip(items, results, strict=True)
+            ]
         if not any(each.booking for each in results):
             return refusal_of_several(context, results)
     made = tuple(each.booking.id for each in results if each.booking is not None)
@@ -109,16 +114,25 @@ def _book_item(
     tables: Tables, context: ApplyContext, user_id: str, item: BookSeat, for_user_id: str
 ) -> ItemResult:
     """Take one place if it is to be had; what became of it."""
-    fault = validate_placement(tables, context, item)
-    if fault is not None:
-        return ItemResult(fault)
-    breach = policies.check_booking_policy(tables, context, user_id, item, for_user_id=for_user_id)
-    if breach is not None:
-        return beyond(tables, breach)
+    denial = decision.decide(tables, context, user_id, item, for_user_id)
+    if denial is not None:
+        return beyond(tables, denial)
     if not claim(tables, item):
-        asks = policies.whose_zones(tables, user_id, for_user_id or user_id, item.space_id)
-        return ItemResult(conflict_reason(tables, item), None, free_places(tables, asks, item))
+        later = tables.version >= policies.DECISION_VERSION
+        alternatives = () if later else alternatives_to(tables, context, user_id, item, for_user_id)
+        return ItemResult(conflict_reason(tables, item), None, alternatives)
     return ItemResult("ok", confirm_for(tables, context, user_id, item, for_user_id))
+
+
+def _with_alternatives(
+    tables: Tables, context: ApplyContext, user_id: str, item: BookSeat, for_user_id: str, result: ItemResult
+) -> ItemResult:
+    """Add what can be booked instead of a taken place, now that the rest of the series counts against the limits."""
+    if result.code not in ("seat-taken", "out-of-service") or decision.decide(
+        tables, context, user_id, item, for_user_id, any_seat=True
+    ):
+        return result
+    return ItemResult(result.code, None, alternatives_to(tables, context, user_id, item, for_user_id))
 
 
 @rule(CancelSeries, grows=False, bulk=True, attributed=False)

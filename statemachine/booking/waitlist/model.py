@@ -28,6 +28,8 @@ class WaitlistEntry(Record, frozen=True, tag="waiter"):
     revision: str
     attributes: tuple[Attribute, ...] = ()
     conditions: tuple[Condition, ...] = ()
+    slots_digest: bytes = b""  # of an entry for any seat that was promoted to a request (`requeue.py`)
+    declined_seats: tuple[str, ...] = ()
 
     @property
     def end_cell(self) -> int:

@@ -8,9 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from deskraft.statemachine.booking import policies
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.model import BookingChange, BookSeat
-from deskraft.statemachine.booking.bookings.placement import claim, confirm, missing_place, validate_placement
+from deskraft.statemachine.booking.bookings.placement import claim, confirm, missing_place
+from deskraft.statemachine.booking.waitlist import requeue
 from deskraft.statemachine.booking.waitlist.model import Postponed, WaiterPromoted, WaitlistEntry
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.context import Verdict
@@ -68,12 +71,14 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
         context.work += SEAT_WORK
         if tables.occupancy.out_of_service(want.space_id, seat_id, want.start_cell, end_cell):
             continue
+        if waiter.declined_seats and requeue.was_declined(tables, waiter, with_seat(want, seat_id)):
+            continue
         verdict = verdict or _verdict(tables, context, waiter, seat_id)
         if not verdict.valid:
             return False
-        zone = policies.reserving(tables, verdict.closed_zones, want.space_id, seat_id, want.start_cell)
-        if zone is not None:
-            _postpone(tables, waiter, policies.release_ms(zone, want.start_cell))
+        breach = decision.seat_breach(tables, context, verdict.closed_zones, want, seat_id)
+        if breach is not None:
+            _postpone(tables, waiter, breach[1].until_ms)
         elif verdict.breach is None:
             _book(tables, context, waiter, with_seat(want, seat_id))
             return True
@@ -95,11 +100,12 @@ def _verdict(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, liste
     if verdict is None:
         want = waiter.want
         context.work += VERDICT_WORK + len(want.grid.windows) // 4
-        if validate_placement(tables, context, with_seat(want, listed_seat_id)) is None:
-            # No seat is in no zone, so this checks all policies but those of zones.
-            breach = policies.check_booking_policy(tables, context, waiter.user_id, with_seat(want, ""))
+        denial = decision.decide(
+            tables, context, waiter.user_id, with_seat(want, listed_seat_id), any_seat=True
+        )
+        if denial is None or denial[1] is not None:
             closed = policies.closed_zones(tables, waiter.user_id, want.space_id)
-            verdict = Verdict(True, closed, None if breach is None else breach[1])
+            verdict = Verdict(True, closed, None if denial is None else denial[1])
         else:
             verdict = Verdict(False, {}, None)
         known[waiter.id] = verdict
@@ -127,7 +133,13 @@ def _book(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, want: Bo
     )
     promoted = WaitlistEntry(
         waiter.id, waiter.user_id, want, "promoted", waiter.created_at_ms, *waiter.place_in_line, context.revision, waiter.attributes,
-        waiter.conditions,
+        waiter.conditions, declined_seats=waiter.declined_seats,
     )  # fmt: skip
+    if (
+        booking.status == "requested"
+        and not waiter.want.seat_id
+        and tables.version >= policies.DECISION_VERSION
+    ):
+        promoted = replace(promoted, slots_digest=requeue.slots_digest(tables, context, want.space_id))
     tables.waitlist.put(promoted)
     context.record(WaiterPromoted(promoted, booking, context.now_ms))

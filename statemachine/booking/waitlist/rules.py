@@ -18,11 +18,15 @@ owner as outdated (`refit.py`).
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import on_behalf, policies
-from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking import decision, on_behalf, policies
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import missing_place, validate_placement, would_take
-from deskraft.statemachine.booking.waitlist import rechecks
+from deskraft.statemachine.booking.waitlist import rechecks, requeue
 from deskraft.statemachine.booking.waitlist.fitting import fitted
 from deskraft.statemachine.booking.waitlist.model import (
     JoinWaitlist,
@@ -75,9 +79,12 @@ def join_waitlist(
     )
     if fault is not None:
         return context.refuse(fault)
-    breach = policies.check_booking_policy(tables, context, user_id, want)
-    if breach is not None and (breach[0] in _NEVER or (breach[0] == "reserved" and not breach[1].until_ms)):
-        return context.refuse(breach[0], details=breach[1])
+    seat_id = want.seat_id or tables.spaces.by_id[want.space_id].seats[0].id
+    denial = decision.decide(tables, context, user_id, with_seat(want, seat_id), any_seat=not want.seat_id)
+    if denial is not None:
+        code, limit = denial
+        if limit is None or code in _NEVER or (code == "reserved" and not limit.until_ms):
+            return context.refuse(code, details=limit)
     waiter = WaitlistEntry(
         command.waiter_id, user_id, want, "waiting", context.now_ms, context.index, len(context.events), context.revision,
         command.attributes, command.conditions,
@@ -227,6 +234,12 @@ def offer(
     rechecks.defer_time(tables, context, space_id, start_cell, end_cell)
 
 
+def offer_places(tables: Tables, context: ApplyContext, places: Iterable[Alternative]) -> None:
+    """Offer several freed places."""
+    for place in places:
+        offer(tables, context, place.space_id, place.seat_id, place.start_cell, place.end_cell)
+
+
 def promote(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat_id: str) -> None:
     """Book a listed seat for the waiter, if it is free, they would take it and may have it."""
     days = tables.occupancy.seat(waiter.want.space_id, seat_id)
@@ -265,12 +278,24 @@ def serve_postponed(tables: Tables, context: ApplyContext, waiter: WaitlistEntry
             serve(tables, context, each)
 
 
-def drop_promoted(tables: Tables, booking: Booking) -> None:
-    """Drop the promoted waitlist entry of a booking that has ended."""
+def drop_promoted(tables: Tables, booking: Booking) -> WaitlistEntry | None:
+    """Drop the promoted waitlist entry of a booking that has ended, and return it."""
+    dropped = None
     for waiter_id in tuple(tables.waitlist.by_user.get(booking.user_id, ())) if tables.waitlist.by_id else ():
         waiter = tables.waitlist.by_id[waiter_id]
         if waiter.status == "promoted" and waiter.want.booking_id == booking.id:
             tables.waitlist.drop(waiter)
+            dropped = waiter
+    return dropped
+
+
+def keep_position(tables: Tables, context: ApplyContext, promoted: WaitlistEntry, declined: Booking) -> None:
+    """The booking of a dropped entry was declined: a wait for any seat goes on, unless its user has such a seat by now."""
+    if promoted.slots_digest and not _holds(
+        tables, promoted.user_id, replace(promoted, want=with_seat(promoted.want, ""))
+    ):
+        requeue.wait_again(tables, context, promoted, declined)
+        context.deferred_users.discard(promoted.user_id)
 
 
 def position_of(tables: Tables, waiter: WaitlistEntry) -> int:

@@ -12,7 +12,8 @@ from heapq import heappop, heappush
 
 from deskraft.statemachine.booking.waitlist import rechecks
 from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
-from deskraft.statemachine.booking.waitlist.promotion import ATTEMPT_WORK, give_seat
+from deskraft.statemachine.booking.waitlist.promotion import ATTEMPT_WORK, give_seat, with_seat
+from deskraft.statemachine.booking.waitlist.requeue import was_declined
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.seat_index import SeatIndex
@@ -69,6 +70,10 @@ class SeatOffers:
                 if other.status == "waiting" and other_id in self._untried:
                     first = number if other.place_in_line > waiter.place_in_line else number + 1
                     self._enqueue(other, self._wanted(other) >> first << first)
+        elif waiter.declined_seats and was_declined(
+            self._tables, waiter, with_seat(waiter.want, self._seats[number][0].seat_id)
+        ):
+            self._enqueue(waiter, untried & ~(1 << number))
         else:
             self._enqueue(waiter, untried & ~self._by_zone[self._zones[number]])
 

@@ -252,6 +252,8 @@ def devices_to_notify(tables: Tables, place: EventPosition, event: Event) -> tup
     if chosen is None or not chosen.devices:
         return ()
     own = isinstance(event, SeatBooked | BookingRequested | BookingMoved | BookingCancelled)
+    if isinstance(event, BookingMoved) and event.cause == "declined":
+        own = False  # without an actor, it lapsed
     if own and event.by_user_id in ("", booking.user_id):  # type: ignore[union-attr]  # these four say who
         return ()
     return tuple(each for each in chosen.devices if _is_later(place, each.revision))

@@ -19,6 +19,7 @@ from deskraft.statemachine.accounts.groups.model import GroupsChanged
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, User
+from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import history, placement
 from deskraft.statemachine.booking.bookings.model import BookingDetails
@@ -250,7 +251,8 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
         if _is_there(tables, item):
             words.append(UNCHANGED)
             continue
-        fault = placement.validate_placement(tables, context, want) or _validate_person(tables, item)
+        denial = decision.decide(tables, context, "", want, item.user_id or GUEST, exempt=True)
+        fault = _validate_person(tables, item) if denial is None else denial[0]
         if fault in baskets.RESOLVE_AGAIN:
             return fault
         if fault is None:

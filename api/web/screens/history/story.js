@@ -38,7 +38,7 @@ export async function storyOf(booking, box) {
 /** `names` are the logins of those who may book for one, by id. */
 function line(step, before, names) {
   const kind = step.kind === "confirmed" && before ? "approved" : step.kind;
-  const placed = ["requested", "confirmed", "promoted", "moved"].includes(kind);
+  const placed = ["requested", "confirmed", "promoted", "moved", "ended", "change-declined"].includes(kind);
   const place = ({ seat_id: seat, space_id: space, starts_at: from, ends_at: to }) =>
     `${labelOf(space, seat)}, ${dayName(from)}, ${hoursName(from, to)}`;
   const where = !placed

@@ -211,7 +211,7 @@ def book(
         if seat == ANY:
             wanted = None if part else slots
             found = await client.suggestions(
-                date, time, part=part, slots=wanted, space_id=space_id, attributes=attributes, fields=fields, near=near
+                date, time, part=part, slots=wanted, space_id=space_id, attributes=attributes, fields=fields, near=near, here=here
             )  # fmt: skip
             places = [(each.space_id, each.seat_id) for each in found]
         if not places:

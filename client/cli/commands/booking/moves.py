@@ -1,4 +1,4 @@
-"""`deskraft move`: another seat or time for a booking."""
+"""`deskraft move` and `end`: another seat, time or length for a booking."""
 
 from __future__ import annotations
 
@@ -30,10 +30,13 @@ if TYPE_CHECKING:
 def move(booking_id: str, seat: str | None, date: str | None, time: str | None, slots: int | None) -> None:
     """Move BOOKING to another seat or time. If that fails, you keep what you have.
 
+    More --slots extend it, also while it runs.
+
     \b
     Examples:
       deskraft move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --seat A2
       deskraft move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --date 2026-12-01 --time 12:00
+      deskraft move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --slots 6
     """
     if (date is None) != (time is None):
         raise click.UsageError("--date and --time go together")
@@ -62,3 +65,25 @@ def move(booking_id: str, seat: str | None, date: str | None, time: str | None, 
     booking = context.run(work, explain=explain)
     waits = ["It waits for approval there."] if booking.status == "requested" else []
     context.show(booking, describe_booking("Moved to", booking, spaces), *waits, *check_in_hint(booking))
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@context.writing
+def end(booking_id: str) -> None:
+    """Leave early, and free the rest of BOOKING for others.
+
+    It ends with the running slot. The time up to then counts as used.
+
+    \b
+    Example:
+      deskraft end 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    spaces: dict[str, Space] = {}
+
+    async def work(client: Client) -> Booking:
+        spaces.update({space.id: space for space in await client.spaces()})
+        return await client.end(booking_id)
+
+    booking = context.run(work, explain=lambda refused: hints.advise(refused, booking=booking_id))
+    context.show(booking, describe_booking("Ends with the running slot:", booking, spaces))

@@ -6,12 +6,13 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
+from deskraft.statemachine.booking.approval.held_places import occupy, place_of, vacate
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
-from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
     BookSeries,
@@ -196,6 +197,17 @@ def _join(office: Office) -> Command:
 @command(CheckIn, by=MEMBER)
 def _check_in(office: Office) -> Command:
     return CheckIn(office.add_booking(MEMBER, 0, office.now_ms // CELL_MS).id)
+
+
+@command(EndBooking, by=REGULAR)
+def _end(office: Office) -> Command:
+    start_cell = office.now_ms // CELL_MS
+    running = office.add_booking(REGULAR, 0, start_cell)
+    longer = replace(running, end_cell=cell(0))
+    vacate(office.state, (place_of(running),))
+    assert occupy(office.state, (place_of(longer),))
+    office.state.bookings.move(longer)
+    return EndBooking(running.id)
 
 
 @command(WriteNote, by=MEMBER)

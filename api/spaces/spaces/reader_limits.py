@@ -1,0 +1,71 @@
+"""What the policies forbid one reader on a day: the part of an availability response that the shared day page cannot have.
+
+It holds for every seat, so it costs one decision for each slot. It is cached until the reader's bookings or limits change, or the minute
+does: notice times and horizons are whole minutes.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+
+from deskraft.api.core.content import Content, KeptAnswers
+from deskraft.api.core.json_encoding import encode
+from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, window_of, zone_of
+from deskraft.statemachine.booking import decision, personal_limits, policies
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Space
+from deskraft.statemachine.state import State
+from deskraft.statemachine.store.last_changes import SPACES
+from deskraft.wire.spaces import SlotRefusalView
+
+_TRIAL_ID = "?"  # no booking has it
+
+
+def trial_place(state: State, space: Space, start_cell: int, slots: int) -> BookSeat:
+    """A time on the first seat of a space, to ask `decide` about any seat."""
+    grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
+    return BookSeat(_TRIAL_ID, space.id, space.seats[0].id if space.seats else "", start_cell, slots, grid)
+
+
+def limits_json(
+    kept: KeptAnswers, state: State, space: Space, day: date, reader_id: str, now_ms: int
+) -> bytes:
+    """The members `refusals` and `max_minutes`, each after a comma; empty when nothing binds the reader. "" is an anonymous user."""
+    if not reader_id or not (state.spaces.rules or state.accounts.own_limits):
+        return b""
+    policy = policies.policy_for(state, reader_id, space.id) or NO_POLICY
+    own = state.accounts.own_limits.get(reader_id)
+    if (policy == NO_POLICY and own is None and not state.spaces.exclusive) or policies.is_administrator(
+        state, reader_id
+    ):
+        return b""
+    standing = policy, own and own.barred, policies.is_staff(state, reader_id, space.id), state.version
+    name = ("limits", reader_id, space.id, day, standing)
+    content = kept.get(name, max(state.changes.of(reader_id), state.changes.of(SPACES)), now_ms)
+    if content is None:
+        content = Content(_made(state, space, day, reader_id, now_ms))
+        until_ms = (now_ms // policies.MINUTE_MS + 1) * policies.MINUTE_MS
+        kept.keep(name, content, state.index, from_ms=now_ms, until_ms=until_ms)
+    return content.body
+
+
+def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) -> bytes:
+    start_cell, count = window_of(space, day, state.spaces.rules.get(space.id))
+    context, zone = ApplyContext(0, now_ms), zone_of(space.timezone)
+    wants = [trial_place(state, space, start_cell + number * space.slot_cells, 1) for number in range(count)]
+    refusals: list[SlotRefusalView | None] = []
+    for want in wants:
+        code, limit = decision.decide(state, context, reader_id, want, begun=True, any_seat=True) or (
+            "ok",
+            None,
+        )
+        if limit is None:  # allowed, or past
+            refusals.append(None)
+            continue
+        until = instant_of_ms(limit.until_ms, zone) if limit.until_ms else None
+        next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
+        refusals.append(SlotRefusalView(code, limit.value or None, limit.left, until, next_start))
+    text = b',"refusals":' + encode(refusals) if any(refusals) else b""
+    minutes = personal_limits.most_minutes(state, context, reader_id, wants[0]) if wants else None
+    return text if minutes is None else text + b',"max_minutes":%d' % minutes

@@ -1,0 +1,180 @@
+"""The one decision: may this person have this seat at this time, given what they hold?
+
+Booking, moving, baskets, series, the waitlist, imports, suggestions, alternatives and availability all ask `decide`, so what is offered
+can be booked. It judges the difference between before and after, in this order:
+
+1. the place: it exists, is open and is not past (`bookings/placement.py`);
+2. what a change gives up: the cancellation cutoff;
+3. the seat: who may sit there (`seat_breach`);
+4. what the person gains: the limits of their policy (`personal_limits.py`).
+
+A new rule that differs from seat to seat belongs in `seat_breach`, and any other in `personal_limits.CHECKS`. Whether somebody else has the
+seat is left to occupancy (`placement.claim`). `decide` changes nothing, so reads call it too, with a context of their own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from deskraft.statemachine.booking import deprecated, personal_limits, policies
+from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
+from deskraft.statemachine.booking.bookings.placement import (
+    end_of,
+    is_retired,
+    validate_placement,
+    validate_slots,
+)
+from deskraft.statemachine.booking.policies import DECISION_VERSION, Breach, covers
+from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Limit, ZoneRules
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+Denial = tuple[Code, Limit | None]  # without a limit: nobody may have the place
+
+
+def decide(
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    want: BookSeat,
+    for_user_id: str = "",
+    *,
+    begun: bool = False,
+    leaving: Booking | None = None,
+    beside: Sequence[BookSeat] = (),
+    any_seat: bool = False,
+    exempt: bool = False,
+) -> Denial | None:
+    """Why the actor may not book a place, or None. The actor "" is an anonymous reader.
+
+    `for_user_id`: whose booking it will be, when not the actor's. `begun`: the place may have begun. `leaving`: the booking that moves
+    there. `beside`: the places that the same command books before it. `any_seat`: the seat stands for all, and the caller asks
+    `seat_breach` about each. `exempt`: the actor is known to be an administrator.
+    """
+    if leaving is None:
+        fault = validate_placement(tables, context, want, begun=begun)
+        user_id = for_user_id or actor_id
+    else:
+        fault = _validate_change(tables, context, actor_id, leaving, want)
+        user_id = leaving.user_id
+    if fault is not None:
+        return fault, None
+    spaces = tables.spaces
+    if not (spaces.rules or tables.accounts.own_limits):
+        return None
+    if exempt or (actor_id and policies.is_administrator(tables, actor_id)):
+        return None
+    if tables.version < DECISION_VERSION:
+        return deprecated.check_booking_policy(
+            tables, context, actor_id, want, leaving, beside, for_user_id, any_seat=any_seat
+        )
+    held = leaving
+    if leaving is not None:
+        if (breach := _cutoff_breach(tables, context, actor_id, leaving, want)) is not None:
+            return breach
+        held = _nearest_held(tables, leaving, want)
+    rules = spaces.rules.get(want.space_id)
+    if rules is not None:
+        context.work += len(rules.zones) // 2 + len(rules.group_policies) // 16
+        if rules.zones and not any_seat:
+            whose = policies.whose_zones(tables, actor_id, user_id, want.space_id)
+            closed = policies.closed_zones(tables, whose, want.space_id)
+            if (breach := seat_breach(tables, context, closed, want, want.seat_id, held)) is not None:
+                return breach
+    return personal_limits.first_breach(tables, context, actor_id, user_id, want, held, beside)
+
+
+def seat_breach(
+    tables: Tables,
+    context: ApplyContext,
+    closed: Mapping[str, ZoneRules],
+    want: BookSeat,
+    seat_id: str,
+    held: Booking | None = None,
+) -> Breach | None:
+    """Why a person may not have this seat at the wanted time, though they may have others. `closed` are their `policies.closed_zones`;
+    within the time and zone of `held` they may change seats.
+    """
+    details = tables.spaces.details_of(want.space_id, seat_id) if closed else None
+    zone = None if details is None else closed.get(details.zone)
+    if zone is None:
+        return None
+    opens_ms = policies.release_ms(zone, want.start_cell)
+    if 0 < opens_ms <= context.now_ms:
+        return None
+    if (
+        held is not None
+        and covers(held, want)
+        and policies.zone_name(tables, held.space_id, held.seat_id) == zone.zone
+    ):
+        return None
+    return "reserved", Limit(0, opens_ms, groups=zone.groups)
+
+
+def only_gives_back(booking: Booking, want: BookSeat) -> bool:
+    """Whether a place is a part of the booking, or all of it."""
+    return want.seat_id == booking.seat_id and covers(booking, want) and want.start_cell < end_of(want)
+
+
+def _nearest_held(tables: Tables, leaving: Booking, want: BookSeat) -> Booking:
+    """What a change is compared with: the approved place of a pending change if it goes back there, else the booking."""
+    approved = approved_booking(tables, leaving)
+    return approved if approved is not None and only_gives_back(approved, want) else leaving
+
+
+def _validate_change(
+    tables: Tables, context: ApplyContext, actor_id: str, booking: Booking, want: BookSeat
+) -> Code | None:
+    """Why a booking cannot get this place. Slots, hours and seats may have changed since it was made, so what it keeps is not checked."""
+    if booking.status not in LIVE:
+        return "booking-cancelled"
+    if booking.end_cell * CELL_MS <= context.now_ms:
+        return "booking-completed"
+    same_start = (want.space_id, want.start_cell) == (booking.space_id, booking.start_cell)
+    running = booking.start_cell * CELL_MS <= context.now_ms
+    if running and not (
+        same_start and (want.seat_id == booking.seat_id or policies.is_staff(tables, actor_id, want.space_id))
+    ):
+        return "booking-begun"
+    held = _nearest_held(tables, booking, want)
+    shrinks = only_gives_back(held, want)
+    # A full history does not stop anybody from giving time back.
+    if len(tables.bookings.steps_by_booking.get(booking.id, ())) >= MAX_STEPS_PER_BOOKING * (1 + shrinks):
+        return "too-many-changes"
+    if shrinks:
+        return _validate_shortening(tables, context, held, want)
+    if same_start and end_of(want) == booking.end_cell:
+        return "unknown-seat" if _is_gone(tables, want) else None
+    return validate_placement(tables, context, want, new=False, begun=running)
+
+
+def _is_gone(tables: Tables, want: BookSeat) -> bool:
+    place = want.space_id, want.seat_id
+    return tables.occupancy.seat(*place) is None or is_retired(tables, *place)
+
+
+def _validate_shortening(tables: Tables, context: ApplyContext, held: Booking, want: BookSeat) -> Code | None:
+    """The rest of a booking need not fit today's hours, as long as whole slots are cut off."""
+    space = tables.spaces.by_id[want.space_id]
+    if want.grid.rules_revision != space.revision:
+        return "rules-changed"
+    end_cell = end_of(want)
+    if end_cell * CELL_MS <= context.now_ms:
+        return "past"
+    if (want.start_cell, end_cell) == (held.start_cell, held.end_cell):
+        return None
+    misfit = validate_slots(want.grid, space.slot_minutes, want.start_cell, want.slots)
+    whole_slots = end_cell == held.end_cell or not (want.start_cell - held.start_cell) % space.slot_cells
+    return None if whole_slots and misfit != "malformed" else misfit
+
+
+def _cutoff_breach(
+    tables: Tables, context: ApplyContext, actor_id: str, booking: Booking, want: BookSeat
+) -> Breach | None:
+    """Leaving a running booking early is no cancellation."""
+    if booking.start_cell * CELL_MS <= context.now_ms:
+        return None
+    return policies.check_cancel_policy(tables, context, actor_id, booking, instead=want)

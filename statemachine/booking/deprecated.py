@@ -1,0 +1,242 @@
+"""Policy checks and alternatives of rules versions 1 and 2. Frozen: their logs must replay exactly. `decision.py` replaces them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking.bookings.alternatives import find_alternatives
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
+from deskraft.statemachine.booking.policies import (
+    DAY_MS,
+    MINUTE_MS,
+    Breach,
+    bookings_of,
+    closed_zones,
+    day_after,
+    is_administrator,
+    is_staff,
+    policy_for,
+    range_of,
+    release_ms,
+    whose_zones,
+)
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
+from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Limit, Policy, ZoneRules
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+STAFF_PLANS_FREELY = 2  # the version since when staff is not bound by how far ahead one may book
+LATER_START_COUNTS = 2  # the version since when a booking that loses its beginning is judged by quotas
+
+Places = Sequence[tuple[int, int]]  # half-open, of cells
+
+
+def free_places(tables: Tables, actor_id: str, want: BookSeat) -> tuple[Alternative, ...]:
+    """Alternatives to a valid request that cannot be claimed."""
+    closed = closed_zones(tables, actor_id, want.space_id)
+    if not closed:
+        return tables.alternatives.find(want, tables.now_ms)
+
+    def may(seat_id: str, start_cell: int) -> bool:
+        return reserving(tables, closed, want.space_id, seat_id, start_cell) is None
+
+    return find_alternatives(tables.occupancy, want, tables.now_ms, may)
+
+
+def reserving(
+    tables: Tables, closed: Mapping[str, ZoneRules], space_id: str, seat_id: str, start_cell: int
+) -> ZoneRules | None:
+    """The zone, among those closed to a user, that currently bars them from this place, or None."""
+    details = tables.spaces.details_of(space_id, seat_id) if closed else None
+    zone = None if details is None else closed.get(details.zone)
+    return None if zone is None or 0 < release_ms(zone, start_cell) <= tables.now_ms else zone
+
+
+def check_booking_policy(
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    want: BookSeat,
+    leaving: Booking | None = None,
+    beside: Sequence[BookSeat] = (),
+    for_user_id: str = "",
+    *,
+    any_seat: bool = False,
+) -> Breach | None:
+    """The policy the actor would break by a place that fits its grid, or None. `for_user_id`: whose booking it will be, when not the actor's.
+
+    The returned limit gives the time when the breach expires, or the earliest start that would comply.
+
+    `leaving` is the booking being replaced, which does not count; the place is then for that booking's user, and what that booking
+    already covered is not rechecked. `beside` are the other places that the same command books.
+    """
+    user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
+    own = tables.accounts.own_limits.get(user_id)
+    is_unlimited = own is None and want.space_id not in tables.spaces.rules and not tables.spaces.exclusive
+    if is_unlimited or (actor_id and is_administrator(tables, actor_id)):
+        return None
+    policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
+    start_cell, end_cell = range_of(want)
+    had = leaving if leaving is not None and leaving.space_id == want.space_id else None
+    whose = whose_zones(tables, actor_id, user_id, want.space_id)
+    closed = closed_zones(tables, whose, want.space_id) if want.seat_id and not any_seat else {}
+    zone = reserving(tables, closed, want.space_id, want.seat_id, start_cell)
+    if zone is not None and (
+        had is None
+        or not _covers(had, start_cell, end_cell)
+        or reserving(tables, closed, want.space_id, had.seat_id, start_cell) != zone
+    ):
+        return "reserved", Limit(0, release_ms(zone, start_cell), groups=zone.groups)
+    if had is None or start_cell != had.start_cell:
+        breach = _too_early_or_late(tables, context, actor_id, policy, want)
+        if breach is not None:
+            return breach
+    minutes = (end_cell - start_cell) * CELL_MINUTES
+    most = (policy.longest_minutes, policy.daily_minutes, policy.weekly_minutes, policy.monthly_minutes)
+    longest = min(filter(None, most), default=minutes)
+    if minutes > longest and (had is None or end_cell - start_cell > had.end_cell - had.start_cell):
+        return "too-long", Limit(longest)
+    others = [range_of(each) for each in beside if each.space_id == want.space_id]
+    if policy.live_bookings and had is None:
+        ahead = _ahead(tables, user_id)
+        ends = sorted([each.end_cell for each in ahead if each.space_id == want.space_id])
+        beyond = len(ends) + len(others) - policy.live_bookings
+        if beyond >= 0:  # as many have to end, and one more
+            return "too-many-live", Limit(
+                policy.live_bookings, ends[beyond] * CELL_MS if beyond < len(ends) else 0
+            )
+    if policy.daily_bookings:
+        first, last = _window_of(want.grid, start_cell)
+        places = [*_places_of(tables, user_id, want.space_id, first, last, leaving), *others]
+        begins_there = had is not None and first <= had.start_cell < last
+        if not begins_there and sum(first <= start < last for start, _ in places) >= policy.daily_bookings:
+            return "too-many-that-day", Limit(policy.daily_bookings, next_cell=day_after(want.grid, last))
+    if had is not None and _covers(had, start_cell, end_cell):
+        # The time was accepted before, but with a later start it may count for another day, week or month.
+        anew = start_cell != had.start_cell and tables.version >= LATER_START_COUNTS
+        return _too_much(tables, policy, user_id, want, leaving, others) if anew else None
+    if own is not None and own.barred[0] < end_cell and start_cell < own.barred[1]:
+        return "barred", Limit(0, next_cell=own.barred[1])
+    if policy.one_seat_at_a_time:
+        places = [*_places_of(tables, user_id, want.space_id, start_cell, end_cell, leaving), *others]
+        if ends := [end for start, end in places if start < end_cell and start_cell < end]:
+            return "seated-elsewhere", Limit(1, next_cell=max(ends))
+    return (
+        _seated_in_another_space(tables, user_id, want, leaving, beside)
+        or _too_close(tables, policy, user_id, want, leaving, others)
+        or _too_much(tables, policy, user_id, want, leaving, others)
+    )
+
+
+def _too_early_or_late(
+    tables: Tables, context: ApplyContext, actor_id: str, policy: Policy, want: BookSeat
+) -> Breach | None:
+    """Whether what begins then cannot be booked yet, or no longer."""
+    staff = bool(actor_id) and is_staff(tables, actor_id, want.space_id)
+    start_ms = want.start_cell * CELL_MS
+    horizon_ms, notice_ms = policy.horizon_days * DAY_MS, policy.notice_minutes * MINUTE_MS
+    free = staff and tables.version >= STAFF_PLANS_FREELY
+    if horizon_ms and start_ms > context.now_ms + horizon_ms and not free:
+        return "beyond-horizon", Limit(policy.horizon_days, start_ms - horizon_ms)
+    if notice_ms and start_ms < context.now_ms + notice_ms and not staff:
+        next_cell = -(-(context.now_ms + notice_ms) // CELL_MS)
+        return "too-late-to-book", Limit(policy.notice_minutes, next_cell=next_cell)
+    return None
+
+
+def _seated_in_another_space(
+    tables: Tables, user_id: str, want: BookSeat, leaving: Booking | None, beside: Sequence[BookSeat]
+) -> Breach | None:
+    """Whether the user sits in another space meanwhile, and one of the two wants them to sit nowhere else."""
+    exclusive = tables.spaces.exclusive
+    if not exclusive:
+        return None
+    start_cell, end_cell = range_of(want)
+    mine = bookings_of(tables, user_id, start_cell, end_cell, leaving)
+    places = [(each.space_id, each.start_cell, each.end_cell) for each in mine]
+    places += [(each.space_id, *range_of(each)) for each in beside]
+    ends = [
+        end
+        for space_id, start, end in places
+        if space_id != want.space_id
+        and start < end_cell
+        and start_cell < end
+        and (want.space_id in exclusive or space_id in exclusive)
+    ]
+    return ("seated-in-another-space", Limit(1, next_cell=max(ends))) if ends else None
+
+
+def _too_close(
+    tables: Tables, policy: Policy, user_id: str, want: BookSeat, leaving: Booking | None, others: Places
+) -> Breach | None:
+    """Whether there is too little time between the place and another one of the user in the space."""
+    if not policy.gap_minutes:
+        return None
+    gap = -(-policy.gap_minutes // CELL_MINUTES)
+    start_cell, end_cell = range_of(want)
+    first, last = start_cell - gap, end_cell + gap
+    places = [*_places_of(tables, user_id, want.space_id, first, last, leaving), *others]
+    ends = [end for start, end in places if start < last and first < end]
+    return ("too-close", Limit(policy.gap_minutes, next_cell=max(ends) + gap)) if ends else None
+
+
+def _too_much(
+    tables: Tables, policy: Policy, user_id: str, want: BookSeat, leaving: Booking | None, others: Places
+) -> Breach | None:
+    """Whether the user would have more minutes in the space than a day, a week or a month has for them. A booking counts when it begins."""
+    start_cell, end_cell = range_of(want)
+    minutes = (end_cell - start_cell) * CELL_MINUTES
+    kinds: tuple[tuple[Code, int], ...] = (
+        ("too-much-that-day", policy.daily_minutes),
+        ("too-much-that-week", policy.weekly_minutes),
+        ("too-much-that-month", policy.monthly_minutes),
+    )
+    for code, limit in kinds:
+        if not limit:
+            continue
+        if code == "too-much-that-day":
+            first, last = _window_of(want.grid, start_cell)
+            following = day_after(want.grid, last)
+        else:
+            first, last = want.grid.week if code == "too-much-that-week" else want.grid.month
+            following = last
+        if not first <= start_cell < last:
+            return "malformed", Limit(0)  # nodes say in which week and month a place begins
+        cells = tables.bookings.booked_cells(user_id, want.space_id, first, last)
+        cells += sum(end - start for start, end in others if first <= start < last)
+        cells += tables.archive.used_cells(user_id, want.space_id, first, last)
+        stays = False
+        if leaving is not None and leaving.space_id == want.space_id and first <= leaving.start_cell < last:
+            stays = end_cell - start_cell <= leaving.end_cell - leaving.start_cell
+            if user_id not in NOBODY:  # whose bookings are in no total
+                cells -= leaving.end_cell - leaving.start_cell
+        used = cells * CELL_MINUTES
+        if used + minutes > limit and not stays:
+            return code, Limit(limit, next_cell=following, left=max(0, limit - used))
+    return None
+
+
+def _ahead(tables: Tables, user_id: str) -> list[Booking]:
+    return [tables.bookings.by_id[each] for each in tables.bookings.upcoming_of(user_id, tables.now_ms)]
+
+
+def _covers(booking: Booking, start_cell: int, end_cell: int) -> bool:
+    return booking.start_cell <= start_cell and end_cell <= booking.end_cell
+
+
+def _window_of(grid: DayGrid, cell: int) -> tuple[int, int]:
+    for first, count in grid.windows:
+        end = first + count * grid.slot_cells
+        if first <= cell < end:
+            return first, end
+    raise AssertionError("a place that fits the grid begins in one of its windows")
+
+
+def _places_of(
+    tables: Tables, user_id: str, space_id: str, start_cell: int, end_cell: int, leaving: Booking | None
+) -> Iterator[tuple[int, int]]:
+    """The cell ranges of the user's confirmed bookings in the space that touch `[start_cell, end_cell)`."""
+    for booking in bookings_of(tables, user_id, start_cell, end_cell, leaving):
+        if booking.space_id == space_id:
+            yield booking.start_cell, booking.end_cell

@@ -1,0 +1,98 @@
+"""Gives a live booking another place or length, with all that follows: occupancy, approval, check-in, reminder, history and waitlist.
+
+Moves, leaving early and declined changes all end in `relocate`.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.users.model import GUEST
+from deskraft.statemachine.booking.approval.held_places import (
+    approved_booking,
+    approved_place,
+    held_besides,
+    may_check_in,
+    occupy,
+    place_of,
+    vacate,
+)
+from deskraft.statemachine.booking.approval.model import OpenRequest
+from deskraft.statemachine.booking.bookings import history
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, StepKind
+from deskraft.statemachine.booking.bookings.placement import ask_staff, notify_colleagues
+from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
+from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+_STEPS: dict[Cause, StepKind] = {"": "moved", "ended": "ended", "declined": "change-declined"}
+
+
+def relocate(
+    tables: Tables,
+    context: ApplyContext,
+    before: Booking,
+    place: Alternative,
+    by_user_id: str,
+    due_ms: int = 0,
+    cause: Cause = "",
+    reason: str = "",
+) -> tuple[Booking, int]:
+    """Put a booking at a place that is free or its own. Returns the booking and the position of its event.
+
+    With `due_ms` the place waits for approval until then, and what was approved stays held meanwhile.
+    """
+    status = "requested" if due_ms else "confirmed"
+    booking = Booking(
+        before.id, place.space_id, place.seat_id, before.user_id, place.start_cell, place.end_cell, status, before.created_at_ms, 0,
+        context.revision,
+    )  # fmt: skip
+    could_check_in = may_check_in(tables, before)
+    approved = approved_booking(tables, before) if due_ms else None
+    kept = None if approved is None else place_of(approved)
+    besides = held_besides(before, approved_place(tables, before))
+    vacate(tables, (place_of(before), *besides))
+    occupied = occupy(tables, (place, *held_besides(booking, kept)))
+    assert occupied, "the caller has seen that it is free"
+    tables.bookings.move(booking)
+    context.verdicts.pop(booking.user_id, None)
+    context.work += len(tables.bookings.by_user.get(booking.user_id, ())) // 32
+    tables.requests.drop(booking.id)
+    if due_ms:
+        if kept is not None:  # nobody can use both places, nor stay beyond what is approved
+            begun = kept.start_cell * CELL_MS <= context.now_ms
+            due_ms = min(due_ms, (kept.end_cell if begun else kept.start_cell) * CELL_MS)
+        tables.notifications.drop_reminder(booking.id)
+        ask_staff(tables, context, booking, OpenRequest(booking.id, due_ms, approved=kept))
+    else:
+        tables.notifications.remind(booking, context.now_ms)
+        if not cause:
+            notify_colleagues(tables, context, booking)
+    if before.user_id == GUEST:
+        tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)
+    history.note(tables, context, before, booking, _STEPS[cause], by_user_id, reason)
+    _update_check_in(tables, context, before, booking, could_check_in=could_check_in)
+    event = BookingMoved(booking, before, by_user_id, context.now_ms, cause, reason, besides, kept)
+    position = context.record(event)
+    offer_places(tables, context, (place_of(before), *besides))
+    serve_again(tables, context, before.user_id)
+    return booking, position
+
+
+def _update_check_in(
+    tables: Tables, context: ApplyContext, before: Booking, booking: Booking, *, could_check_in: bool
+) -> None:
+    """The same start keeps its check-in, or its deadline. A booking that grows beyond the grace period gets one."""
+    check_ins = tables.check_ins
+    pending = check_ins.expected.get(booking.id)
+    same_start = (before.space_id, before.start_cell) == (booking.space_id, booking.start_cell)
+    check_ins.drop_expected(booking.id)
+    if not may_check_in(tables, booking) or history.is_checked_in(tables, booking):
+        return
+    if same_start and pending is not None:
+        if pending.due_ms < booking.end_cell * CELL_MS:
+            check_ins.put_expected(pending)
+    elif not (same_start and could_check_in and booking.end_cell <= before.end_cell):
+        check_ins.expect(booking)
+        pending = check_ins.expected.get(booking.id)
+        if pending is not None and pending.due_ms <= context.now_ms:
+            check_ins.drop_expected(booking.id)  # it began before the grace period was set

@@ -1,0 +1,48 @@
+"""The alternatives of a refusal: free places that `decide` allows the same person."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking import decision, deprecated, policies
+from deskraft.statemachine.booking.bookings.alternatives import find_alternatives
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat
+from deskraft.statemachine.limits import MAX_ALTERNATIVES_TRIED
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+DECISION_WORK = 15  # without the bookings that the limits look at
+
+
+def alternatives_to(
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    want: BookSeat,
+    for_user_id: str = "",
+    *,
+    leaving: Booking | None = None,
+    beside: Sequence[BookSeat] = (),
+) -> tuple[Alternative, ...]:
+    """What to offer instead of a place that `decide` allowed, but that is not free. Once the entry's budget is spent, there are fewer."""
+    spaces = tables.spaces
+    if leaving is None and not (spaces.rules or tables.accounts.own_limits):
+        return tables.alternatives.find(want, tables.now_ms)
+    whose = policies.whose_zones(tables, actor_id, for_user_id or actor_id, want.space_id)
+    if tables.version < policies.DECISION_VERSION:
+        return deprecated.free_places(tables, whose, want)
+    closed = policies.closed_zones(tables, whose, want.space_id)
+
+    def may(seat_id: str, start_cell: int) -> bool:
+        if start_cell == want.start_cell and leaving is None:  # the time has been judged
+            return decision.seat_breach(tables, context, closed, want, seat_id) is None
+        if context.exhausted:
+            return False
+        context.work += DECISION_WORK
+        other = replace(want, seat_id=seat_id, start_cell=start_cell)
+        return not decision.decide(
+            tables, context, actor_id, other, for_user_id, leaving=leaving, beside=beside
+        )
+
+    return find_alternatives(tables.occupancy, want, tables.now_ms, may, MAX_ALTERNATIVES_TRIED)

@@ -1,0 +1,293 @@
+"""The limits of a policy, checked against what a person gains and everything that they hold. Only `decision.py` calls this.
+
+**Gained** is the time that the booking did not cover before. A change that gains nothing breaks no limit, even for somebody who is over
+one. The exception is a later start on another date: a booking counts on the date on which it starts, so that date must have room.
+
+**Held** are live bookings, the approved places of changes that wait for approval, and the used part of cancelled bookings
+(`bookings/usage.py`). Horizons and notice are elapsed time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+
+from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
+from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.policies import (
+    DAY_MS,
+    MINUTE_MS,
+    Breach,
+    bookings_of,
+    day_after,
+    is_staff,
+    lookup_work,
+    policy_for,
+    range_of,
+)
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, NO_POLICY, Limit, Policy
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+SHORT_VISIT_CELLS = 3  # a cancelled booking that ran no longer counts in minutes only, not as a booking
+
+Range = tuple[int, int]  # half-open, of cells
+Place = tuple[str, str, int, int]  # a booking's id, its space, and a range
+
+
+class Change:
+    """A wanted place, compared with what its user holds."""
+
+    __slots__ = (
+        "actor_id", "beside", "context", "end", "gained", "had", "leaving_id", "policy", "start", "tables", "user_id", "want",
+    )  # fmt: skip
+
+    def __init__(
+        self,
+        tables: Tables,
+        context: ApplyContext,
+        actor_id: str,
+        user_id: str,
+        policy: Policy,
+        want: BookSeat,
+        leaving: Booking | None = None,
+        beside: Sequence[BookSeat] = (),
+    ) -> None:
+        self.tables, self.context, self.actor_id, self.user_id = tables, context, actor_id, user_id
+        self.policy, self.want, self.beside = policy, want, beside
+        self.start, self.end = start, end = range_of(want)
+        self.leaving_id = "" if leaving is None else leaving.id
+        self.had = had = leaving if leaving is not None and leaving.space_id == want.space_id else None
+        self.gained: list[Range] = [(start, end)]
+        if had is not None:
+            around = (start, min(end, had.start_cell)), (max(start, had.end_cell), end)
+            self.gained = [(first, last) for first, last in around if first < last]
+
+    def gains_in(self, first: int, last: int) -> bool:
+        """Whether any of the gained time lies in a range."""
+        return any(start < last and first < end for start, end in self.gained)
+
+    def other_places(self, first: int, last: int, *, used: bool = False) -> Iterator[Place]:
+        """What else the user holds that touches a range, in any space. `used`: and what they used of cancelled bookings in this space."""
+        tables, user_id = self.tables, self.user_id
+        places = [
+            (each.id, each.space_id, each.start_cell, each.end_cell)
+            for each in bookings_of(tables, user_id, first, last)
+        ]
+        places += [(each.booking_id, each.space_id, *range_of(each)) for each in self.beside]
+        for booking_id, place in tables.requests.approved_of(user_id).items():
+            places.append((booking_id, place.space_id, place.start_cell, place.end_cell))
+        for each in tables.bookings.partly_used(user_id, self.want.space_id) if used else ():
+            if used_cells(each) > SHORT_VISIT_CELLS:
+                places.append((each.id, each.space_id, each.start_cell, each.cancelled_at_ms // CELL_MS))
+        return (each for each in places if each[2] < last and first < each[3] and each[0] != self.leaving_id)
+
+    def quotas(self) -> Iterator[tuple[Code, int, Range]]:
+        """The quotas that are set: the refusal, the limit in minutes, and the period in which the place starts."""
+        policy, grid = self.policy, self.want.grid
+        if policy.daily_minutes:
+            yield "too-much-that-day", policy.daily_minutes, date_of(grid, self.start)
+        if policy.weekly_minutes:
+            yield "too-much-that-week", policy.weekly_minutes, grid.week
+        if policy.monthly_minutes:
+            yield "too-much-that-month", policy.monthly_minutes, grid.month
+
+    def cells_in(self, first: int, last: int) -> tuple[int, int]:
+        """What counts against the quota of a period: of the user's other bookings, and so far of the one that changes. A change that waits
+        for approval counts with the longer of its two places.
+        """
+        tables, user_id, space_id = self.tables, self.user_id, self.want.space_id
+
+        def counted(space: str, start: int, end: int) -> int:
+            return end - start if space == space_id and first <= start < last else 0
+
+        def present(booking_id: str) -> int:
+            booking = tables.bookings.by_id[booking_id]
+            return counted(booking.space_id, booking.start_cell, booking.end_cell)
+
+        own = present(self.leaving_id) if self.leaving_id else 0
+        if user_id in NOBODY:  # whose bookings are in no total
+            return 0, own
+        others = tables.bookings.booked_cells(user_id, space_id, first, last) - own
+        others += tables.archive.used_cells(user_id, space_id, first, last)
+        others += sum(counted(each.space_id, *range_of(each)) for each in self.beside)
+        used = tables.bookings.partly_used(user_id, space_id)
+        others += sum(used_cells(each) for each in used if first <= each.start_cell < last)
+        for booking_id, place in tables.requests.approved_of(user_id).items():
+            more = max(0, counted(place.space_id, place.start_cell, place.end_cell) - present(booking_id))
+            if booking_id == self.leaving_id:
+                own += more
+            else:
+                others += more
+        return others, own
+
+
+def first_breach(
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    user_id: str,
+    want: BookSeat,
+    leaving: Booking | None,
+    beside: Sequence[BookSeat],
+) -> Breach | None:
+    """The first limit that a valid place would break. Its `Limit` says when the breach expires, or the earliest start that complies."""
+    policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
+    if policy == NO_POLICY and not tables.spaces.exclusive and user_id not in tables.accounts.own_limits:
+        return None
+    context.work += lookup_work(tables, policy, user_id, want) + len(beside) // 2
+    context.work += len(tables.requests.approved_of(user_id)) * 2
+    context.work += len(tables.bookings.partly_used(user_id, want.space_id)) * 2
+    change = Change(tables, context, actor_id, user_id, policy, want, leaving, beside)
+    if not change.gained and change.had is not None and change.had.start_cell == change.start:
+        return None
+    for check in CHECKS:
+        if (breach := check(change)) is not None:
+            return breach
+    return None
+
+
+def most_minutes(tables: Tables, context: ApplyContext, user_id: str, want: BookSeat) -> int | None:
+    """How long a new booking on the date of this place may be, by the longest length and what is left of the quotas; None: any length."""
+    policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
+    change = Change(tables, context, user_id, user_id, policy, want)
+    left = [
+        max(0, limit - change.cells_in(*period)[0] * CELL_MINUTES) for _, limit, period in change.quotas()
+    ]
+    return min([*left, policy.longest_minutes] if policy.longest_minutes else left, default=None)
+
+
+def _too_early_or_late(change: Change) -> Breach | None:
+    policy, now_ms = change.policy, change.context.now_ms
+    if not change.gained or not (policy.horizon_days or policy.notice_minutes):
+        return None
+    if change.actor_id and is_staff(change.tables, change.actor_id, change.want.space_id):
+        return None
+    opens_ms = change.start * CELL_MS - policy.horizon_days * DAY_MS
+    if policy.horizon_days and now_ms < opens_ms:
+        return "beyond-horizon", Limit(policy.horizon_days, opens_ms)
+    earliest_ms = now_ms + policy.notice_minutes * MINUTE_MS
+    if policy.notice_minutes and change.gained[0][0] * CELL_MS < earliest_ms:
+        return "too-late-to-book", Limit(policy.notice_minutes, next_cell=-(-earliest_ms // CELL_MS))
+    return None
+
+
+def _too_long(change: Change) -> Breach | None:
+    policy, had, cells = change.policy, change.had, change.end - change.start
+    most = (policy.longest_minutes, policy.daily_minutes, policy.weekly_minutes, policy.monthly_minutes)
+    longest = min(filter(None, most), default=0)
+    if 0 < longest < cells * CELL_MINUTES and (had is None or cells > had.end_cell - had.start_cell):
+        return "too-long", Limit(longest)
+    return None
+
+
+def _too_many_live(change: Change) -> Breach | None:
+    limit, bookings, space_id = change.policy.live_bookings, change.tables.bookings, change.want.space_id
+    if not limit or change.had is not None:
+        return None
+    # The index forgets what is over, so it is asked by log time; a read's clock may be ahead of that.
+    ahead = [bookings.by_id[each] for each in bookings.upcoming_of(change.user_id, change.tables.now_ms)]
+    change.context.work += len(ahead) // 3
+    now_cell = change.context.now_ms // CELL_MS
+    ends = sorted(each.end_cell for each in ahead if each.space_id == space_id and each.end_cell > now_cell)
+    beyond = len(ends) + sum(each.space_id == space_id for each in change.beside) - limit
+    if beyond < 0:
+        return None
+    # As many have to end, and one more.
+    return "too-many-live", Limit(limit, ends[beyond] * CELL_MS if beyond < len(ends) else 0)
+
+
+def _too_many_that_day(change: Change) -> Breach | None:
+    limit, want, had = change.policy.daily_bookings, change.want, change.had
+    if not limit:
+        return None
+    first, last = date_of(want.grid, change.start)
+    if had is not None and first <= had.start_cell < last:
+        return None
+    places = change.other_places(first, last, used=True)
+    if (
+        len({name for name, space_id, start, _ in places if space_id == want.space_id and first <= start})
+        < limit
+    ):
+        return None
+    return "too-many-that-day", Limit(limit, next_cell=day_after(want.grid, last))
+
+
+def _barred(change: Change) -> Breach | None:
+    own = change.tables.accounts.own_limits.get(change.user_id)
+    if own is not None and change.gains_in(*own.barred):
+        return "barred", Limit(0, next_cell=own.barred[1])
+    return None
+
+
+def _seated_elsewhere(change: Change) -> Breach | None:
+    """Another seat in this space; or in another one, if either of the two forbids that."""
+    exclusive, here = change.tables.spaces.exclusive, change.want.space_id
+    if not (change.policy.one_seat_at_a_time or exclusive):
+        return None
+    places = change.other_places(change.start, change.end)
+    ends = [(space_id, end) for _, space_id, start, end in places if change.gains_in(start, end)]
+    if change.policy.one_seat_at_a_time and (same := [end for space_id, end in ends if space_id == here]):
+        return "seated-elsewhere", Limit(1, next_cell=max(same))
+    other = [
+        end for space_id, end in ends if space_id != here and (here in exclusive or space_id in exclusive)
+    ]
+    return ("seated-in-another-space", Limit(1, next_cell=max(other))) if other else None
+
+
+def _too_close(change: Change) -> Breach | None:
+    minutes = change.policy.gap_minutes
+    if not minutes:
+        return None
+    gap = -(-minutes // CELL_MINUTES)
+    ends = [
+        end
+        for _, space_id, start, end in change.other_places(change.start - gap, change.end + gap, used=True)
+        if space_id == change.want.space_id and change.gains_in(start - gap, end + gap)
+    ]
+    return ("too-close", Limit(minutes, next_cell=max(ends) + gap)) if ends else None
+
+
+def _too_much(change: Change) -> Breach | None:
+    cells = change.end - change.start
+    for code, limit, (first, last) in change.quotas():
+        if not first <= change.start < last:
+            return "malformed", Limit(0)  # nodes say in which week and month a place begins
+        others, own = change.cells_in(first, last)
+        if cells > own and (others + cells) * CELL_MINUTES > limit:
+            following = day_after(change.want.grid, last) if code == "too-much-that-day" else last
+            return code, Limit(limit, next_cell=following, left=max(0, limit - others * CELL_MINUTES))
+    return None
+
+
+# In the order in which refusals are reported.
+CHECKS: tuple[Callable[[Change], Breach | None], ...] = (
+    _too_early_or_late,
+    _too_long,
+    _too_many_live,
+    _too_many_that_day,
+    _barred,
+    _seated_elsewhere,
+    _too_close,
+    _too_much,
+)
+
+
+def date_of(grid: DayGrid, cell: int) -> Range:
+    """The local date of a cell, so that bookings kept outside today's hours count too.
+
+    Midnights are counted from the start of the grid's week. In a week whose clocks change before Sunday they are an hour off, but never
+    reach into the opening hours of another date.
+    """
+    windows = [(first, first + count * grid.slot_cells) for first, count in grid.windows]
+    opens, closes = next(((first, end) for first, end in windows if first <= cell < end), (cell, cell + 1))
+    monday, next_monday = grid.week
+    if not monday <= cell < next_monday:
+        return opens, closes
+    weekday = min(((opens + closes) // 2 - monday) // CELLS_PER_DAY, DAYS_OF_WEEK - 1)
+    midnight = monday + weekday * CELLS_PER_DAY
+    following = next_monday if weekday == DAYS_OF_WEEK - 1 else midnight + CELLS_PER_DAY
+    earlier = [end for _, end in windows if end <= opens]
+    later = [first for first, _ in windows if first >= closes]
+    return min(opens, max([midnight, *earlier])), max(closes, min([following, *later]))
