@@ -9,6 +9,7 @@ import { toast } from "../../lib/ui.js";
 import { choice, field, form, Mistake } from "../admin/forms.js";
 import { durationText, slotsOf } from "../mine/labels.js";
 import { openMove } from "../mine/move.js";
+import { seriesAnswers } from "./plans.js";
 
 const EARLY_MS = 15 * 60_000; // before the start, from when on one can check in: the state machine's own rule
 // Limits, told to who has none.
@@ -66,6 +67,7 @@ export function deeds(view, item) {
   const answers = [
     { name: "approve", kind: "main", act: () => approve(view, item) },
     { name: "decline", kind: "danger", act: () => decline(view, item) },
+    ...seriesAnswers(view, item, nameOf(item)),
   ];
   const end = !begun ? "cancel" : item.checked_in ? "left" : "absent";
   const all = [

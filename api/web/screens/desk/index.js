@@ -17,6 +17,7 @@ import { Day } from "../book/day.js";
 import { saveTable } from "../history/csv.js";
 import { dayTitle } from "../mine/labels.js";
 import { bookFor, deeds, nameOf, tended } from "./actions.js";
+import { openPlans } from "./plans.js";
 import { seatsAndHours } from "./seats.js";
 
 const RELOAD_MS = 200; // events that come together are one reading
@@ -85,6 +86,7 @@ function head(view) {
       "div",
       { class: "acts" },
       press("desk.book", "main", "plus", async () => view.day && bookFor(view)),
+      press("desk.plans.title", "quiet", "calendar", async () => view.day && openPlans(view)),
       press("mine.print", "quiet", "print", async () => window.print()),
       press("history.csv", "quiet", "download", async () => save(view)),
       press("door.setup", "quiet", "seat", async () => go("door/setup", { space: view.space?.id })),

@@ -1,0 +1,247 @@
+// A person's series and waitlist entries in a space, for its staff: list, create, change and cancel them.
+// Also answers a whole series' approval at once.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { isLive, labelOf } from "../../lib/spaces.js";
+import { clock, dateOf, dayName, hoursName } from "../../lib/time.js";
+import { confirmDialog, dialog, toast } from "../../lib/ui.js";
+import { button, choice, clockInput, field, fill, form, load } from "../admin/forms.js";
+import { allPages } from "../mine/data.js";
+import { durationText, slotsOf } from "../mine/labels.js";
+
+const RULES = {
+  weekly: "FREQ=WEEKLY",
+  workdays: "FREQ=DAILY;BYDAY=MO,TU,WE,TH,FR",
+  monthly: "FREQ=MONTHLY",
+};
+const MAX_BOOKINGS = 60; // of one series: the state machine's limit
+const MINUTES_PER_DAY = 24 * 60;
+
+const t = (key, values) => say(`desk.plans.${key}`, values);
+const post = async (path, body = {}) => (await ask("POST", `/api/v1/${path}`, { body })).body;
+
+/** The extra answers beside the first of several open requests of one series: [{name, kind, act}]. */
+export function seriesAnswers(view, item, who) {
+  const open = view.requests.filter((each) => item.series_id && each.series_id === item.series_id);
+  const count = open.length;
+  if (count < 2 || open[0].id !== item.id) return [];
+  const path = `series/${encodeURIComponent(item.series_id)}`;
+  const approve = async () => {
+    const { items } = await post(`${path}/approve`).finally(view.again);
+    toast(t("approved", { who, count: items.length }));
+  };
+  const decline = async () => {
+    const reason = el("input", { name: "reason", maxlength: 200, autocomplete: "off", autofocus: true });
+    const answer = await form({
+      title: say("desk.do.declineSeries"),
+      content: [el("p", { text: `${who}: ${t("bookings", { count })}` }), field(say("desk.why"), reason)],
+      send: say("desk.do.declineSeries"),
+      danger: true,
+      work: () => post(`${path}/decline`, { reason: reason.value.trim() }),
+    });
+    view.again();
+    if (answer) toast(t("declined", { who, count: answer.items.length }));
+  };
+  return [
+    { name: "approveSeries", kind: "", act: approve },
+    { name: "declineSeries", kind: "danger", act: decline },
+  ];
+}
+
+/** Ask whose, then show that person's series and waitlist entries. */
+export async function openPlans(view) {
+  const login = el("input", {
+    name: "who",
+    required: true,
+    maxlength: 64,
+    autocomplete: "off",
+    autocapitalize: "none",
+    autofocus: true,
+  });
+  const person = await form({
+    title: t("title"),
+    content: [field(t("username"), login)],
+    send: t("show"),
+    work: async () => (await ask("GET", `/api/v1/people/${encodeURIComponent(login.value.trim())}`)).body,
+  });
+  if (!person) return;
+  const body = el("div", { class: "desk-plans", tabindex: -1 });
+  const plans = { ...view, person, redraw: () => load(body, () => draw(body, plans)) };
+  await plans.redraw();
+  dialog({ title: person.display_name || person.login, content: body }).addEventListener("close", view.again);
+}
+
+async function draw(body, plans) {
+  const whose = `user_id=${encodeURIComponent(plans.person.id)}`;
+  const [records, waitlist] = await Promise.all([
+    allPages(`/api/v1/series?when=upcoming&${whose}`),
+    ask("GET", `/api/v1/waitlist?${whose}`),
+  ]);
+  const isHere = (each) => each.space_id === plans.space.id;
+  const series = [];
+  for (const { id } of records.items) {
+    const { items } = (await ask("GET", `/api/v1/series/${encodeURIComponent(id)}`)).body;
+    const ahead = items.filter(
+      (each) => isHere(each) && isLive(each) && Date.parse(each.starts_at) > Date.now(),
+    );
+    if (ahead.length) series.push(seriesRow(plans, id, ahead));
+  }
+  const entries = waitlist.body.items.filter((each) => isHere(each) && each.status !== "promoted");
+  const list = (rows) => (rows.length ? el("ul", {}, rows) : el("p", { class: "quiet", text: t("none") }));
+  fill(
+    body,
+    el("h3", { text: t("series") }),
+    list(series),
+    action(plans, "newSeries", () => newSeries(plans)),
+    el("h3", { text: t("waitlist") }),
+    list(entries.map((each) => entryRow(plans, each))),
+    action(plans, "join", () => join(plans)),
+  );
+}
+
+/** A button after whose work the lists are read again. */
+const action = (plans, name, work, kind = "") =>
+  button(t(name), () => work().finally(plans.redraw), kind, { data: { act: name } });
+
+function row(place, detail, data, ...actions) {
+  const seat = place.seat_id ? labelOf(place.space_id, place.seat_id) : t("anyDesk");
+  return el(
+    "li",
+    { data },
+    el("strong", { text: `${seat}, ${hoursName(place.starts_at, place.ends_at)}` }),
+    el("span", { text: detail }),
+    el("div", { class: "acts" }, actions),
+  );
+}
+
+function seriesRow(plans, id, ahead) {
+  const path = `series/${encodeURIComponent(id)}`;
+  const days = [...new Set([ahead[0], ahead.at(-1)].map((each) => dayName(dateOf(each.starts_at))))];
+  const detail = `${t("bookings", { count: ahead.length })}: ${days.join(" – ")}`;
+  const change = async () => {
+    const place = placeFields(plans, ahead[0]);
+    const moved = await form({
+      title: t("changeSeries"),
+      content: [el("p", { text: detail }), ...place.fields],
+      send: say("admin.save"),
+      work: () => post(`${path}/move`, place.read()),
+    });
+    if (moved) report("changed", moved.items);
+  };
+  const cancel = async () => {
+    if (await confirmDialog(detail, { danger: true, title: t("cancelSeries"), confirm: t("cancelSeries") }))
+      toast(t("cancelled", { count: (await post(`${path}/cancel`)).cancelled.length }));
+  };
+  const actions = [action(plans, "change", change), action(plans, "cancelSeries", cancel, "danger")];
+  return row(ahead[0], detail, { series: id }, ...actions);
+}
+
+function entryRow(plans, entry) {
+  const day = dayName(dateOf(entry.starts_at));
+  const detail = entry.position ? t("position", { day, position: entry.position }) : t("outdated", { day });
+  const remove = async () => {
+    if (await confirmDialog(detail, { danger: true, title: t("remove"), confirm: t("remove") }))
+      await leave(entry);
+  };
+  const actions = [
+    action(plans, "change", () => join(plans, entry)),
+    action(plans, "remove", remove, "danger"),
+  ];
+  return row(entry, detail, { waiting: entry.id }, ...actions);
+}
+
+const leave = (entry) => post(`waitlist/${encodeURIComponent(entry.id)}/leave`);
+
+/** Say how many days of a series went through, and which did not. */
+function report(key, items) {
+  const failed = items.filter((each) => each.code !== "ok");
+  const days = failed.map((each) => dayName(dateOf(each.starts_at ?? each.booking.starts_at))).join("; ");
+  const done = t(key, { count: items.length - failed.length });
+  toast(failed.length ? `${done} ${t("notOn", { days })}` : done, { kind: failed.length ? "bad" : "ok" });
+}
+
+/** The fields of a desk, a start and a length; `read()` gives them as the API takes them. */
+function placeFields({ space }, before, first = []) {
+  const seats = [...first, ...space.seats.map((each) => [each.id, each.label])];
+  const seat = choice(seats, before?.seat_id ?? "", { name: "seat" });
+  const time = clockInput(before ? clock(before.starts_at) : space.opens, say("mine.time"), { name: "time" });
+  const lengths = Array.from({ length: MINUTES_PER_DAY / space.slot_minutes }, (_, at) => [
+    String(at + 1),
+    durationText((at + 1) * space.slot_minutes),
+  ]);
+  const slots = choice(lengths, String((before && slotsOf(before)) || 1), { name: "slots" });
+  return {
+    fields: [field(say("mine.seat"), seat), field(say("mine.time"), time), field(say("mine.length"), slots)],
+    read: () => ({ seat_id: seat.value || undefined, time: time.value, slots: Number(slots.value) }),
+  };
+}
+
+const dateField = (value) => el("input", { type: "date", name: "date", required: true, value });
+
+async function newSeries(plans) {
+  const [date, place] = [dateField(plans.date), placeFields(plans)];
+  const repeat = choice(
+    Object.entries(RULES).map(([name, rule]) => [rule, t(name)]),
+    RULES.weekly,
+    { name: "repeat" },
+  );
+  const count = el("input", {
+    type: "number",
+    name: "count",
+    required: true,
+    min: 2,
+    max: MAX_BOOKINGS,
+    value: 4,
+  });
+  const made = await form({
+    title: t("newSeries"),
+    content: [
+      field(t("firstDay"), date),
+      ...place.fields,
+      field(t("repeat"), repeat),
+      field(t("count"), count),
+    ],
+    send: t("book"),
+    work: () =>
+      post("series", {
+        ...place.read(),
+        space_id: plans.space.id,
+        user_id: plans.person.id,
+        date: date.value,
+        rrule: `${repeat.value};COUNT=${Number(count.value)}`,
+        mode: "free",
+      }),
+  });
+  if (made) report("booked", made.items);
+}
+
+/** Add an entry; one that it replaces is given up only when the new one is accepted. */
+async function join(plans, before = null) {
+  const date = dateField(before ? dateOf(before.starts_at) : plans.date);
+  const place = placeFields(plans, before, [["", t("anyDesk")]]);
+  const entry = await form({
+    title: t(before ? "change" : "join"),
+    content: [before && el("p", { text: t("losesPlace") }), field(say("book.date"), date), ...place.fields],
+    send: before ? say("admin.save") : t("join"),
+    work: () => {
+      const wanted = place.read();
+      const having =
+        before && !wanted.seat_id ? { attributes: before.attributes, fields: before.fields } : {};
+      return post("waitlist", {
+        ...wanted,
+        ...having,
+        space_id: plans.space.id,
+        user_id: plans.person.id,
+        date: date.value,
+      });
+    },
+  });
+  if (!entry) return;
+  if (entry.status === "promoted") toast(t("wasFree"));
+  if (before && entry.id !== before.id)
+    await leave(before).catch((problem) => {
+      if (problem.code !== "waiting-not-found") throw problem; // the new booking has ended it
+    });
+}

@@ -1,0 +1,78 @@
+"""Staff manages a person's series and waitlist entries at the front desk, and answers a whole series."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from playwright.async_api import Page, expect
+
+from tests.api.conftest import PASSWORD, Node
+from tests.api.test_approval import ask_first
+from tests.api.test_front_desk import BOOKINGS, a_clerk
+from tests.browser.conftest import OpenPage
+from tests.browser.owners import MONDAY, booked, called, place, set_clock
+from tests.browser.pages import assert_accessible, log_in
+
+
+async def desk(node: Node, open_page: OpenPage, **options: Any) -> Page:
+    await a_clerk(node)
+    page = await open_page("about:blank", **options)
+    await set_clock(page, node)
+    await page.goto(str(node.client.make_url(f"/#/desk?space=hq&date={MONDAY}").with_host("127.0.0.1")))
+    await log_in(page, "clerk", PASSWORD)
+    await expect(page.locator(".desk [role=status]")).to_be_visible()
+    return page
+
+
+async def submit(page: Page) -> None:
+    await page.locator("dialog[open]").last.locator("form button:not([type=button])").click()
+
+
+async def places(node: Node, token: str) -> list[tuple[str, str]]:
+    items = (await (await node.get(BOOKINGS, token)).json())["items"]
+    return [(each["seat_id"], each["status"]) for each in items]
+
+
+async def test_series_and_waitlist_of_a_person(node: Node, open_page: OpenPage) -> None:
+    alice = await node.user()
+    await booked(node, await node.user("bob"), "B1", MONDAY, 8, 2)
+    page = await desk(node, open_page, language="en")
+    await page.get_by_role("button", name="Series and waitlist").click()
+    await page.locator("dialog [name=who]").fill("alice")
+    await submit(page)
+    series, entry = page.locator("[data-series]"), page.locator("[data-waiting]")
+
+    await page.locator("[data-act=newSeries]").click()
+    await submit(page)
+    await expect(series).to_contain_text("4 bookings")
+    await series.locator("[data-act=change]").click()
+    await page.locator("dialog [name=seat]").select_option("A2")
+    await submit(page)
+    await expect(series).to_contain_text("A2")
+    assert await places(node, alice) == [("A2", "confirmed")] * 4
+
+    await page.locator("[data-act=join]").click()
+    await page.locator("dialog [name=seat]").select_option("B1")
+    await submit(page)
+    await entry.locator("[data-act=change]").click()
+    await page.locator("dialog [name=time]").fill("09:00")
+    await submit(page)
+    await expect(entry).to_contain_text("09:00–10:00")
+    await assert_accessible(page)
+
+    for line, action in ((entry, "remove"), (series, "cancelSeries")):
+        await line.locator(f"[data-act={action}]").click()
+        await page.locator("dialog[open]").last.locator("button.danger").click()
+        await expect(line).to_have_count(0)
+    assert await places(node, alice) == [("A2", "cancelled")] * 4
+
+
+async def test_a_series_is_approved_at_once(node: Node, open_page: OpenPage) -> None:
+    await ask_first(node)
+    alice = await node.user()
+    await called(node, alice, "/api/v1/series", place("A1", MONDAY, 10) | {"rrule": "FREQ=WEEKLY;COUNT=3"})
+    page = await desk(node, open_page, language="en")
+    await expect(page.locator("[data-request]")).to_have_count(3)
+    await page.locator("[data-act=approveSeries]").first.click()
+    await expect(page.locator("[data-request]")).to_have_count(0)
+    assert await places(node, alice) == [("A1", "confirmed")] * 3
