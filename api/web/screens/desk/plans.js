@@ -19,7 +19,7 @@ const RULES = {
 const MAX_BOOKINGS = 60; // of one series: the state machine's limit
 const MINUTES_PER_DAY = 24 * 60;
 
-const t = (key, values) => say(`desk.plans.${key}`, values);
+const words = (key, values) => say(`desk.plans.${key}`, values);
 const post = async (path, body = {}) => (await ask("POST", `/api/v1/${path}`, { body })).body;
 
 /** The extra answers beside the first of several open requests of one series: [{name, kind, act}]. */
@@ -30,19 +30,19 @@ export function seriesAnswers(view, item, who) {
   const path = `series/${encodeURIComponent(item.series_id)}`;
   const approve = async () => {
     const { items } = await post(`${path}/approve`).finally(view.again);
-    toast(t("approved", { who, count: items.length }));
+    toast(words("approved", { who, count: items.length }));
   };
   const decline = async () => {
     const reason = el("input", { name: "reason", maxlength: 200, autocomplete: "off", autofocus: true });
     const answer = await form({
       title: say("desk.do.declineSeries"),
-      content: [el("p", { text: `${who}: ${t("bookings", { count })}` }), field(say("desk.why"), reason)],
+      content: [el("p", { text: `${who}: ${words("bookings", { count })}` }), field(say("desk.why"), reason)],
       send: say("desk.do.declineSeries"),
       danger: true,
       work: () => post(`${path}/decline`, { reason: reason.value.trim() }),
     });
     view.again();
-    if (answer) toast(t("declined", { who, count: answer.items.length }));
+    if (answer) toast(words("declined", { who, count: answer.items.length }));
   };
   return [
     { name: "approveSeries", kind: "", act: approve },
@@ -61,9 +61,9 @@ export async function openPlans(view) {
     autofocus: true,
   });
   const person = await form({
-    title: t("title"),
-    content: [field(t("username"), login)],
-    send: t("show"),
+    title: words("title"),
+    content: [field(words("username"), login)],
+    send: words("show"),
     work: async () => (await ask("GET", `/api/v1/people/${encodeURIComponent(login.value.trim())}`)).body,
   });
   if (!person) return;
@@ -89,13 +89,14 @@ async function draw(body, plans) {
     if (ahead.length) series.push(seriesRow(plans, id, ahead));
   }
   const entries = waitlist.body.items.filter((each) => isHere(each) && each.status !== "promoted");
-  const list = (rows) => (rows.length ? el("ul", {}, rows) : el("p", { class: "quiet", text: t("none") }));
+  const list = (rows) =>
+    rows.length ? el("ul", {}, rows) : el("p", { class: "quiet", text: words("none") });
   fill(
     body,
-    el("h3", { text: t("series") }),
+    el("h3", { text: words("series") }),
     list(series),
     action(plans, "newSeries", () => newSeries(plans)),
-    el("h3", { text: t("waitlist") }),
+    el("h3", { text: words("waitlist") }),
     list(entries.map((each) => entryRow(plans, each))),
     action(plans, "join", () => join(plans)),
   );
@@ -103,10 +104,10 @@ async function draw(body, plans) {
 
 /** A button after whose work the lists are read again. */
 const action = (plans, name, work, kind = "") =>
-  button(t(name), () => work().finally(plans.redraw), kind, { data: { act: name } });
+  button(words(name), () => work().finally(plans.redraw), kind, { data: { act: name } });
 
 function row(place, detail, data, ...actions) {
-  const seat = place.seat_id ? labelOf(place.space_id, place.seat_id) : t("anyDesk");
+  const seat = place.seat_id ? labelOf(place.space_id, place.seat_id) : words("anyDesk");
   return el(
     "li",
     { data },
@@ -119,11 +120,11 @@ function row(place, detail, data, ...actions) {
 function seriesRow(plans, id, ahead) {
   const path = `series/${encodeURIComponent(id)}`;
   const days = [...new Set([ahead[0], ahead.at(-1)].map((each) => dayName(dateOf(each.starts_at))))];
-  const detail = `${t("bookings", { count: ahead.length })}: ${days.join(" – ")}`;
+  const detail = `${words("bookings", { count: ahead.length })}: ${days.join(" – ")}`;
   const change = async () => {
     const place = placeFields(plans, ahead[0]);
     const moved = await form({
-      title: t("changeSeries"),
+      title: words("changeSeries"),
       content: [el("p", { text: detail }), ...place.fields],
       send: say("admin.save"),
       work: () => post(`${path}/move`, place.read()),
@@ -131,8 +132,14 @@ function seriesRow(plans, id, ahead) {
     if (moved) report("changed", moved.items);
   };
   const cancel = async () => {
-    if (await confirmDialog(detail, { danger: true, title: t("cancelSeries"), confirm: t("cancelSeries") }))
-      toast(t("cancelled", { count: (await post(`${path}/cancel`)).cancelled.length }));
+    if (
+      await confirmDialog(detail, {
+        danger: true,
+        title: words("cancelSeries"),
+        confirm: words("cancelSeries"),
+      })
+    )
+      toast(words("cancelled", { count: (await post(`${path}/cancel`)).cancelled.length }));
   };
   const actions = [action(plans, "change", change), action(plans, "cancelSeries", cancel, "danger")];
   return row(ahead[0], detail, { series: id }, ...actions);
@@ -140,9 +147,11 @@ function seriesRow(plans, id, ahead) {
 
 function entryRow(plans, entry) {
   const day = dayName(dateOf(entry.starts_at));
-  const detail = entry.position ? t("position", { day, position: entry.position }) : t("outdated", { day });
+  const detail = entry.position
+    ? words("position", { day, position: entry.position })
+    : words("outdated", { day });
   const remove = async () => {
-    if (await confirmDialog(detail, { danger: true, title: t("remove"), confirm: t("remove") }))
+    if (await confirmDialog(detail, { danger: true, title: words("remove"), confirm: words("remove") }))
       await leave(entry);
   };
   const actions = [
@@ -158,8 +167,8 @@ const leave = (entry) => post(`waitlist/${encodeURIComponent(entry.id)}/leave`);
 function report(key, items) {
   const failed = items.filter((each) => each.code !== "ok");
   const days = failed.map((each) => dayName(dateOf(each.starts_at ?? each.booking.starts_at))).join("; ");
-  const done = t(key, { count: items.length - failed.length });
-  toast(failed.length ? `${done} ${t("notOn", { days })}` : done, { kind: failed.length ? "bad" : "ok" });
+  const done = words(key, { count: items.length - failed.length });
+  toast(failed.length ? `${done} ${words("notOn", { days })}` : done, { kind: failed.length ? "bad" : "ok" });
 }
 
 /** The fields of a desk, a start and a length; `read()` gives them as the API takes them. */
@@ -183,7 +192,7 @@ const dateField = (value) => el("input", { type: "date", name: "date", required:
 async function newSeries(plans) {
   const [date, place] = [dateField(plans.date), placeFields(plans)];
   const repeat = choice(
-    Object.entries(RULES).map(([name, rule]) => [rule, t(name)]),
+    Object.entries(RULES).map(([name, rule]) => [rule, words(name)]),
     RULES.weekly,
     { name: "repeat" },
   );
@@ -196,14 +205,14 @@ async function newSeries(plans) {
     value: 4,
   });
   const made = await form({
-    title: t("newSeries"),
+    title: words("newSeries"),
     content: [
-      field(t("firstDay"), date),
+      field(words("firstDay"), date),
       ...place.fields,
-      field(t("repeat"), repeat),
-      field(t("count"), count),
+      field(words("repeat"), repeat),
+      field(words("count"), count),
     ],
-    send: t("book"),
+    send: words("book"),
     work: () =>
       post("series", {
         ...place.read(),
@@ -218,13 +227,17 @@ async function newSeries(plans) {
 }
 
 /** Add an entry; one that it replaces is given up only when the new one is accepted. */
-async function join(plans, before = null) {
+async function join(plans, before) {
   const date = dateField(before ? dateOf(before.starts_at) : plans.date);
-  const place = placeFields(plans, before, [["", t("anyDesk")]]);
+  const place = placeFields(plans, before, [["", words("anyDesk")]]);
   const entry = await form({
-    title: t(before ? "change" : "join"),
-    content: [before && el("p", { text: t("losesPlace") }), field(say("book.date"), date), ...place.fields],
-    send: before ? say("admin.save") : t("join"),
+    title: words(before ? "change" : "join"),
+    content: [
+      before && el("p", { text: words("losesPlace") }),
+      field(say("book.date"), date),
+      ...place.fields,
+    ],
+    send: before ? say("admin.save") : words("join"),
     work: () => {
       const wanted = place.read();
       const having =
@@ -239,7 +252,7 @@ async function join(plans, before = null) {
     },
   });
   if (!entry) return;
-  if (entry.status === "promoted") toast(t("wasFree"));
+  if (entry.status === "promoted") toast(words("wasFree"));
   if (before && entry.id !== before.id)
     await leave(before).catch((problem) => {
       if (problem.code !== "waiting-not-found") throw problem; // the new booking has ended it
