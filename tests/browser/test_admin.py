@@ -111,9 +111,10 @@ async def test_a_closure_shows_whom_it_touches_and_waits_when_that_changes(
     first = await ann.book("A1", in_days(2), space_id="closing")
     page = await as_admin(open_page, cluster)
     await show(page, "space?id=closing&tab=days")
+    await page.get_by_role("button", name="Add special days").click()
     await page.locator("[name=first]").fill(f"{in_days(2):%Y-%m-%d}")
     await page.locator("[name=reason]").fill("A pipe has burst")
-    await page.get_by_role("button", name="Save", exact=True).click()
+    await send(page, "Add")
     await expect(dialog(page)).to_contain_text("This affects 1 booking (1 person).")
     await expect(dialog(page)).to_contain_text("ann-closing")
     await assert_accessible(page)
@@ -127,7 +128,7 @@ async def test_a_closure_shows_whom_it_touches_and_waits_when_that_changes(
     assert (await ann.call("GET", f"/api/v1/bookings/{first['id']}"))["status"] == "confirmed"
     await dialog(page).get_by_role("radio", name="Cancel them").check()
     await send(page, "Apply (2 bookings)")
-    await expect(page.locator(".admin-list")).to_contain_text("A pipe has burst")
+    await expect(page.locator("main .admin-list")).to_contain_text("A pipe has burst")
     for who, booking in ((ann, first), (bob, second)):
         assert (await who.call("GET", f"/api/v1/bookings/{booking['id']}"))["status"] == "cancelled"
     history = await ann.call("GET", f"/api/v1/bookings/{first['id']}/history")
@@ -139,11 +140,12 @@ async def test_a_limit_is_set_and_felt(cluster: ProcessCluster, open_page: OpenP
     await a_space(admin, "ruled", "A1", "A2")
     page = await as_admin(open_page, cluster)
     await show(page, "space?id=ruled&tab=rules")
-    await expect(page.locator("[name=live_bookings]")).to_have_attribute("placeholder", "off")
-    await page.locator("[name=live_bookings]").fill("1")
-    await page.locator("[name=weekly_minutes]").fill("120")
-    await page.get_by_label("No seat in another space at the same time").check()
-    await page.get_by_role("button", name="Save", exact=True).first.click()
+    await page.get_by_text("More limits").click()
+    for name, value in (("live_bookings", "1"), ("weekly_minutes", "2"), ("grace", "15")):
+        await page.locator(f"[data-rule={name}]").get_by_role("switch").check()
+        await page.locator(f"[name={name}]").fill(value)
+    await page.locator("[data-rule=one_seat_everywhere]").get_by_role("switch").check()
+    await page.get_by_role("button", name="Save", exact=True).click()
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
     await expect(page.locator("[name=live_bookings]")).to_have_value("1")
     policy = (await admin.call("GET", "/api/v1/spaces/ruled"))["policy"]
@@ -152,11 +154,6 @@ async def test_a_limit_is_set_and_felt(cluster: ProcessCluster, open_page: OpenP
         True,
         False,
     )
-    await page.locator("[name=grace]").fill("15")
-    async with page.expect_response(
-        lambda answer: answer.request.method == "POST" and "/checkin" in answer.url
-    ):
-        await page.get_by_role("button", name="Save", exact=True).last.click()
     assert (await admin.call("GET", "/api/v1/spaces/ruled/checkin"))["grace_minutes"] == 15
     ann = await Person.registered(cluster, "ann-ruled")
     await ann.book("A1", in_days(1), space_id="ruled")
@@ -271,7 +268,7 @@ async def test_of_two_administrators_the_second_is_told_what_the_first_did(
     await pages[1].get_by_label("Sunday: Closes").fill("20:00")
     await pages[1].get_by_role("button", name="Save", exact=True).click()
     told = dialog(pages[1])
-    await expect(told).to_contain_text("Somebody else has changed this")
+    await expect(told).to_contain_text("Someone else has changed this")
     await expect(told).to_contain_text("Monday08:00–22:00 → 09:00–22:00")
     await expect(told).to_contain_text("admin")
     await assert_accessible(pages[1])
@@ -342,16 +339,16 @@ async def test_a_mail_gets_other_words(cluster: ProcessCluster, open_page: OpenP
     row = page.locator("li[data-kind=moved]")
     await row.get_by_role("button", name="Edit").click()
     form = dialog(page)
-    await form.get_by_label("First sentences").fill("{usual} Ring twice at {space}.")
+    await form.get_by_label("Opening paragraph").fill("{usual} Ring twice at {space}.")
     await form.get_by_role("button", name="Preview").click()
     await expect(form.locator("pre")).to_contain_text("You moved your booking. Ring twice at")
     await assert_accessible(page)
     await send(page, "Save")
-    await expect(row).to_contain_text("own text")
+    await expect(row).to_contain_text("customised")
     await row.get_by_role("button", name="Edit").click()
-    await dialog(page).get_by_role("button", name="Back to the usual text").click()
+    await dialog(page).get_by_role("button", name="Restore default").click()
     await send(page, "Save")
-    await expect(row).not_to_contain_text("own text")
+    await expect(row).not_to_contain_text("customised")
 
 
 async def test_a_space_closes_on_public_holidays(cluster: ProcessCluster, open_page: OpenPage) -> None:
@@ -424,4 +421,4 @@ async def test_webhooks_are_made_paused_and_removed(cluster: ProcessCluster, ope
     await page.get_by_role("link", name="Back").click()
     await page.get_by_role("button", name="Remove").click()
     await send(page, "Remove")
-    await expect(page.locator("main")).to_contain_text("Events aren’t sent anywhere.")
+    await expect(page.locator("main")).to_contain_text("No webhooks yet.")

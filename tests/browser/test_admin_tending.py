@@ -58,12 +58,14 @@ async def test_dead_letters_are_sent_again_and_forgotten(node: Node, page: Page)
 
 async def test_a_retention_period_is_set(node: Node, page: Page) -> None:
     await show(page, "space?id=york&tab=general")
-    await page.get_by_label("Keep history, months").fill("24")
+    await page.get_by_text("Privacy").click()
+    await page.get_by_role("switch", name="Anonymise old bookings").check()
+    await page.locator("[name=history]").fill("18")
     async with page.expect_response(
         lambda answer: answer.request.method == "PATCH" and "dry_run" not in answer.url
     ):
         await page.get_by_role("button", name="Save").click()
-    assert node.replica.state.spaces.rules["york"].keep_history_months == 24
+    assert node.replica.state.spaces.rules["york"].keep_history_months == 18
 
 
 async def test_a_seat_is_out_of_service_for_a_time_by_the_clocks_of_its_space(node: Node, page: Page) -> None:
@@ -109,7 +111,7 @@ async def test_seats_and_spaces_are_retired_and_brought_back_by_keyboard(node: N
     await expect(page.locator("tr[data-seat=A3]")).to_be_visible()
     await show(page, "space?id=kolkata&tab=general")
     await page.get_by_role("button", name="Save").press("Enter")
-    await expect(page.locator("#toasts")).to_contain_text("Nothing has changed.")
+    await expect(page.locator("#toasts")).to_contain_text("No changes to save.")
     await page.get_by_role("textbox", name="Name").fill("Kolkata by the river")
     await page.get_by_role("button", name="Save").press("Enter")
     await expect(page.get_by_role("heading", name="Kolkata by the river")).to_be_visible()
@@ -132,9 +134,9 @@ async def test_the_audit_goes_on_and_is_filtered(node: Node, page: Page) -> None
     await page.get_by_role("button", name="Show more").click()
     await expect(page.locator(".admin-audit > li")).to_have_count(61)
     await expect(page.locator(".admin-audit > li").last).to_contain_text("admin made root an administrator")
-    await page.get_by_label("Topic").select_option("people")
+    await page.get_by_label("Category").select_option("people")
     await expect(page.locator(".admin-audit > li")).to_have_count(1)
-    await expect(page.locator("main")).to_contain_text("This is the beginning of the log.")
+    await expect(page.locator("main")).to_contain_text("No earlier entries.")
 
 
 async def test_staff_is_named(node: Node, page: Page) -> None:
@@ -158,35 +160,42 @@ async def test_a_group_gets_a_zone_and_limits(node: Node, page: Page, open_page:
     await show(page, "groups")
     await page.get_by_role("button", name="New group").click()
     await dialog(page).get_by_label("Name").fill("Founders")
-    await dialog(page).get_by_label("ID").fill("founders")
     await send(page, "Create")
     await expect(page.locator("h1")).to_have_text("Founders")
     await page.get_by_role("button", name="Add a person").click()
-    await dialog(page).get_by_label("Login").fill("annie")
+    await dialog(page).locator("[name=login]").fill("annie")
     await send(page, "Add a person")
     await expect(page.locator(".admin-list")).to_contain_text("annie")
     await assert_accessible(page)
 
     await show(page, "space?id=hq&tab=rules")
+    for section in ("Zones", "Group limits"):
+        await page.locator("summary", has_text=section).click()
     await page.get_by_role("button", name="Edit: attic").click()
     await dialog(page).get_by_label("Founders").check()
-    await send(page, "Save")
+    await send(page, "Done")
     await expect(page.locator("[data-zone=attic]")).to_contain_text("Founders")
     await page.get_by_role("button", name="Edit: Founders").click()
-    await dialog(page).get_by_label("Longest booking").fill("120")
-    await send(page, "Save")
-    await expect(page.locator("[data-group=founders]")).to_contain_text("Longest booking, minutes: 120")
+    await dialog(page).get_by_role("switch", name="Limit booking length").check()
+    await dialog(page).locator("[name=longest_minutes]").fill("2")
+    await send(page, "Done")
+    await expect(page.locator("[data-group=founders]")).to_contain_text("At most 2 hours per booking")
+    await page.get_by_role("button", name="Save").click()
+    await expect(page.locator("#toasts")).to_contain_text("Saved.")
+    await expect(page.locator(".admin-unsaved")).to_be_empty()
+    assert node.replica.state.spaces.rules["hq"].group_policies[0].policy.longest_minutes == 120
     await assert_accessible(page)
 
     await show(page, f"people?id={annie}")
     await expect(page.locator("h1")).to_contain_text("Groups: Founders")
     await page.get_by_role("button", name="Edit: Berlin").click()
-    await dialog(page).get_by_label("Minutes per person per week").fill("600")
+    await dialog(page).get_by_role("switch", name="Weekly limit").check()
+    await dialog(page).locator("[name=weekly_minutes]").fill("10")
     await send(page, "Save")
-    await expect(page.locator("[data-space=berlin]")).to_contain_text("Minutes per person per week: 600")
+    await expect(page.locator("[data-space=berlin]")).to_contain_text("At most 10 hours a week")
     await page.get_by_role("button", name="Suspend booking").click()
     await dialog(page).get_by_label("From").fill("2026-12-01")
-    await dialog(page).get_by_label("To").fill("2026-12-14")
+    await dialog(page).get_by_label("To", exact=True).fill("2026-12-14")
     await send(page, "Suspend booking")
     await expect(page.locator("main")).to_contain_text("Can’t have a seat from")
     own = node.replica.state.accounts.own_limits[annie]

@@ -1,10 +1,10 @@
-"""Toasts, the warning about unsaved changes, and the groups of the administration."""
+"""Toasts, the warning about unsaved changes, the groups of the administration, and forms that must not mislead."""
 
 from __future__ import annotations
 
 import re
 
-from playwright.async_api import Page, expect
+from playwright.async_api import Page, Route, expect
 
 from tests.api.conftest import Node
 from tests.browser.conftest import OpenPage
@@ -14,6 +14,7 @@ from tests.browser.test_admin_tending import page
 
 __all__ = ["page"]
 
+HQ = "/api/v1/admin/spaces/hq"
 UI = """async () => {
     const address = (path) => new URL(path, document.getElementById("app").src).href;
     window.ui = await import(address("lib/ui.js"));
@@ -101,3 +102,87 @@ async def test_every_page_keeps_its_address_within_one_of_five_groups(page: Page
                 group
             )
     await expect(page.locator(".admin-sections a")).to_have_text(list(groups))
+
+
+async def switch_on(page: Page, name: str, value: str) -> None:
+    await page.locator(f"[data-rule={name}]").get_by_role("switch").check()
+    await page.locator(f"[name={name}]").fill(value)
+
+
+async def test_one_save_stores_all_rules_and_says_what_failed(node: Node, page: Page) -> None:
+    parts = [{"name": "Evening", "starts": "18:00", "ends": "24:00"}]
+    await node.patch(HQ, {"policy": {"gap_minutes": 95}, "day_parts": parts}, await node.admin())
+    await show(page, "space?id=hq&tab=rules")
+    await expect(page.locator("[name=gap_minutes]")).to_have_value("95")
+    await switch_on(page, "horizon_days", "30")
+    await switch_on(page, "grace", "15")
+    for wrong in ("", "0", "0.001", "1.01", "9999"):
+        await switch_on(page, "weekly_minutes", wrong)
+        await expect(page.locator("[name=weekly_minutes]:invalid")).to_have_count(1)
+    await switch_on(page, "weekly_minutes", "7.5")
+
+    async def refuse(route: Route) -> None:
+        problem = {"type": "urn:deskraft:problem:forbidden", "status": 403}
+        await route.fulfill(status=403, json=problem, content_type="application/problem+json")
+
+    await page.route(f"**{HQ}/checkin", refuse, times=1)
+    save = page.get_by_role("button", name="Save")
+    await save.click()
+    await expect(page.get_by_role("alert")).to_contain_text("were saved, but the check-in rule was not")
+    await expect(page.locator(".admin-unsaved")).to_have_text("Unsaved changes")
+    await expect(page.locator(".toast")).to_have_count(0)
+    await assert_accessible(page)
+    await save.click()
+    await expect(page.locator("#toasts")).to_contain_text("Saved.")
+    state = node.replica.state
+    policy = state.spaces.rules["hq"].policy
+    assert (policy.horizon_days, policy.weekly_minutes, policy.gap_minutes) == (30, 450, 95)
+    assert state.check_ins.rules["hq"].grace_minutes == 15
+    assert len(state.spaces.rules["hq"].day_parts) == 1
+
+
+async def test_editing_a_groups_limits_keeps_the_order_and_what_others_changed(
+    node: Node, page: Page
+) -> None:
+    token = await node.admin()
+    for name in ("first", "second"):
+        await node.post("/api/v1/admin/groups", {"id": name, "name": name}, token)
+
+    async def set_horizons(*days: int) -> None:
+        policies = [
+            {"group": group, "policy": {"horizon_days": each}}
+            for group, each in zip(("first", "second"), days, strict=True)
+        ]
+        assert (await node.patch(HQ, {"group_policies": policies}, token)).status == 200
+
+    await set_horizons(1, 2)
+    await show(page, "space?id=hq&tab=rules")
+    await page.get_by_role("button", name="Edit: first").click()
+    await dialog(page).locator("[name=horizon_days]").fill("10")
+    await send(page, "Done")
+    await expect(page.locator(".admin-unsaved")).to_have_text("Unsaved changes")
+    await set_horizons(1, 20)
+    await page.get_by_role("button", name="Save").click()
+    await send(page, "Apply my change too")
+    await expect(page.locator("#toasts")).to_contain_text("Saved.")
+    stored = node.replica.state.spaces.rules["hq"].group_policies
+    assert [(each.group_id, each.policy.horizon_days) for each in stored] == [("first", 10), ("second", 20)]
+
+
+async def test_no_mail_is_promised_without_a_mail_server(page: Page) -> None:
+    await show(page, "mails")
+    await expect(page.locator(".admin-notice")).to_contain_text("smtp:")
+    await page.evaluate("location.hash = '#/reset'")
+    await expect(page.locator("main")).to_contain_text("can’t send email")
+    await expect(page.locator("main form")).to_have_count(0)
+
+
+async def test_a_privacy_choice_that_was_not_stored_is_taken_back(page: Page) -> None:
+    await page.evaluate("location.hash = '#/account'")
+    choice = page.locator("[name=visibility]")
+    await choice.select_option("everybody")
+    await expect(page.locator(".toast.ok")).to_be_visible()
+    await page.route("**/me/visibility", lambda route: route.fulfill(status=403, json={}))
+    await choice.select_option("nobody")
+    await expect(page.locator(".toast.bad")).to_be_visible()
+    await expect(choice).to_have_value("everybody")

@@ -176,16 +176,17 @@ let dialogs = 0;
 /**
  * A native dialog. `actions`: [{text, kind, act(dialog)}]: the dialog closes unless `act` returns false.
  * Returns the element; its "close" event comes when it goes. `guarded`: ask before changed fields are lost to
- * Escape, the cross or a click outside.
+ * Escape, the cross or a click outside. `sticky`: a click outside does nothing, for what is shown only once.
  *
  * @param {{
  *   title: string,
  *   content: any,
  *   guarded?: boolean,
+ *   sticky?: boolean,
  *   actions?: { text: string, kind?: string, act?: (dialog: HTMLDialogElement) => unknown }[],
  * }} parts
  */
-export function dialog({ title, content, actions = [], guarded = false }) {
+export function dialog({ title, content, actions = [], guarded = false, sticky = false }) {
   dialogs += 1;
   const heading = el("h2", { text: title, id: `dialog-${dialogs}` });
   const buttons = actions.map(({ text, kind = "", act = () => true }) => {
@@ -219,8 +220,8 @@ export function dialog({ title, content, actions = [], guarded = false }) {
   );
   if (guarded) guardFields(content);
   box.addEventListener("close", () => {
-    // What the closing action reported is still to be read; older messages go with the dialog.
-    byId("toasts").append(...findAll(tray, ".toast:not([data-shown-at])"));
+    // Results are still to be read; earlier errors go with the dialog.
+    byId("toasts").append(...findAll(tray, ".toast.ok, .toast:not([data-shown-at])"));
     box.remove();
   });
   box.addEventListener("cancel", (event) => {
@@ -238,7 +239,7 @@ export function dialog({ title, content, actions = [], guarded = false }) {
   box.addEventListener("pointerdown", (event) => {
     pressed = event.target;
   });
-  box.addEventListener("click", (event) => event.target === box && pressed === box && dismiss());
+  box.addEventListener("click", (event) => event.target === box && pressed === box && !sticky && dismiss());
   box.addEventListener("click", () => box.setAttribute("data-used", ""), true);
   document.body.append(box);
   box.showModal();

@@ -6,7 +6,8 @@ import { card, chip, labelled, placeholder, trouble } from "../../lib/components
 import { clear, el } from "../../lib/dom.js";
 import { apiLanguage, say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
-import { busy, confirmDialog, toast } from "../../lib/ui.js";
+import { busy, confirmDialog, mayLeave, toast } from "../../lib/ui.js";
+import { guardFields } from "../../lib/unsaved.js";
 
 const PATH = "/api/v1/me/notifications";
 const KINDS = ["confirmed", "moved", "cancelled", "released", "affected", "promoted", "colleagues"];
@@ -79,6 +80,7 @@ function codeForm(body) {
         submit: (event) => {
           event.preventDefault();
           busy(confirm, async () => {
+            if (!(await mayLeave(body))) return;
             draw(body, (await ask("POST", `${PATH}/confirm`, { body: { code: code.value } })).body);
             toast(say("messages.addressConfirmed"));
           });
@@ -160,7 +162,7 @@ function settingsForm(body, settings) {
       },
     },
   });
-  return el(
+  const form = el(
     "form",
     {
       class: "stack",
@@ -192,4 +194,6 @@ function settingsForm(body, settings) {
     ),
     el("div", { class: "acts" }, save, settings.address ? stop : ""),
   );
+  guardFields(form);
+  return form;
 }

@@ -4,7 +4,7 @@ import { card, labelled } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { language, languages, say, switchLanguage } from "../../lib/i18n.js";
 import { THEMES, theme, useTheme } from "../../lib/theme.js";
-import { busy } from "../../lib/ui.js";
+import { busy, mayLeave } from "../../lib/ui.js";
 
 /** The card. */
 export function lookCard() {
@@ -14,7 +14,7 @@ export function lookCard() {
       {},
       options.map(([value, text, lang]) => el("option", { value, text, lang, selected: value === chosen })),
     );
-    field.addEventListener("change", () => onChoose(field.value));
+    field.addEventListener("change", () => onChoose(field.value, field));
     return field;
   };
   return card(
@@ -28,7 +28,10 @@ export function lookCard() {
         select(
           languages().map(([code, name]) => [code, name, code]),
           language(),
-          (code) => busy(null, () => switchLanguage(code)),
+          async (code, field) => {
+            if (await mayLeave()) await busy(null, () => switchLanguage(code));
+            field.value = language();
+          },
         ),
       ),
       labelled(
@@ -36,7 +39,7 @@ export function lookCard() {
         select(
           THEMES.map((each) => [each, say(`account.theme.${each}`)]),
           theme(),
-          useTheme,
+          (chosen) => useTheme(chosen),
         ),
       ),
     ),

@@ -150,6 +150,7 @@ export async function createToken(owner) {
   };
   dialog({
     title: say("tokens.new"),
+    guarded: true,
     content,
     actions: [{ text: say("ui.no") }, { text: say("tokens.create"), kind: "main", act }],
   });
@@ -174,6 +175,7 @@ function showToken({ id, token }) {
   };
   dialog({
     title: say("tokens.made"),
+    sticky: true,
     content: el(
       "div",
       { class: "stack" },

@@ -31,12 +31,17 @@ async function load(body) {
         el("option", { value: each, text: say(`visibility.${each}`), selected: each === chosen }),
       ),
     );
-    select.addEventListener("change", () =>
-      busy(select, async () => {
-        await ask("PUT", PATH, { body: { shown_to: select.value } });
-        toast(say("deputies.saved"));
-      }),
-    );
+    // Every choice is sent, in order, and one that fails is taken back: the field never shows what is not stored.
+    let [stored, sending] = [chosen, Promise.resolve()];
+    select.addEventListener("change", () => {
+      const wanted = select.value;
+      sending = sending.then(async () => {
+        if (await busy(select, () => ask("PUT", PATH, { body: { shown_to: wanted } }))) {
+          stored = wanted;
+          toast(say("deputies.saved"));
+        } else if (select.value === wanted) select.value = stored;
+      });
+    });
     clear(body).append(labelled(say("visibility.title"), select));
   } catch (problem) {
     clear(body).append(trouble(problem, () => load(body)));

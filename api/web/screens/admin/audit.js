@@ -49,13 +49,13 @@ export default {
   title: "admin.audit",
   needs: "admin",
   hidden: true,
-  show(container, { subject = "" }) {
+  show(container, { subject = "", topic = "" }) {
     const body = frame(container, "audit", t("audit"));
     const rows = el("ul", { class: "admin-list card admin-audit" });
     const foot = el("div", { class: "row" });
     const group = choice(
       [["", t("all")], ...Object.keys(GROUPS).map((each) => [each, t(`group.${each}`)])],
-      "",
+      topic,
     );
     const about = el("input", { type: "search", value: subject, maxlength: 64, placeholder: "hq, hq/A1, …" });
     let number = 0; // of the drawing that counts: an older one, still on its way, draws nothing
@@ -86,7 +86,7 @@ export default {
     };
     const ask_ = (event) => {
       event.preventDefault();
-      location.hash = href("audit", about.value.trim() ? { subject: about.value.trim() } : {});
+      location.hash = href("audit", { subject: about.value.trim() || null, topic: group.value || null });
     };
     group.addEventListener("change", begin);
     body.append(

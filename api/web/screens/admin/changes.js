@@ -14,16 +14,15 @@ import { el } from "../../lib/dom.js";
 import { fieldsOf } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 import { check, field, form, t } from "./forms.js";
+import { LIMITS, limitsText, limitText } from "./limits.js";
+import { sentenceText, UNITS } from "./sentences.js";
 import {
   attributesText,
   DAYS,
   datesText,
   here,
   hoursText,
-  limitsText,
   moment,
-  POLICY,
-  POLICY_CHECKS,
   span,
   weekday,
   whoseText,
@@ -54,13 +53,18 @@ export async function readSpace(id) {
 
 /**
  * Carry out a change of the space `held`, whose revision is then the new one. `look`: see first what it
- * touches, even nothing. Answers what was done, or null when the administrator has thought better of it.
+ * touches, even nothing. `body` may be a function, which is called again after `held` was read anew. Resolves with
+ * what was done, or null when the administrator backed out.
  */
-export async function change(held, { method = "PATCH", path = "", body, title, says = "", look = false }) {
+export async function change(
+  held,
+  { method = "PATCH", path = "", body: wish, title, says = "", look = false },
+) {
   const base = `/api/v1/admin/spaces/${encodeURIComponent(held.id)}${path}`;
   /** @type {any[]} */
   let [seen, touched, consent] = [null, null, {}];
   for (;;) {
+    const body = typeof wish === "function" ? wish() : wish;
     try {
       if (look && !touched) {
         const told = (await ask(method, `${base}?dry_run=true`, { body, etag: held.etag })).body;
@@ -170,14 +174,17 @@ function traits({ space, retired, retired_seats: gone }) {
     [t("name"), space.name],
     [t("timezone"), space.timezone],
     [t("slot"), String(space.slot_minutes)],
-    [t("keepHistory"), String(space.keep_history_months)],
-    [t("anonymous"), space.anonymous ? t("yes") : t("no")],
+    [
+      t("rule.history"),
+      space.keep_history_months ? sentenceText("history", space.keep_history_months, UNITS.months) : t("off"),
+    ],
+    [t("rule.anonymous"), space.anonymous ? t("yes") : t("no")],
     [t("retired"), retired ? t("yes") : t("no")],
   ]);
-  for (const each of POLICY_CHECKS) found.set(t(each), space.policy[each] ? t("yes") : t("no"));
   for (const [number, each] of DAYS.entries()) found.set(weekday(number), hoursText(space.hours[each]));
-  for (const each of POLICY)
-    found.set(t(each), space.policy[each] === null ? t("off") : String(space.policy[each]));
+  for (const each of Object.keys(LIMITS)) found.set(t(`rule.${each}`), limitText(each, space.policy[each]));
+  for (const each of space.day_parts)
+    found.set(`${t("dayParts")}: ${each.name}`, `${each.starts}–${each.ends}`);
   for (const each of space.group_policies) found.set(each.group.name, limitsText(each.policy));
   for (const each of space.zone_rules) found.set(t("zoneOf", { zone: each.zone }), whoseText(each));
   for (const each of fieldsOf(space))

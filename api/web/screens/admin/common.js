@@ -6,6 +6,7 @@ import { fill, t } from "./forms.js";
 
 export * from "./changes.js";
 export * from "./forms.js";
+export * from "./limits.js";
 export * from "./texts.js";
 
 /** The five groups of the administration, and the pages of each. A page's address is #/admin/<page>. */

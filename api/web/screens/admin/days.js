@@ -16,7 +16,6 @@ import {
   hoursText,
   Mistake,
   save,
-  settings,
   t,
 } from "./common.js";
 import { lineText, textOf } from "./tables.js";
@@ -106,21 +105,8 @@ async function closeByFile(space, send) {
   if (wish) await send(wish, file.files?.[0].name, "/closures");
 }
 
-export default function days(body, held, redraw) {
-  const send = (wish, says, path = "/days") =>
-    save(held, { method: "POST", path, body: wish, title: t("tab.days"), says, look: true }, redraw);
-  const known = held.space.special_days.map((each) => {
-    const usual = () =>
-      send({ first: each.first, last: each.last, usual: true }, t("usualHint", { dates: datesText(each) }));
-    return el(
-      "li",
-      {},
-      el("b", { text: datesText(each) }),
-      el("span", { class: each.opens ? "chip" : "chip warn", text: hoursText(each) }),
-      el("span", { class: "note", text: each.reason || "" }),
-      button(t("usual"), usual, "quiet", { "aria-label": `${t("usual")}: ${datesText(each)}` }),
-    );
-  });
+/** Ask for dates that are closed or have other hours. */
+function addDays(send) {
   const [opens, closes] = [
     clockInput("10:00", t("opens"), { name: "opens" }),
     clockInput("16:00", t("closes"), { name: "closes" }),
@@ -142,9 +128,10 @@ export default function days(body, held, redraw) {
   };
   kind.addEventListener("change", show);
   show();
-  const shape = settings(
-    [
-      el("h2", { text: t("newDays") }),
+  return form({
+    title: t("newDays"),
+    send: t("add"),
+    content: [
       el(
         "div",
         { class: "row times" },
@@ -155,17 +142,38 @@ export default function days(body, held, redraw) {
       times,
       field(t("reason"), el("input", { name: "reason", maxlength: 200 }), t("reasonHint")),
     ],
-    () => {
+    work: (shape) => {
       const given = Object.fromEntries(new FormData(shape));
+      const until = given.closes === "00:00" ? "24:00" : given.closes;
       const wish = {
         first: given.first,
         last: given.last || given.first,
         reason: given.reason,
-        ...(given.kind === "hours" ? { opens: given.opens, closes: given.closes } : {}),
+        ...(given.kind === "hours" ? { opens: given.opens, closes: until } : {}),
       };
+      if (wish.last < wish.first) throw new Mistake(t("datesReversed"));
+      if (given.kind === "hours" && until <= given.opens)
+        throw new Mistake(t("endsTooEarly", { name: datesText(wish) }));
       return send(wish, `${datesText(wish)}: ${hoursText(wish)}`);
     },
-  );
+  });
+}
+
+export default function days(body, held, redraw) {
+  const send = (wish, says, path = "/days") =>
+    save(held, { method: "POST", path, body: wish, title: t("tab.days"), says, look: true }, redraw);
+  const known = held.space.special_days.map((each) => {
+    const usual = () =>
+      send({ first: each.first, last: each.last, usual: true }, t("usualHint", { dates: datesText(each) }));
+    return el(
+      "li",
+      {},
+      el("b", { text: datesText(each) }),
+      el("span", { class: each.opens ? "chip" : "chip warn", text: hoursText(each) }),
+      el("span", { class: "note", text: each.reason || "" }),
+      button(t("usual"), usual, "quiet", { "aria-label": `${t("usual")}: ${datesText(each)}` }),
+    );
+  });
   fill(
     body,
     el("p", { class: "note", text: t("inZone", { zone: held.space.timezone }) }),
@@ -173,9 +181,9 @@ export default function days(body, held, redraw) {
     el(
       "div",
       { class: "row" },
-      button(`${t("holidays")}…`, () => closeOnHolidays(send)),
-      button(`${t("import")}…`, () => closeByFile(held.space, send)),
+      button(t("newDays"), () => addDays(send), "main"),
+      button(`${t("holidays")}…`, () => closeOnHolidays(send), ""),
+      button(`${t("import")}…`, () => closeByFile(held.space, send), ""),
     ),
-    shape,
   );
 }

@@ -2,7 +2,7 @@
 
 import { el, find, findAll } from "../../lib/dom.js";
 import { fieldsOf } from "../../lib/spaces.js";
-import { button, check, choice, field, save, settings, t } from "./common.js";
+import { button, check, choice, field, form, save, t } from "./common.js";
 
 const KINDS = ["flag", "number", "choice"];
 
@@ -13,9 +13,25 @@ function freeId(taken) {
   return `f${number}`;
 }
 
-/** The form for the fields that the seats of a space can have. */
+/** The card that names the fields that the seats of a space can have. */
 export function seatFields(held, redraw) {
-  const list = el("div", {});
+  const names = fieldsOf(held.space).map((each) => each.name);
+  return el(
+    "section",
+    { class: "card admin-form" },
+    el("h2", { text: t("seatFields") }),
+    el("p", { class: "note", text: t("seatFieldsHint") }),
+    names.length > 0 && el("p", { text: names.join(" · ") }),
+    el(
+      "div",
+      {},
+      button(t("editFields"), () => editFields(held, redraw), ""),
+    ),
+  );
+}
+
+function editFields(held, redraw) {
+  const list = el("div", { class: "stack" });
   const row = ({ id, name, kind, unit, options }) => {
     const title = el("input", { type: "text", name: "field", required: true, maxlength: 100, value: name });
     const kinds = choice(
@@ -40,7 +56,7 @@ export function seatFields(held, redraw) {
     look();
     const line = el(
       "div",
-      { class: "row", data: { field: id } },
+      { class: "row admin-line", data: { field: id } },
       field(t("fieldName"), title),
       field(t("fieldKind"), kinds),
       asked,
@@ -75,15 +91,16 @@ export function seatFields(held, redraw) {
     list.append(line);
     find(line, "input").focus();
   };
-  return settings(
-    [
-      el("h2", { text: t("seatFields") }),
-      el("p", { class: "note", text: t("seatFieldsHint") }),
+  return form({
+    title: t("seatFields"),
+    send: t("save"),
+    content: [
+      el("p", { class: "note", text: t("removeFieldHint") }),
       list,
-      button(t("addPart"), add, "quiet"),
+      el("div", {}, button(t("addField"), add, "")),
     ],
-    () => save(held, { body: { seat_fields: read() }, title: t("seatFields") }, redraw),
-  );
+    work: () => save(held, { body: { seat_fields: read() }, title: t("seatFields") }, redraw),
+  });
 }
 
 /** The inputs of one seat: what to show, and `read()` for what differs from what it has. */

@@ -146,7 +146,7 @@ export function form({ title, content, send, danger = false, leave = true, work 
       ),
     );
     shape.addEventListener("invalid", unfold, true);
-    const box = dialog({ title, content: shape, guarded: true });
+    const box = dialog({ title, content: shape, guarded: true, sticky: !leave });
     box.addEventListener("close", () => resolve(answer), { once: true });
     shape.addEventListener("submit", (event) => {
       event.preventDefault();

@@ -2,7 +2,7 @@
 
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { button, field, fill, form, frame, href, load, t } from "./common.js";
+import { button, field, fill, folded, form, frame, href, load, t } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
 const pathOf = (id, act = "") => `${ALL}/${encodeURIComponent(id)}${act}`;
@@ -10,26 +10,34 @@ const pathOf = (id, act = "") => `${ALL}/${encodeURIComponent(id)}${act}`;
 const nameField = (value = "") =>
   field(t("name"), el("input", { name: "name", value, required: true, maxlength: 100, autofocus: true }));
 
+/** An ID that no group has: from a Latin name, or else `group`. */
+function freeId(name, taken) {
+  const words = name
+    .normalize("NFKD")
+    .replace(/\p{M}/gu, "")
+    .toLowerCase()
+    .match(/[a-z][a-z0-9]*/g);
+  const stem = words?.join("-").slice(0, 28) ?? "group";
+  let id = stem;
+  for (let number = 2; taken.includes(id); number += 1) id = `${stem}-${number}`;
+  return id;
+}
+
 async function create() {
+  const given = el("input", {
+    name: "id",
+    maxlength: 32,
+    pattern: "[a-z][a-z0-9_\\-]*",
+    autocapitalize: "none",
+  });
+  const taken = (await ask("GET", ALL)).body.items.map((each) => each.id);
   const made = await form({
     title: t("newGroup"),
     send: t("create"),
-    content: [
-      nameField(),
-      field(
-        t("id"),
-        el("input", {
-          name: "id",
-          required: true,
-          maxlength: 32,
-          pattern: "[a-z][a-z0-9_\\-]*",
-          autocapitalize: "none",
-        }),
-        t("idHint"),
-      ),
-    ],
+    content: [nameField(), folded(t("advanced"), field(t("id"), given, t("groupIdHint")))],
     work: async (shape) => {
-      const { name, id } = Object.fromEntries(new FormData(shape));
+      const name = String(new FormData(shape).get("name"));
+      const id = given.value || freeId(name, taken);
       await ask("POST", ALL, { body: { id, name } });
       return id;
     },

@@ -1,9 +1,22 @@
 // The opening hours of the week.
 
 import { el } from "../../lib/dom.js";
-import { button, changedOf, check, clockInput, DAYS, fill, save, settings, t, weekday } from "./common.js";
+import {
+  button,
+  changedOf,
+  check,
+  clockInput,
+  DAYS,
+  fill,
+  Mistake,
+  save,
+  settings,
+  t,
+  weekday,
+} from "./common.js";
 
 export default function hours(body, held, redraw) {
+  const shown = held.space.hours;
   const rows = DAYS.map((name, number) => {
     const given = held.space.hours[name];
     const open = el("input", { type: "checkbox", checked: Boolean(given) });
@@ -44,11 +57,14 @@ export default function hours(body, held, redraw) {
     Object.fromEntries(
       rows.map(({ name, open, from, to }) => [
         name,
-        open.checked ? { opens: from.value, closes: to.value } : null,
+        open.checked ? { opens: from.value, closes: to.value === "00:00" ? "24:00" : to.value } : null,
       ]),
     );
   const send = async () => {
-    const changed = changedOf(held.space.hours, wish());
+    const changed = changedOf(shown, wish());
+    for (const [number, name] of DAYS.entries())
+      if (changed[name] && changed[name].closes <= changed[name].opens)
+        throw new Mistake(t("endsTooEarly", { name: weekday(number) }));
     return save(
       held,
       { body: Object.keys(changed).length ? { hours: changed } : {}, title: t("tab.hours") },
@@ -60,10 +76,14 @@ export default function hours(body, held, redraw) {
     settings(
       [
         el("p", { class: "note", text: t("inZone", { zone: held.space.timezone }) }),
-        rows.map((row) => row.node),
+        el(
+          "div",
+          {},
+          rows.map((row) => row.node),
+        ),
+        el("div", {}, button(t("asMonday"), asMonday, "")),
       ],
       send,
-      [button(t("asMonday"), async () => asMonday())],
     ),
   );
 }

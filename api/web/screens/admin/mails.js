@@ -4,7 +4,7 @@ import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { apiLanguage, knows, say } from "../../lib/i18n.js";
 import { toast } from "../../lib/ui.js";
-import { button, choice, field, fill, form, frame, load, t } from "./common.js";
+import { button, choice, field, fill, form, frame, load, spaceChoices, t } from "./common.js";
 
 const PATH = "/api/v1/admin/mail-texts";
 
@@ -14,6 +14,25 @@ const BRACES = Object.fromEntries(
 );
 
 const nameOf = (kind) => (knows(`admin.mail.${kind}`) ? t(`mail.${kind}`) : say(`messages.kind.${kind}`));
+
+const SMTP_EXAMPLE = `smtp:
+  host: mail.example.org
+  from: desk@example.org
+  user: desk
+  password_env: DESKRAFT_SMTP_PASSWORD
+  page_url: ${location.origin}`;
+
+/** That no mail is sent, and what an operator does about it. */
+const howToSetUp = () =>
+  el(
+    "section",
+    { class: "card admin-notice" },
+    el("h2", { text: t("noMail") }),
+    el("p", { text: t("noMailHint") }),
+    el("p", { text: t("noMailHow") }),
+    el("pre", { text: SMTP_EXAMPLE }),
+    el("p", { text: t("noMailThen") }),
+  );
 
 /** Change one text. It can be tried before, and taken back. */
 async function edit(text, spaceId, redraw) {
@@ -80,11 +99,10 @@ export default {
   show(container) {
     const body = frame(container, "mails", t("mails"));
     load(body, async () => {
-      const { items } = (await ask("GET", "/api/v1/admin/spaces")).body;
-      const space = choice(
-        [["", t("allSpaces")], ...items.map((each) => [each.space.id, each.space.name])],
-        "",
+      const [{ items }, { available }] = await Promise.all(
+        ["admin/spaces", "me/notifications"].map(async (path) => (await ask("GET", `/api/v1/${path}`)).body),
       );
+      const space = choice([["", t("allSpaces")], ...spaceChoices(items)], "");
       const tongue = choice(
         [
           ["en", "English"],
@@ -92,11 +110,13 @@ export default {
         ],
         apiLanguage(),
       );
-      const rows = el("ul", { class: "admin-list card" });
+      const rows = el("ul", { class: "admin-list card admin-mails" });
       const draw = () =>
         load(rows, async () => {
-          const query = space.value && `?space_id=${encodeURIComponent(space.value)}`;
+          const spaceId = space.value;
+          const query = spaceId && `?space_id=${encodeURIComponent(spaceId)}`;
           const texts = (await ask("GET", `${PATH}${query}`)).body.items;
+          if (spaceId !== space.value) return; // another was chosen meanwhile
           fill(
             rows,
             texts
@@ -108,7 +128,7 @@ export default {
                   el("b", { text: nameOf(each.kind) }),
                   el("span", { text: each.opening || each.usual_opening }),
                   (each.subject || each.opening) && el("span", { class: "chip", text: t("ownWords") }),
-                  button(t("edit"), () => edit(each, space.value, draw), "quiet", {
+                  button(t("edit"), () => edit(each, spaceId, draw), "quiet", {
                     "aria-label": `${t("edit")}: ${nameOf(each.kind)}`,
                   }),
                 ),
@@ -118,6 +138,8 @@ export default {
       for (const each of [space, tongue]) each.addEventListener("change", draw);
       fill(
         body,
+        !available && howToSetUp(),
+        el("p", { class: "note", text: t("mailsHint") }),
         el(
           "div",
           { class: "row admin-filters" },

@@ -24,7 +24,7 @@ import {
   span,
   t,
 } from "./common.js";
-import { askForPolicy } from "./rules.js";
+import { askForPolicy } from "./limits.js";
 
 const PAUSE_MS = 250; // after the last letter of a search
 const pathOf = (id, act = "") => `/api/v1/admin/users/${encodeURIComponent(id)}${act && `/${act}`}`;
@@ -248,7 +248,7 @@ async function limits(who, draw) {
   const edit = async (space) => {
     const others = who.limits.policies.filter((each) => each.space_id !== space.id);
     const known = who.limits.policies.find((each) => each.space_id === space.id);
-    const policy = await askForPolicy(`${who.login} · ${space.name}`, known?.policy);
+    const policy = await askForPolicy(`${who.login} · ${space.name}`, known?.policy ?? space.policy);
     if (policy === undefined) return;
     await set({ policies: policy ? [...others, { space_id: space.id, policy }] : others });
     await draw();

@@ -5,8 +5,20 @@
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
-import { dayName } from "../../lib/time.js";
-import { button, choice, DAYS, field, fill, frame, load, t, weekday } from "./common.js";
+import { dayName, localText } from "../../lib/time.js";
+import {
+  button,
+  choice,
+  DAYS,
+  field,
+  fill,
+  frame,
+  load,
+  Mistake,
+  spaceChoices,
+  t,
+  weekday,
+} from "./common.js";
 
 const REPORTS = "/api/v1/admin/reports/";
 const CUTS = {
@@ -148,11 +160,9 @@ export default {
     const body = frame(container, "reports", t("reports"));
     load(body, async () => {
       const { items } = (await ask("GET", "/api/v1/admin/spaces")).body;
-      const dayOf = (milliseconds) => new Date(milliseconds).toISOString().slice(0, 10);
-      const space = choice(
-        items.map((each) => [each.space.id, each.space.name]),
-        parameters.space,
-      );
+      const dayOf = (milliseconds) =>
+        localText(milliseconds, Intl.DateTimeFormat().resolvedOptions().timeZone).slice(0, 10);
+      const space = choice(spaceChoices(items), parameters.space);
       const what = choice(
         Object.keys(CUTS).map((each) => [each, t(`report.${each}`)]),
         parameters.what || "occupancy",
@@ -181,11 +191,12 @@ export default {
           by: by.value,
           ...(by.value === "space" || !space.value ? {} : { space_id: space.value }),
         });
+      const address = () => `${REPORTS}${what.value}?${query()}`;
       const csv = button(
         "CSV",
         async () =>
           saveFile(
-            (await ask("GET", `${REPORTS}${what.value}?${query()}&format=csv`)).body,
+            (await ask("GET", `${address()}&format=csv`)).body,
             "text/csv",
             `${what.value}-${by.value}-${from.value}-${to.value}.csv`,
           ),
@@ -193,8 +204,11 @@ export default {
       );
       const draw = () =>
         load(shown, async () => {
-          if (!from.value || !to.value) return;
-          const report = (await ask("GET", `${REPORTS}${what.value}?${query()}`)).body;
+          if (!from.value || !to.value) throw new Mistake(t("datesNeeded"));
+          if (to.value < from.value) throw new Mistake(t("datesReversed"));
+          const asked = address();
+          const report = (await ask("GET", asked)).body;
+          if (asked !== address()) return; // the filters were changed meanwhile
           if (what.value === "bookings") {
             const { bookings, people, people_incomplete: incomplete, no_shows: missed } = report.total;
             fill(

@@ -6,10 +6,10 @@ import { mayLeave } from "../../lib/ui.js";
 import {
   button,
   changedOf,
-  check,
   choice,
   field,
   fill,
+  folded,
   frame,
   href,
   inSight,
@@ -24,14 +24,20 @@ import hours from "./hours.js";
 import plan from "./plan.js";
 import rules from "./rules.js";
 import seats from "./seats.js";
+import { numberSetting, switchSetting, UNITS } from "./sentences.js";
 import { zoneInput } from "./spaces.js";
 
 /** The name, the zone, the slots; and retiring it. */
 function general(body, held, redraw) {
   const { space, retired } = held;
   const slots = [...new Set([5, 10, 15, 20, 30, 60, 90, 120, 180, 240, 480, 720, 1440, space.slot_minutes])];
-  const anonymous = el("input", { type: "checkbox", checked: space.anonymous });
-  const months = el("input", { type: "number", min: 0, max: 1200, value: space.keep_history_months || "" });
+  const anonymous = switchSetting("anonymous", space.anonymous, t("anonymousHint"));
+  const history = numberSetting("history", space.keep_history_months, {
+    units: UNITS.months,
+    usual: 24,
+    max: 1200,
+    hint: t("keepHistoryHint"),
+  });
   const shape = settings(
     [
       field(t("name"), el("input", { name: "name", value: space.name, required: true, maxlength: 100 })),
@@ -45,8 +51,11 @@ function general(body, held, redraw) {
         ),
         t("slotHint"),
       ),
-      field(t("keepHistory"), months, t("keepHistoryHint")),
-      check(t("anonymous"), anonymous),
+      folded(
+        t("privacy"),
+        el("div", {}, history.node, anonymous.node),
+        space.anonymous || space.keep_history_months > 0,
+      ),
     ],
     async () => {
       const { name, timezone, slot } = Object.fromEntries(new FormData(shape));
@@ -57,10 +66,10 @@ function general(body, held, redraw) {
             name,
             timezone,
             slot_minutes: Number(slot),
-            anonymous: anonymous.checked,
-            keep_history_months: Number(months.value),
+            anonymous: anonymous.read(),
+            keep_history_months: history.read(),
           }),
-          title: t("save"),
+          title: t("tab.general"),
         },
         redraw,
       );
@@ -114,7 +123,8 @@ export default {
         const title = container.querySelector("h1");
         fill(title, held.space.name, held.retired && el("span", { class: "chip", text: t("retired") }));
         leave?.();
-        leave = (TABS[tab] || seats)(inner, held, draw);
+        leave = await (TABS[tab] || seats)(inner, held, draw);
+        if (gone) leave?.();
       });
     body.append(el("nav", { class: "admin-nav admin-tabs", "aria-label": t("tabs") }, ...links), inner);
     inSight();

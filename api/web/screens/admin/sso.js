@@ -3,7 +3,7 @@
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { toast } from "../../lib/ui.js";
+import { mayLeave, toast } from "../../lib/ui.js";
 import { button, check, choice, field, fill, form, frame, here, load, settings, t } from "./common.js";
 
 const PATH = "/api/v1/admin/sso";
@@ -140,7 +140,8 @@ function passwords(named) {
 }
 
 function show(container) {
-  const act = (text, work, kind = "quiet") => button(text, () => work().then(draw), kind);
+  const act = (text, work, kind = "quiet") =>
+    button(text, async () => (await mayLeave()) && work().then(draw), kind);
   const body = frame(
     container,
     "sso",

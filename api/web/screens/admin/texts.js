@@ -4,23 +4,10 @@ import { locale } from "../../lib/i18n.js";
 import { fieldTexts } from "../../lib/spaces.js";
 import { clock, dayName, localText, spanName } from "../../lib/time.js";
 import { t } from "./forms.js";
+import { sentenceText, UNITS } from "./sentences.js";
 
 export const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 export const ATTRIBUTES = ["monitor", "window", "quiet", "accessible"];
-export const POLICY = [
-  "horizon_days",
-  "notice_minutes",
-  "longest_minutes",
-  "live_bookings",
-  "daily_bookings",
-  "daily_minutes",
-  "weekly_minutes",
-  "monthly_minutes",
-  "gap_minutes",
-  "cancel_cutoff_minutes",
-  "approval_minutes",
-];
-export const POLICY_CHECKS = ["one_seat_at_a_time", "one_seat_everywhere"];
 
 export const moment = (instant) => `${dayName(instant)}, ${clock(instant)}`;
 
@@ -70,20 +57,12 @@ export const hoursText = (hours) => (hours?.opens ? `${hours.opens}–${hours.cl
 /** A policy as it is sent: what it does not limit is left out. */
 export const sent = (policy) => Object.fromEntries(Object.entries(policy).filter(([, value]) => value));
 
-/** The limits of a group or a person; without any they are those of everybody. */
-export const limitsText = (policy) =>
-  policy
-    ? Object.entries(sent(policy))
-        .map(([name, value]) => (value === true ? t(name) : `${t(name)}: ${value}`))
-        .join("; ") || t("noLimits")
-    : t("asOthers");
-
 /** For whom a zone is, by its rules; without any it is for everybody. */
 export const whoseText = (rules) =>
   rules
     ? [
         rules.groups.map((each) => each.name).join(", ") || t("forEverybody"),
-        rules.release_minutes && t("releasedBefore", { count: rules.release_minutes }),
+        rules.release_minutes && sentenceText("release_minutes", rules.release_minutes, UNITS.longTime),
         rules.hidden && t("isHidden"),
         rules.approval_minutes && t("isApproved"),
       ]
@@ -94,3 +73,9 @@ export const attributesText = (space, seat) =>
   [...seat.attributes.map((each) => t(each)), ...fieldTexts(space, seat)].join(", ");
 export const datesText = ({ first, last }) =>
   first === last ? dayName(first) : `${dayName(first)} – ${dayName(last)}`;
+
+/** The options of a list of spaces: retired ones come last, and are marked. */
+export const spaceChoices = (items) =>
+  items
+    .toSorted((one, other) => one.retired - other.retired)
+    .map(({ space, retired }) => [space.id, retired ? `${space.name} (${t("retired")})` : space.name]);

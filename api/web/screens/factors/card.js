@@ -145,6 +145,7 @@ function showCodes({ recovery_codes: codes }) {
   };
   const box = dialog({
     title: say("factors.codes"),
+    sticky: true,
     content: el(
       "div",
       {},

@@ -1,7 +1,7 @@
 // A forgotten password: ask for a link by mail, and choose another one by that link.
 
 import { ask } from "../../lib/api.js";
-import { labelled } from "../../lib/components.js";
+import { card, labelled, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
@@ -34,6 +34,19 @@ function askCard() {
   return made;
 }
 
+/** The form only where a mail can be sent. */
+async function offerLink(body) {
+  try {
+    const options = (await ask("GET", "/api/v1/auth/options", { signed: false })).body;
+    const instead = options.passwords ? "reset.noMail" : "reset.noPasswords";
+    clear(body).append(
+      options.password_by_mail ? askCard() : card("reset", say("reset.ask"), el("p", { text: say(instead) })),
+    );
+  } catch (problem) {
+    clear(body).append(trouble(problem, () => offerLink(body)));
+  }
+}
+
 function chooseCard(code) {
   const password = passwordField("new-password", { name: "new", minlength: 8, maxlength: 128 });
   return formCard(
@@ -61,8 +74,10 @@ export default {
   title: "reset.title",
   needs: "nobody",
   hidden: true,
-  show(container, { code = "" }) {
-    const body = el("div", { class: "panels" }, code ? chooseCard(code) : askCard());
+  async show(container, { code = "" }) {
+    const body = el("div", { class: "panels" });
     container.append(el("h1", { text: say("reset.title") }), body);
+    if (code) body.append(chooseCard(code));
+    else await offerLink(body);
   },
 };

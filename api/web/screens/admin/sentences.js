@@ -1,0 +1,100 @@
+// A setting as a switch and a sentence with a number in it: "At most [20] [hours] a week".
+
+import { el } from "../../lib/dom.js";
+import { locale } from "../../lib/i18n.js";
+import { choice, t } from "./forms.js";
+
+const MAX_STORED = 100_000; // of any number in a policy
+const GAP = "\n"; // where the fields go in a sentence
+
+/** Units, smallest first, each with how many of the stored unit it holds. */
+export const UNITS = {
+  time: { minutes: 1, hours: 60 },
+  longTime: { minutes: 1, hours: 60, days: 1440 },
+  days: { days: 1 },
+  months: { months: 1 },
+  bookings: { bookings: 1 },
+};
+
+/** A stored number in the largest unit that holds it whole: 1200 minutes are 20 hours. */
+function inUnits(stored, units) {
+  const [unit] = Object.keys(units)
+    .filter((each) => stored % units[each] === 0)
+    .slice(-1);
+  return { count: stored / units[unit], unit };
+}
+
+function amountText(stored, units) {
+  const { count, unit } = inUnits(stored, units);
+  return `${count.toLocaleString(locale())}\u00a0${t(`unit.${unit}`, { count })}`;
+}
+
+/** The sentence of a setting, for reading. */
+export const sentenceText = (name, stored, units) =>
+  t(`rule.${name}.sentence`, { value: amountText(stored, units) });
+
+/** A switch under its title; `detail` shows while it is on. */
+function row(name, isOn, detail, hint) {
+  const input = el("input", { type: "checkbox", role: "switch", checked: isOn });
+  const node = el(
+    "div",
+    { class: "admin-rule", data: { rule: name } },
+    el("label", { class: "check" }, input, el("span", { text: t(`rule.${name}`) })),
+    detail,
+    hint && el("p", { class: "note", text: hint }),
+  );
+  return { input, node };
+}
+
+/** A setting that is on or off. */
+export function switchSetting(name, isOn, hint = "") {
+  const { input, node } = row(name, isOn, null, hint);
+  return { name, node, read: () => input.checked };
+}
+
+/**
+ * A setting with a number. `stored`, `usual` (offered when it is switched on), `max`, `step` and the result of
+ * `read()` are in the smallest unit; 0 is off.
+ */
+export function numberSetting(name, stored, { units, usual, max = MAX_STORED, step = 1, hint = "" }) {
+  const title = t(`rule.${name}`);
+  const { count, unit: chosen } = inUnits(stored || usual, units);
+  const number = el("input", {
+    type: "number",
+    name,
+    value: count,
+    step: "any",
+    inputmode: "decimal",
+    "aria-label": `${title}: ${t("amount")}`,
+  });
+  const names = Object.keys(units);
+  const unit = choice(
+    names.map((each) => [each, ""]),
+    chosen,
+    { name: `${name}_unit`, "aria-label": `${title}: ${t("fieldUnit")}` },
+  );
+  const onlyUnit = el("span");
+  const [before, after] = t(`rule.${name}.sentence`, { value: GAP }).split(GAP);
+  const fields = el("span", { class: "admin-amount" }, number, names.length > 1 ? unit : onlyUnit);
+  const sentence = el("p", { class: "admin-sentence" }, before, fields, after);
+  const { input, node } = row(name, stored > 0, sentence, hint);
+  const exact = () => Number((number.valueAsNumber * units[unit.value]).toFixed(6));
+  const mistake = () => {
+    if (!(exact() >= step && exact() <= max)) {
+      const largest = units[unit.value];
+      const highest = max >= largest ? max - (max % largest) : max;
+      return t("amountRange", { min: amountText(step, units), max: amountText(highest, units) });
+    }
+    return exact() % step ? t("amountStep", { step: amountText(step, units) }) : "";
+  };
+  const update = () => {
+    sentence.hidden = number.disabled = !input.checked;
+    for (const option of unit.options)
+      option.text = t(`unit.${option.value}`, { count: Number(number.value) });
+    onlyUnit.textContent = unit.options[0].text;
+    number.setCustomValidity(mistake());
+  };
+  node.addEventListener("input", update);
+  update();
+  return { name, node, read: () => (input.checked ? exact() : 0) };
+}
