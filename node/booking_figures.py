@@ -1,6 +1,7 @@
 """Counting bookings and people: how many there were, who did not come, and how long before they booked.
 
-A booking counts on the local day on which it begins. What was given back is counted apart, and so is what was released because nobody had checked
+A booking counts on the local day on which it begins. One that was cancelled after it began counts for the time that it ran.
+What was given back unused is counted apart, and so is what was released because nobody had checked
 in: a no-show. What staff has not approved is not counted. Zones, groups and their members are those of today. People are counted once in each row,
 and a guest for each booking. An anonymised booking (retention period, erased account, forgotten guest) keeps its count and hours but names
 nobody, so its row has `people_incomplete`.

@@ -369,7 +369,7 @@ class OccupancyView(Struct, frozen=True):
 
 
 class BookingFiguresView(Struct, frozen=True):
-    """One row of the report of bookings. What was given back or released counts apart, and not in the first three numbers."""
+    """One row of the report of bookings. What was cancelled unused or released counts apart, and not in the first three numbers."""
 
     key: str
     label: str

@@ -20,6 +20,7 @@ from msgspec import msgpack
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.rows import Facts
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.record import CELL_MS
 
 COUNTED = ("confirmed", "cancelled", "released")
@@ -27,6 +28,11 @@ BATCH_ROWS = 4_096  # about a millisecond of counting
 HOUR_MS = 3_600_000
 NO_PERSON = 0
 _TYPES = "IIIIq"  # of the arrays of a `Batch`
+
+
+def used_key(seat_id: str) -> str:
+    """The name, beside the seats' own, of the index's bitmap of the time that a seat's cancelled bookings ran."""
+    return f"{seat_id}\nused"
 
 
 @lru_cache(maxsize=16_384)
@@ -66,15 +72,16 @@ class Batch(NamedTuple):
 
 
 def batches_of(bookings: Iterable[tuple[Booking | Facts, str]]) -> Iterator[Batch]:
-    """Of the bookings that reports count, each given with its person."""
+    """Of the bookings that reports count, each given with its person. One that was cancelled after it ran counts as a shorter one."""
     kinds = defaultdict(list)
     for each, user_id in bookings:
         if each.status in COUNTED:
             start = each.start_cell
             lead = max(0, start * CELL_MS - each.created_at_ms) // HOUR_MS
-            kinds[each.space_id, each.status].append(
-                (start, each.seat_id, each.end_cell - start, lead, person_key(user_id))
-            )
+            status, cells = each.status, each.end_cell - start
+            if status == "cancelled" and (used := used_cells(each)):
+                status, cells = "confirmed", used
+            kinds[each.space_id, status].append((start, each.seat_id, cells, lead, person_key(user_id)))
     for kind, rows in kinds.items():
         rows.sort(key=itemgetter(0))
         for at in range(0, len(rows), BATCH_ROWS):

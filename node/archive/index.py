@@ -24,12 +24,13 @@ from deskraft.node.archive import columns, mirrored, segments
 from deskraft.node.archive.pacing import paced
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, decode_facts, decode_personal
+from deskraft.statemachine.booking.bookings.usage import used_range
 from deskraft.statemachine.record import CELLS_PER_DAY
 
 if TYPE_CHECKING:
     from deskraft.node.archive.wanted import Wanted
 
-FORMAT = 4
+FORMAT = 5
 PERIOD_CELLS = 8 * CELLS_PER_DAY  # of one row of `taken`
 CACHE_KIB = 32 << 10  # while it is written
 _PERIOD_BYTES = PERIOD_CELLS // 8
@@ -136,10 +137,13 @@ class Index:
                     decode_personal(row.personal).position,
                 )
                 owned.append((key, position, number, space_id, _STATUSES.index(facts.status), start, cells))
-            while facts.status == "confirmed" and start < facts.end_cell:
+            name, end = facts.seat_id, facts.end_cell
+            if facts.status == "cancelled":
+                name, (start, end) = columns.used_key(name), used_range(facts)
+            while facts.status in ("confirmed", "cancelled") and start < end:
                 period, low = divmod(start, PERIOD_CELLS)
-                length = min(facts.end_cell - start, PERIOD_CELLS - low)
-                taken[space_id, period][facts.seat_id] |= ((1 << length) - 1) << low
+                length = min(end - start, PERIOD_CELLS - low)
+                taken[space_id, period][name] |= ((1 << length) - 1) << low
                 start += length
         enter = self._require if check else self._insert
         enter("by_id", ids)

@@ -41,7 +41,8 @@ CALLS = Routes()
     other_media_types=(CSV_TYPE,),
 )
 async def booking_report(context: RequestContext, _: None) -> web.Response:
-    """`cancelled` and `no_shows` are not part of `bookings`. `people` counts each user once and a guest per booking. `lead_hours` is
+    """`cancelled` and `no_shows` are not part of `bookings`; one that was cancelled after it began is, with the time that it ran.
+    `people` counts each user once and a guest per booking. `lead_hours` is
     the median. Zones and groups are today's. Anonymised bookings keep their counts and minutes, and set `people_incomplete`.
     """
     state, _user = await require_admin(context)

@@ -1,6 +1,7 @@
 """Counting how seats are used: taken and open cells of a space's local days, by hour, day and seat.
 
-Read from the bitmaps of the state and the archive, so it counts bookings that were not cancelled or released, completed ones included.
+Read from the bitmaps of the state and the archive, so it counts bookings that were not cancelled or released, completed ones included,
+and the time that cancelled ones ran.
 A local day is cut into the hours that its wall clock shows: one that the clock skips is empty, one that it shows twice is as long as
 two. *Open* are the cells within the opening hours by the current rules, times the seats that are listed today, without those out of
 service. So taken may exceed open where hours or seats have been removed since.
@@ -12,7 +13,7 @@ show later bookings. Days that are over do not change.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Iterable, Iterator
 from datetime import date, timedelta
 from functools import lru_cache
 from itertools import pairwise
@@ -20,7 +21,12 @@ from time import perf_counter
 from typing import NamedTuple, TypeVar
 
 from deskraft.api.core.local_time import first_instant, window_of, zone_of
+from deskraft.node.archive.columns import used_key
 from deskraft.node.archive.reader import ArchiveReader
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.usage import used_range
+from deskraft.statemachine.keys import day_name, days_of
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -125,8 +131,12 @@ async def tally_of(
         each: _bits(state.occupancy.seat(space.id, each) or {}, start, end)
         async for each in _sliced(seat_ids)
     }
+    async for booking in _sliced(_ended_early(state, space.id, start, end)):
+        low, high = used_range(booking)
+        if (low := max(low, start)) < (high := min(high, end)) and booking.seat_id in held:
+            held[booking.seat_id] |= ((1 << (high - low)) - 1) << (low - start)
     archived = (
-        await archive.taken(state.archive.view(), space.id, seat_ids, start, end)
+        await archive.taken(state.archive.view(), space.id, [*seat_ids, *map(used_key, seat_ids)], start, end)
         if start < state.archive.mark.used_until_cell
         else {}
     )
@@ -134,6 +144,7 @@ async def tally_of(
     taken, free_to_take = _Sums([]), _Sums([])
     async for seat_id in _sliced(seat_ids):
         bits = held.pop(seat_id) | archived.pop(seat_id, 0)  # megabytes, freed slice by slice
+        bits |= archived.pop(used_key(seat_id), 0)
         open_bits = (
             opened & ~state.occupancy.out_cells(space.id, seat_id, start, end) if seat_id in listed else 0
         )
@@ -150,6 +161,13 @@ async def tally_of(
         for hour, cells in enumerate(shape.hours if hourly else ()):
             tally.cells[day.weekday()][hour].add(*(each.part(*cells).total() for each in sums))
     return tally
+
+
+def _ended_early(state: State, space_id: str, start_cell: int, end_cell: int) -> Iterator[Booking]:
+    """The state's bookings that were cancelled or released after their start, and may touch these cells. The state may change meanwhile."""
+    for day in days_of(start_cell - MAX_BOOKING_CELLS, end_cell):
+        ids = tuple(state.bookings.ended_early.get(day_name(space_id, day), ()))
+        yield from filter(None, map(state.bookings.by_id.get, ids))
 
 
 def _bits(days: SeatDays, start_cell: int, end_cell: int) -> int:

@@ -77,9 +77,8 @@ def answer_request(
         serve_again(tables, context, booking.user_id)
     if booking.start_cell * CELL_MS <= context.now_ms and not start_was_approved:
         if request.restarted and history.placed_at_ms(tables, booking) < booking.start_cell * CELL_MS:
-            deadlines.grant_grace(
-                tables, booking
-            )  # it began during an outage: nobody has been seen at the seat
+            # It began during an outage, so nobody has been seen at the seat.
+            deadlines.grant_grace(tables, booking)
         else:
             checkin.arrive(tables, context, booking, actor_id)
     return Outcome("ok", context.index, position, booking)

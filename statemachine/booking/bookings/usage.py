@@ -44,3 +44,10 @@ def used_cells(booking: Timed) -> int:
         return 0
     ran_ms = booking.cancelled_at_ms - max(booking.start_cell * CELL_MS, booking.created_at_ms)
     return min(length, max(0, -(-(ran_ms - UNDO_MS) // CELL_MS)))
+
+
+def used_range(booking: Timed) -> tuple[int, int]:
+    """Where the `used_cells` of a cancelled booking lie: from its start, or from when it was made if that was later."""
+    cells = used_cells(booking)
+    first = min(max(booking.start_cell, booking.created_at_ms // CELL_MS), booking.end_cell - cells)
+    return first, first + cells
