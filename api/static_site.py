@@ -66,7 +66,7 @@ _READER = ("docs.js", "docs.css")  # the reader's alone; the page does without
 _FIRST_STYLES = (
     "base.css",
     "screens/bell/style.css",
-    *(f"screens/book/{name}.css" for name in ("bar", "grid", "plan", "style")),
+    *(f"screens/book/{name}.css" for name in ("bar", "grid", "list", "plan", "style")),
 )
 _ADMIN = "screens/admin/"  # its styles come with `admin.js`, except those that other screens share
 _SHARED_STYLES = f"{_ADMIN}style.css"

@@ -9,7 +9,17 @@ import { language, languages, onLanguage, recall, say, switchLanguage } from "./
 import { others } from "./lib/others.js";
 import { keepUpToDate } from "./lib/renewal.js";
 import { go, hash, route } from "./lib/route.js";
-import { isKnown, logInBy, logOut, needLogIn, onUser, renew, resume, user } from "./lib/session.js";
+import {
+  isKnown,
+  logInBy,
+  logOut,
+  needLogIn,
+  onUser,
+  renew,
+  resume,
+  seesCluster,
+  user,
+} from "./lib/session.js";
 import { isDark, onTheme, useTheme } from "./lib/theme.js";
 import { busy, mayLeave, menu, onNavigation, toast } from "./lib/ui.js";
 import { bell } from "./screens/bell/index.js";
@@ -21,6 +31,14 @@ import { openLogIn } from "./screens/login/index.js";
 const AT_FIRST = [book, { path: "cluster", title: "cluster.title", needs: "nobody" }];
 
 const TABS = ["book", "mine", "history", "desk"]; // at the lower edge of a phone, for who is logged in
+const TAB_ICONS = {
+  book: "seat",
+  mine: "calendar",
+  history: "clock",
+  desk: "users",
+  account: "user",
+  cluster: "server",
+};
 
 let views = AT_FIRST;
 /** @type {{ view: any, cleanup: any, number: number }} */
@@ -95,7 +113,9 @@ function changed(part, ...looks) {
 
 /** What the header leads to. */
 const inNav = () =>
-  views.filter((each) => (each.needs === "nobody" || (user() && open(each))) && !each.hidden && !each.inMenu);
+  views
+    .filter((each) => (each.needs === "nobody" || (user() && open(each))) && !each.hidden && !each.inMenu)
+    .filter((each) => each.path !== "cluster" || seesCluster());
 
 /** Whether a phone has no tab for it: then the menu of the account leads there. */
 const isTucked = ({ path }) => user() && !TABS.includes(path);
@@ -112,15 +132,20 @@ function drawNav() {
     )
   )
     return;
+  document.body.classList.toggle("no-tabs", shown.length < 2);
   clear(byId("nav")).append(
     ...shown.map((each) =>
-      el("a", {
-        class: each.inMenu ? "untucked" : isTucked(each) ? "tucked" : null,
-        href: `#/${each.path}`,
-        text: say(each.title),
-        "aria-current": partOf(each) === partOf(showing.view) ? "page" : null,
-        data: { view: each.path },
-      }),
+      el(
+        "a",
+        {
+          class: each.inMenu ? "untucked" : isTucked(each) ? "tucked" : null,
+          href: `#/${each.path}`,
+          "aria-current": partOf(each) === partOf(showing.view) ? "page" : null,
+          data: { view: each.path },
+        },
+        each.path in TAB_ICONS && icon(TAB_ICONS[each.path]),
+        say(each.title),
+      ),
     ),
   );
 }

@@ -23,8 +23,29 @@ def date_of(day: datetime) -> str:
 async def open_day(page: Page, space: str, date: str) -> None:
     """Go there by the address, and wait until it is drawn."""
     await page.evaluate("hash => { location.hash = hash; }", f"#/book?space={space}&date={date}")
-    await expect(page.get_by_role("grid")).to_have_attribute("data-day", f"{space} {date}")
-    await expect(page.locator(".book-stage")).not_to_have_attribute("aria-busy", "true")
+    await expect(stage(page)).to_have_attribute("data-day", f"{space} {date}")
+    await expect(stage(page)).not_to_have_attribute("aria-busy", "true")
+
+
+def stage(page: Page) -> Locator:
+    """Where the desks are, in whatever layout; `data-day` is its space and date."""
+    return page.locator(".book-stage")
+
+
+def tile(page: Page, seat_id: str) -> Locator:
+    """A desk in the list, which a phone shows and which stands beside a plan."""
+    return page.locator(f".book-tile[data-seat='{seat_id}']")
+
+
+async def set_hours(page: Page, start: str, end: str) -> None:
+    """Pick the time to book, in any language."""
+    for number, label in enumerate((start, end)):
+        await page.locator(".book-time select").nth(number).select_option(label=label)
+
+
+async def show_timeline(page: Page) -> None:
+    """Leave the plan, on which a space with one opens."""
+    await page.locator(".book-tabs [data-layout=grid]").click()
 
 
 def cell(page: Page, name: str, state: str = "free") -> Locator:

@@ -30,7 +30,7 @@ from scripts.tools.cluster.cluster import (
     ProcessCluster,
     running_cluster,
 )
-from tests.browser.booking import date_of
+from tests.browser.booking import date_of, set_hours, tile
 from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, log_in
 from tests.browser.people import PASSWORD
 from tests.browser.world import CLUSTER, World
@@ -60,10 +60,9 @@ class Shot(NamedTuple):
 
 
 async def choose(page: Page) -> None:
-    """Two hours of the evening are chosen, by their first and last."""
-    row = page.locator(".book-row").filter(has=page.locator("b", has_text=re.compile("^A2$")))
-    for hour in ("19:00", "20:00"):
-        await row.locator(f"[data-hour='{hour}']").click()
+    """Two hours of the evening and a desk are chosen."""
+    await set_hours(page, "19:00", "21:00")
+    await tile(page, "A2").click()
     await expect(page.locator(".book-bar")).to_contain_text("A2 · 19:00–21:00")
 
 

@@ -203,6 +203,6 @@ async def test_a_group_gets_a_zone_and_limits(node: Node, page: Page, open_page:
     assert (own.barred[1] - own.barred[0]) == 14 * 288, "both days are included"
 
     stranger = await open_page(str(node.client.make_url("/#/book?space=hq&date=2026-12-01")))
-    await cell(stranger, "Desk A1, 10:00", "for a group").click()
-    await expect(bar(stranger)).to_contain_text("Desk A1 is kept for Founders at this time")
+    await cell(stranger, "Desk A1, 10:00", "group only").click()
+    await expect(bar(stranger)).to_contain_text("Desk A1 is reserved for Founders at this time")
     await assert_accessible(stranger)

@@ -38,7 +38,7 @@ async def test_it_rings_once_for_each_event_and_goes_on_at_another_node(
     await admin.call("POST", f"/api/v1/bookings/{first['id']}/cancel", {})
     await expect(count).to_have_text("1")
     await page.locator("#bell").click()
-    await expect(items.first).to_contain_text("12:00–13:00 (Moscow, UTC+3)")
+    await expect(items.first).to_contain_text("12:00–13:00")
     await page.locator("#bell").click()
     assert await serving.terminate() == 0
     await admin.call("POST", f"/api/v1/bookings/{second['id']}/cancel", {})
@@ -95,7 +95,7 @@ async def test_it_says_why_and_closes_as_people_expect(node: Node, open_page: Op
     bell, panel = page.locator("#bell"), page.locator("#bell-panel")
     await bell.click()
     told = panel.get_by_role("listitem").first
-    await expect(told).to_contain_text("10:00–11:00 (Moscow, UTC+3). Reason: a burst pipe")
+    await expect(told).to_contain_text("10:00–11:00. Reason: a burst pipe")
     await expect(told).to_contain_text("15:00 (Moscow, UTC+3)")
     await assert_accessible(page)
     await page.keyboard.press("Escape")

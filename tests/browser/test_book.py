@@ -9,7 +9,19 @@ from typing import Any
 from playwright.async_api import Page, Route, expect
 
 from scripts.tools.cluster.cluster import SPACES, NodeProcess, ProcessCluster
-from tests.browser.booking import MOSCOW, bar, cell, date_of, day_after, drag, open_day
+from tests.browser.booking import (
+    MOSCOW,
+    bar,
+    cell,
+    date_of,
+    day_after,
+    drag,
+    open_day,
+    set_hours,
+    show_timeline,
+    stage,
+    tile,
+)
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
 from tests.browser.people import PASSWORD, Person
@@ -30,7 +42,7 @@ async def visit(
     page = await open_page(f"{node.url}/#/book?space={space}&date={date_of(day)}", **visitor)
     if login:
         await log_in(page, login, PASSWORD)
-    await expect(page.get_by_role("grid")).to_have_attribute("data-day", f"{space} {date_of(day)}")
+    await expect(stage(page)).to_have_attribute("data-day", f"{space} {date_of(day)}")
     return page
 
 
@@ -61,7 +73,7 @@ async def test_see_drag_book_and_undo(cluster: ProcessCluster, open_page: OpenPa
     (node, *_) = cluster
     page = await visit(open_page, node)
     await drag(page, "A3, 10:00", "A3, 11:00")
-    await expect(bar(page)).to_contain_text("A3 · 10:00–12:00 (Moscow, UTC+3)")
+    await expect(bar(page)).to_contain_text("A3 · 10:00–12:00")
     await assert_accessible(page)
     await press(page, "Book")
     form = page.locator("dialog form")
@@ -71,7 +83,8 @@ async def test_see_drag_book_and_undo(cluster: ProcessCluster, open_page: OpenPa
     await form.locator("button[type=submit]").click()
     await expect(cell(page, "A3, 10:00", "yours")).to_be_visible()
     await expect(cell(page, "A3, 11:00", "yours")).to_be_visible()
-    await expect(bar(page)).to_contain_text("Booked: A3 · 10:00–12:00 (Moscow, UTC+3)")
+    await expect(bar(page).get_by_role("heading")).to_have_text("Booked: A3 · 10:00–12:00")
+    await expect(bar(page).locator(".main")).to_have_text("Done")
     await expect(bar(page)).to_contain_text(f"{in_words(DAY)} · 2\u00a0h · {SPACES[0]['name']}")
     await expect(bar(page).get_by_role("link", name="My bookings")).to_be_visible()
     await expect(page.locator("#bell-list li")).to_have_count(1)  # listed; neither counted nor read aloud
@@ -79,7 +92,7 @@ async def test_see_drag_book_and_undo(cluster: ProcessCluster, open_page: OpenPa
     await expect(page.locator(".toast", has_text="Booked")).to_have_count(0)
     await assert_accessible(page)
     async with page.expect_download() as coming:
-        await press(page, "Add to calendar: A3 · 10:00–12:00 (Moscow, UTC+3)")
+        await press(page, "Add to calendar: A3 · 10:00–12:00")
     assert (await coming.value).suggested_filename == f"deskraft-A3-{date_of(DAY)}.ics"
     await press(page, "Undo")
     await expect(cell(page, "A3, 10:00")).to_be_visible()
@@ -108,7 +121,7 @@ async def test_by_keys_alone(cluster: ProcessCluster, open_page: OpenPage) -> No
     await page.keyboard.press("Shift+ArrowRight")
     await page.keyboard.press("Shift+ArrowRight")
     await page.keyboard.press("Shift+ArrowLeft")
-    await expect(bar(page)).to_contain_text("A2 · 09:00–11:00 (Москва, UTC+3)")
+    await expect(bar(page)).to_contain_text("A2 · 09:00–11:00")
     await expect(cell(page, "A2, 10:00", "свободно")).to_have_attribute("aria-selected", "true")
     await page.keyboard.press("Enter")
     await expect(cell(page, "A2, 10:00", "ваше")).to_be_visible()
@@ -125,22 +138,24 @@ async def test_by_keys_alone(cluster: ProcessCluster, open_page: OpenPage) -> No
 
 
 async def test_by_thumb(cluster: ProcessCluster, open_page: OpenPage) -> None:
-    """On a phone: two taps choose, a third takes; nothing scrolls sideways; the shortest way is one tap and the button."""
+    """On a phone: the time, then a desk, then the button; nothing scrolls sideways; the shortest way is one tap and the button."""
     (node, *_) = cluster
     thumb = await Person.registered(cluster, "thumb")
     page = await visit(open_page, node, "thumb", device="phone", scheme="dark")
     await assert_no_sideways_scroll(page)
-    await cell(page, "A4, 12:00").tap()
-    await cell(page, "A4, 14:00").tap()
+    await set_hours(page, "12:00", "15:00")
+    await tile(page, "A4").tap()
     await expect(bar(page)).to_contain_text("A4 · 12:00–15:00")
     await assert_no_sideways_scroll(page)
     await assert_accessible(page)
     await bar(page).get_by_role("button", name="Book", exact=True).tap()
-    await expect(cell(page, "A4, 13:00", "yours")).to_be_visible()
+    await expect(tile(page, "A4")).to_have_attribute("data-state", "mine")
     await page.get_by_label("From").select_option(label="16:00")
-    await page.get_by_role("button", name="Find me a seat").tap()
+    await page.get_by_role("button", name="Find me a desk").tap()
     await bar(page).get_by_role("button", name="Book", exact=True).tap()
-    await expect(cell(page, "A4, 16:00", "yours")).to_be_visible()  # the seat that one had last
+    await expect(bar(page)).to_contain_text(
+        "Booked: A4 · 16:00–19:00"
+    )  # the last desk, for as long as before
     assert len(await bookings_of(thumb)) == 2
 
 
@@ -232,12 +247,12 @@ async def test_waiting_for_a_taken_seat(cluster: ProcessCluster, open_page: Open
     page = await visit(open_page, node, "waiter")
     await cell(page, "A10, 10:00", "taken").click()
     await expect(bar(page).get_by_role("button", name="A10 · 11:00–12:00")).to_be_visible()
-    await press(page, "Wait for this seat")
+    await press(page, "Wait for this desk")
     await expect(page.locator(".toast", has_text="You’re on the waitlist: A10 · 10:00–11:00")).to_be_visible()
     await expect(cell(page, "A10, 10:00", "taken, you’re on the waitlist")).to_be_visible()
     await bob.call("POST", f"/api/v1/bookings/{booking['id']}/cancel")
     await expect(cell(page, "A10, 10:00", "yours")).to_be_visible()
-    await expect(page.locator(".toast", has_text="is yours: A10 · 10:00–11:00")).to_be_visible()
+    await expect(page.locator(".toast", has_text="it’s yours: A10 · 10:00–11:00")).to_be_visible()
 
 
 async def test_when_nothing_is_free_any_seat_is_waited_for(
@@ -253,15 +268,15 @@ async def test_when_nothing_is_free_any_seat_is_waited_for(
     ]
     await holder.call("POST", "/api/v1/bookings/basket", {"items": places})
     page = await visit(open_page, node, space="neva")
-    await page.get_by_label("From").select_option(label="18:00")
-    await page.get_by_role("button", name="Find me a seat").click()
-    await expect(bar(page).get_by_role("heading")).to_have_text("No seats are free at this time")
-    await press(page, "Wait for any seat")
+    await set_hours(page, "18:00", "19:00")
+    await page.get_by_role("button", name="Find me a desk").click()
+    await expect(bar(page).get_by_role("heading")).to_have_text("No desks are free at this time")
+    await press(page, "Wait for any desk")
     form = page.locator("dialog form")
     await form.locator("[name=username]").fill("patient")
     await form.locator("[name=password]").fill(PASSWORD)
     await form.locator("button[type=submit]").click()
-    await expect(page.locator(".toast", has_text="You’re on the waitlist: Any seat · ")).to_be_visible()
+    await expect(page.locator(".toast", has_text="You’re on the waitlist: Any desk · ")).to_be_visible()
 
 
 async def test_own_cells_move_and_cancel_and_repeat(cluster: ProcessCluster, open_page: OpenPage) -> None:
@@ -343,12 +358,14 @@ async def test_the_plan_and_the_filters(cluster: ProcessCluster, open_page: Open
         )
     await admin.book("W1", at(12), space_id="neva")
     page = await visit(open_page, node, space="neva")
-    await page.get_by_label("From").select_option(label="12:00")
+    await set_hours(page, "12:00", "13:00")
     desks = page.locator(".book-desk")
     await expect(desks).to_have_count(3)
     await expect(desks.first).to_have_attribute("data-state", "taken")
     await desks.nth(1).click()
     await expect(bar(page)).to_contain_text("W2 · 12:00–13:00")
+    await expect(tile(page, "W2")).to_have_attribute("aria-pressed", "true")
+    await show_timeline(page)
     await page.get_by_role("checkbox", name="quiet").check()
     await expect(page.get_by_role("rowheader")).to_have_count(1)
     await page.get_by_role("checkbox", name="quiet").uncheck()

@@ -13,7 +13,7 @@ import pytest_asyncio
 from playwright.async_api import Page, expect
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
-from tests.browser.booking import date_of
+from tests.browser.booking import date_of, set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, log_in
 from tests.browser.people import PASSWORD
@@ -57,7 +57,7 @@ async def go(page: Page, route: str) -> None:
     view = page.locator(f".view-{route.partition('?')[0].replace('/', '-')}")
     await expect(view.locator("h1").first).to_be_visible()
     if route.startswith("book"):
-        await expect(view.locator("[role=gridcell]").first).to_be_visible()
+        await expect(view.locator("[role=gridcell], .book-tile").first).to_be_visible()
     await expect(view.locator("[aria-busy=true]")).to_have_count(0)
 
 
@@ -104,8 +104,8 @@ async def test_the_three_journeys(
         device=device,
     )
     words = WORDS[language]
-    row = page.locator(".book-row").filter(has=page.locator("b", has_text=re.compile(f"^{seat}$")))
-    cell = row.locator(f"[data-hour='{hour}']")
+    await set_hours(page, hour, f"{int(hour[:2]) + 1}:00")
+    cell = tile(page, seat)
     await (cell.tap() if device == "phone" else cell.click())
     await page.locator(".book-bar button.main").click()
     form = page.locator("dialog form")

@@ -177,7 +177,7 @@ async def test_who_logs_in_after_the_node_died_gets_every_screen(
         await log_in(page, "ada-of-late", PASSWORD)
         await page.locator("[data-view=history]").click()
         await expect(page.locator("main h1")).to_have_text("History")
-        await page.locator("[data-view=cluster]").click()
+        await page.evaluate("location.hash = '#/cluster'")
         await expect(page.locator(".members li")).to_have_count(3)
     finally:
         first.start()
@@ -266,5 +266,5 @@ async def test_the_page_works_unbundled(unbundled: Node, open_page: OpenPage) ->
     """For who changes it: the browser loads each module."""
     page = await open_page(str(unbundled.client.make_url("/")))
     await expect(page.locator(FREE).first).to_be_visible()
-    await page.locator("[data-view=cluster]").click()
+    await page.evaluate("location.hash = '#/cluster'")
     await expect(page.locator("main h1")).to_have_text("Cluster")

@@ -8,15 +8,15 @@ import pytest
 from playwright.async_api import Page, expect
 
 from tests.api.conftest import PASSWORD, Node
-from tests.browser.booking import bar, cell
+from tests.browser.booking import bar, cell, stage, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
 
 SEATS = 300
-SHOWN_AT_FIRST = 20
-MAX_HEIGHT = 8_000
-MAX_ELEMENTS = 2_500
+SHOWN_AT_FIRST = 40
+MAX_HEIGHT = 2_500
+MAX_ELEMENTS = 700
 MAX_TAP_MS = 50  # of processor time
 LARGE = {
     "id": "hall",
@@ -34,7 +34,7 @@ async def at_home(node: Node, open_page: OpenPage, space: str, day: str, **visit
     page = await open_page("about:blank", **visitor)
     await set_clock(page, node)
     await page.goto(str(node.client.make_url(f"/#/book?space={space}&date={day}")))
-    await expect(page.get_by_role("grid")).to_have_attribute("data-day", f"{space} {day}")
+    await expect(stage(page)).to_have_attribute("data-day", f"{space} {day}")
     return page
 
 
@@ -45,24 +45,25 @@ async def test_a_large_space_begins_with_what_is_free(node: Node, open_page: Ope
     body = {"space_id": "hall", "seat_id": "S001", "starts_at": f"{TUESDAY}T00:00:00+03:00"}
     await called(node, alice, "/api/v1/bookings", body)
     page = await at_home(node, open_page, "hall", TUESDAY, device="phone")
-    rows = page.locator(".book-row:visible")
+    rows = page.locator(".book-tile")
     await expect(rows.first).to_contain_text("S002")
     assert await page.evaluate("document.scrollingElement.scrollHeight") <= MAX_HEIGHT
     await assert_no_sideways_scroll(page)
     await page.get_by_label("From").select_option(label="01:00")
     await expect(rows.first).to_contain_text("S001")
-    await page.get_by_label("Find a seat by name").fill("s29")
+    await page.get_by_label("Search desks").fill("s29")
     await expect(rows).to_have_count(10)
     await assert_accessible(page)
-    await page.get_by_label("Find a seat by name").fill("")
+    await page.get_by_label("Search desks").fill("")
     await expect(rows).to_have_count(SHOWN_AT_FIRST)
     height = await page.evaluate("document.scrollingElement.scrollHeight")
     await rows.last.scroll_into_view_if_needed()
     assert await page.evaluate("document.scrollingElement.scrollHeight") == height, (
         "what one scrolls to moves away"
     )
-    await page.get_by_role("button", name=f"Show all seats ({SEATS})").click()
-    await expect(rows).to_have_count(SEATS)
+    await page.get_by_role("button", name=f"Show more desks ({SEATS - SHOWN_AT_FIRST})").click()
+    await expect(rows).to_have_count(2 * SHOWN_AT_FIRST)
+    await expect(rows.nth(SHOWN_AT_FIRST)).to_be_focused()
 
 
 async def test_a_tap_in_a_large_space_is_cheap(node: Node, open_page: OpenPage) -> None:
@@ -80,12 +81,11 @@ async def test_a_tap_in_a_large_space_is_cheap(node: Node, open_page: OpenPage) 
         return sum(1000 * float(each["value"]) for each in metrics if each["name"] in work)
 
     taps = []
-    for hour in ("01:00", "02:00", "03:00"):
+    for seat in ("S001", "S002", "S003"):
         before = await spent_ms()
-        await page.locator(f"[data-hour='{hour}']").first.tap()
-        await expect(bar(page)).to_contain_text(f"S001 · {hour}")
+        await tile(page, seat).tap()
+        await expect(bar(page)).to_contain_text(f"{seat} · 00:00")
         taps.append(await spent_ms() - before)
-        await page.keyboard.press("Escape")
     print("taps:", taps)
     assert min(taps) <= MAX_TAP_MS
 
@@ -116,13 +116,13 @@ async def test_text_at_400_percent(node: Node, open_page: OpenPage) -> None:
     page = await at_home(node, open_page, "hq", TUESDAY)
     await page.set_viewport_size({"width": 320, "height": 256})
     await assert_no_sideways_scroll(page)
-    chosen = cell(page, "Desk A2, 12:00")
+    chosen = tile(page, "B1")
     await chosen.click()
     await expect(bar(page)).to_be_visible()
     seen = await chosen.evaluate(
         """(cell) => {
             const { left, top, width, height } = cell.getBoundingClientRect();
-            return document.elementFromPoint(left + width / 2, top + height / 2) === cell;
+            return cell.contains(document.elementFromPoint(left + width / 2, top + height / 2));
         }"""
     )
     assert seen, "something lies over it"
@@ -139,8 +139,8 @@ async def test_a_week_of_a_seat(node: Node, open_page: OpenPage, device: str) ->
     bob = await node.user("bob")
     await booked(node, bob, "A2", TUESDAY, 10)
     page = await at_home(node, open_page, "hq", TUESDAY, device=device)
-    await cell(page, "Desk A2, 10:00", "taken").click()
-    await bar(page).get_by_role("link", name="Week of this seat").click()
+    await (tile(page, "A2") if device == "phone" else cell(page, "Desk A2, 10:00", "taken")).click()
+    await bar(page).get_by_role("link", name="Weekly availability").click()
     await expect(page.get_by_role("heading", level=1)).to_have_text("Desk A2: Tue 24 Nov – Mon 30 Nov")
     await expect(page.get_by_role("img", name="Tue 24 Nov, 10:00, taken")).to_be_visible()
     await expect(page.get_by_role("row")).to_have_count(15)
@@ -150,7 +150,7 @@ async def test_a_week_of_a_seat(node: Node, open_page: OpenPage, device: str) ->
     await expect(page.get_by_role("img", name="Thu 26 Nov, 12:00, taken")).to_be_visible()
     await page.get_by_role("link", name="Thu 26 Nov, 13:00, free").click()
     await expect(bar(page)).to_contain_text("Desk A2 · 13:00–14:00")
-    await expect(page.get_by_role("grid")).to_have_attribute("data-day", "hq 2026-11-26")
+    await expect(stage(page)).to_have_attribute("data-day", "hq 2026-11-26")
 
 
 async def test_what_a_dialog_is_for_is_in_sight(node: Node, open_page: OpenPage) -> None:
@@ -164,9 +164,10 @@ async def test_what_a_dialog_is_for_is_in_sight(node: Node, open_page: OpenPage)
 
 
 async def test_tabs_of_a_phone(node: Node, open_page: OpenPage) -> None:
-    """All of them are seen at once under the thumb; what has none is in the menu of the account."""
+    """All of them are seen at once under the thumb, with icons. A visitor has none, and a member no Cluster."""
     await node.register("alice")
     page = await at_home(node, open_page, "hq", TUESDAY, device="phone")
+    await expect(page.locator("#nav")).to_be_hidden()
     await log_in(page, "alice", PASSWORD)
     tabs = page.locator("#nav a:visible")
     await expect(tabs).to_have_text(["Book", "My bookings", "History", "Account"])
@@ -175,9 +176,10 @@ async def test_tabs_of_a_phone(node: Node, open_page: OpenPage) -> None:
         assert box is not None
         assert 0 <= box["x"] <= box["x"] + box["width"] <= 360
         assert box["y"] > 740 - 60
+        await expect(tab.locator("svg")).to_be_visible()
     await page.locator("#account").click()
-    await page.get_by_role("link", name="Cluster").click()
-    await expect(page.locator(".view-cluster h1")).to_be_visible()
+    await expect(page.locator("#logout")).to_be_visible()
+    await expect(page.get_by_role("link", name="Cluster", include_hidden=True)).to_have_count(0)
     manifest = await (await node.get("/manifest.json")).json()
     assert manifest["start_url"] == "/#/book"
     await expect(page.locator("link[rel=manifest]")).to_have_count(1)

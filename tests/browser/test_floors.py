@@ -6,7 +6,7 @@ import pytest
 from playwright.async_api import Page, expect
 
 from tests.api.conftest import Node
-from tests.browser.booking import bar, cell
+from tests.browser.booking import bar, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
@@ -67,8 +67,6 @@ async def test_a_seat_is_chosen_on_its_floor(
     page = await own_screen(
         node, open_page, f"book?space=hq&date={TUESDAY}", language=language, device=device
     )
-    if device == "phone":
-        await page.locator("[data-layout=plan]").first.click()
     desks = page.locator(".book-desk")
     await expect(desks).to_have_count(2)
     await expect(page.locator(".book-zones li")).to_have_text(["Hall 1"])
@@ -79,5 +77,5 @@ async def test_a_seat_is_chosen_on_its_floor(
     await desks.last.click()
     await expect(bar(page)).to_contain_text("Desk B1")
     if device == "desktop":
-        await cell(page, "Desk A1, 12:00").click()
+        await tile(page, "A1").click()
         await expect(page.locator(".book-desk.chosen")).to_contain_text("A1")

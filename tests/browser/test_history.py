@@ -47,6 +47,10 @@ async def test_each_row_tells_who_did_what_and_why(node: Node, open_page: OpenPa
     await expect(steps.nth(1)).to_contain_text("Desk A1, 23 Nov 2026, 10:00–11:00 → Desk A2")
     await expect(steps.nth(2)).to_contain_text("staff")
     await expect(steps.nth(2)).to_contain_text("Reason: a burst pipe")
+    await expect(shown.locator(".receipt")).to_have_count(0)  # it is for administrators, and for the demo
+    node.replica.cluster = "demo"
+    await page.reload()
+    await shown.locator("summary").click()
     await expect(shown.locator(".receipt")).to_contain_text(gone["revision"])
     await shown.get_by_role("button", name="Compare nodes").click()
     index = gone["revision"].partition(".")[0]

@@ -49,7 +49,7 @@ async def test_a_booking_is_given_back_and_taken_back(
     names = NAMES[language]
     page = await own_screen(node, open_page, "mine", language=language, device=device)
     await expect(row(page, booking)).to_contain_text("10:00–12:00")
-    await expect(row(page, booking)).to_contain_text({"ru": "Москва, UTC+3", "en": "Moscow, UTC+3"}[language])
+    await expect(row(page, booking)).not_to_contain_text("UTC")  # the browser's own time zone
     await assert_accessible(page)
     await assert_no_sideways_scroll(page)
     await row(page, booking).get_by_role("button", name=names["cancel"]).click()
@@ -73,7 +73,7 @@ async def test_a_booking_is_given_back_and_taken_back(
         {"ru": "место уже заняли", "en": "somebody has taken the seat"}[language]
     )
     await expect(
-        page.get_by_role("link", name={"ru": "Забронировать место", "en": "Book a seat"}[language])
+        page.get_by_role("link", name={"ru": "Забронировать место", "en": "Book a desk"}[language])
     ).to_be_visible()
 
 
@@ -90,7 +90,7 @@ async def test_a_booking_is_moved_and_moved_back(
     # nothing would change
     await expect(dialog.get_by_role("button", name="Move", exact=True)).to_be_disabled()
     await dialog.get_by_label("Day").fill(TUESDAY)
-    await dialog.get_by_label("How long").select_option("3")
+    await dialog.get_by_label("Duration").select_option("3")
     await dialog.get_by_role("radio", name="11:00").focus()
     await page.keyboard.press("Space")
     await expect(dialog.get_by_role("radio", name="Desk A2")).to_have_count(0)  # taken at twelve

@@ -10,7 +10,7 @@ from playwright.async_api import Page, expect
 
 from tests.api.conftest import Node
 from tests.api.test_front_desk import id_of
-from tests.browser.booking import bar, cell
+from tests.browser.booking import bar, cell, set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, place
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
@@ -19,9 +19,9 @@ HQ = "/api/v1/admin/spaces/hq"
 WORDS = {
     "en": {
         "part": "Morning",
-        "any": "Find me a seat",
+        "any": "Find me a desk",
         "book": "Book",
-        "star": "Favourite seat",
+        "star": "Favourite desk",
         "free": "free",
         "yours": "yours",
     },
@@ -61,7 +61,8 @@ async def test_a_morning_on_the_favourite_seat(
     await page.get_by_role("button", name=words["part"]).click()
     await page.get_by_role("button", name=words["any"]).click()
     await expect(bar(page)).to_contain_text("Desk A1 · 08:00–12:00")
-    await cell(page, "Desk B1, 08:00", words["free"]).click()
+    desk = tile(page, "B1") if device == "phone" else cell(page, "Desk B1, 08:00", words["free"])
+    await desk.click()
     star = bar(page).get_by_role("button", name=words["star"])
     await expect(star).to_have_attribute("aria-pressed", "false")
     await star.click()
@@ -72,7 +73,8 @@ async def test_a_morning_on_the_favourite_seat(
     await page.get_by_role("button", name=words["any"]).click()
     await expect(bar(page)).to_contain_text("Desk B1 · 08:00–12:00")
     await bar(page).get_by_role("button", name=words["book"], exact=True).click()
-    await expect(cell(page, "Desk B1, 11:00", words["yours"])).to_be_visible()
+    mine = tile(page, "B1") if device == "phone" else cell(page, "Desk B1, 11:00", words["yours"])
+    await expect(mine).to_have_attribute("data-state", "mine")
 
 
 async def test_the_usual_desk_takes_two_taps(node: Node, open_page: OpenPage, alice: str) -> None:
@@ -97,8 +99,9 @@ async def test_when_a_space_is_full_others_are_offered(node: Node, open_page: Op
     for seat in ("A1", "A2", "A3", "B1"):
         await booked(node, bob, seat, TUESDAY, 8, 14)
     page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}")
-    await page.get_by_role("button", name="Find me a seat").click()
-    await expect(bar(page)).to_contain_text("No seats are free at this time")
+    await set_hours(page, "08:00", "09:00")
+    await page.get_by_role("button", name="Find me a desk").click()
+    await expect(bar(page)).to_contain_text("No desks are free at this time")
     await bar(page).get_by_role("button", name="Desk D1, Berlin · 08:00–09:00").click()
     await expect(bar(page)).to_contain_text("Booked: Desk D1, Berlin")
 
@@ -136,9 +139,9 @@ async def test_a_seat_that_went_out_of_service_is_exchanged(
     change = {"outages": [outage], "affected_token": token, "if_affected": "keep"}
     assert (await node.patch(HQ + "/seats/A1", change, admin)).status == 200
     page = await own_screen(node, open_page, "mine")
-    await expect(row(page, booking)).to_contain_text("This seat is out of service")
+    await expect(row(page, booking)).to_contain_text("This desk is out of service")
     await assert_accessible(page)
-    await row(page, booking).get_by_role("button", name="Take another seat").click()
+    await row(page, booking).get_by_role("button", name="Switch desk").click()
     await expect(row(page, booking)).to_contain_text("Desk A2")
     await expect(row(page, booking)).not_to_contain_text("out of service")
 

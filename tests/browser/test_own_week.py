@@ -9,6 +9,7 @@ import pytest_asyncio
 from playwright.async_api import Locator, Page, expect
 
 from tests.api.conftest import Node
+from tests.browser.booking import stage
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
@@ -69,7 +70,7 @@ async def test_a_week_is_seen_at_once(node: Node, open_page: OpenPage, alice: st
         await expect(page.get_by_role("dialog", name="Move booking")).to_be_visible()
         await page.keyboard.press("Escape")
     await page.get_by_role("link", name="Tue 24 Nov").click()
-    await expect(page.get_by_role("grid")).to_have_attribute("data-day", f"hq {TUESDAY}")
+    await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
 
 
 async def test_a_booking_is_dragged_and_stretched(node: Node, open_page: OpenPage, alice: str) -> None:
@@ -84,7 +85,7 @@ async def test_a_booking_is_dragged_and_stretched(node: Node, open_page: OpenPag
     await expect(block(page, TUESDAY, booking)).to_contain_text("12:00–14:00")
     await expect(page.locator(".held")).to_have_count(0)
     await drag(page, TUESDAY, booking, down=HOUR)
-    await expect(page.get_by_role("alert")).to_contain_text("The seat isn’t free then")
+    await expect(page.get_by_role("alert")).to_contain_text("The desk isn’t free then")
     await expect(block(page, TUESDAY, booking)).to_contain_text("12:00–14:00")
     await page.get_by_role("button", name="Undo").last.click()
     await expect(block(page, TUESDAY, booking)).to_contain_text("12:00–13:00")

@@ -17,7 +17,7 @@ __all__ = ["page"]
 
 HQ = "/api/v1/admin/spaces/hq"
 WORDS = {
-    "en": {"standing": "Standing desk", "screen": "Screen", "large": "Screen: ≥ 27 in", "any": "Find me a seat", "notes": "Notes"},
+    "en": {"standing": "Standing desk", "screen": "Screen", "large": "Screen: ≥ 27 in", "any": "Find me a desk", "notes": "Notes"},
     "ru": {"standing": "Стол для работы стоя", "screen": "Экран", "large": "Экран: ≥ 27 in", "any": "Подобрать место", "notes": "Заметки"},
 }  # fmt: skip
 SAVE = {"en": "Save", "ru": "Сохранить"}
@@ -45,7 +45,7 @@ async def test_a_seat_is_found_by_what_it_has(
     page = await own_screen(
         node, open_page, f"book?space=hq&date={TUESDAY}", language=language, device=device
     )
-    seats = page.get_by_role("rowheader")
+    seats = page.locator(".book-tile, .book-row")
     await expect(seats).to_have_count(4)
     await page.get_by_label(words["screen"]).select_option(label=words["large"])
     await expect(seats).to_have_count(2)

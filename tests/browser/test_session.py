@@ -10,7 +10,7 @@ from typing import Any
 from playwright.async_api import BrowserContext, Page, Route, expect
 
 from scripts.tools.cluster.cluster import ProcessCluster
-from tests.browser.booking import bar, cell, date_of, day_after
+from tests.browser.booking import bar, date_of, day_after, set_hours, stage, tile
 from tests.browser.conftest import ANOTHER_MACHINE, OpenPage
 from tests.browser.pages import assert_accessible, log_in, log_out
 from tests.browser.people import PASSWORD, Person
@@ -63,7 +63,7 @@ async def test_a_click_counts_while_the_page_still_loads(
         await route.continue_()
 
     await page.route("**/others.js", late)
-    await page.locator("#nav [data-view=cluster]").click()
+    await page.evaluate("location.hash = '#/cluster'")
     await page.locator("#login").hover()
     await page.mouse.down()
     loads.set()
@@ -165,7 +165,8 @@ async def test_a_choice_outlives_the_session(cluster: ProcessCluster, open_page:
     page = await open_page(f"{node.url}/#/book?space=hq&date={date}", device="phone")
     await log_in(page, "ada-chooses", PASSWORD)
     other = await tab(page.context, node.url)
-    await cell(page, "A2, 10:00").tap()
+    await set_hours(page, "10:00", "11:00")
+    await tile(page, "A2").tap()
     await log_out(other)
     await page.bring_to_front()
     await expect(page.get_by_role("alert")).to_contain_text("session has ended")
@@ -180,7 +181,7 @@ async def test_a_choice_outlives_the_session(cluster: ProcessCluster, open_page:
     await log_out(other)
     await expect(page.locator("#login")).to_be_visible()
     await log_in(page, "bob-comes-after", PASSWORD)
-    await expect(page.get_by_role("grid")).to_be_visible()
+    await expect(stage(page)).to_be_visible()
     await expect(bar(page)).to_be_hidden()
 
 
@@ -206,7 +207,7 @@ async def test_the_page_outlives_its_node(cluster: ProcessCluster, open_page: Op
     try:
         await page.locator("[data-view=history]").click()
         await expect(page.locator("main h1")).to_have_text("History")
-        await page.locator("[data-view=cluster]").click()
+        await page.evaluate("location.hash = '#/cluster'")
         await expect(page.locator("main h1")).to_be_visible()
         await expect(page.locator(CHIP)).to_have_attribute("data-state", "live")
         status = await page.evaluate(
@@ -242,15 +243,15 @@ async def test_offline_and_back(cluster: ProcessCluster, open_page: OpenPage) ->
     row = page.locator(f"[data-booking='{booking['id']}']")
     await expect(row).to_be_visible()
     await page.locator("[data-view=book]").click()
-    await expect(page.get_by_role("grid")).to_be_visible()
+    await expect(stage(page)).to_be_visible()
     await page.context.set_offline(True)
     await expect(page.locator(CHIP)).to_have_attribute("data-state", "reconnecting", timeout=20_000)
     await page.locator("[data-view=mine]").click()
     await expect(row).to_be_visible()
-    await expect(page.locator("main")).to_contain_text("No connection. This is from ")
+    await expect(page.locator("main")).to_contain_text("You’re offline. Last updated ")
     await page.context.set_offline(False)
     await expect(page.locator(CHIP)).to_have_attribute("data-state", "live", timeout=20_000)
-    await expect(page.get_by_text("No connection.")).to_be_hidden()
+    await expect(page.get_by_text("You’re offline.")).to_be_hidden()
     await expect(page.locator("#account")).to_be_visible()
 
 

@@ -7,6 +7,7 @@ from playwright.async_api import expect
 
 from tests.api.conftest import Node
 from tests.api.test_who_is_in import VISIBILITY, show_to
+from tests.browser.booking import set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
@@ -32,7 +33,8 @@ async def test_people_are_seen_who_want_it(
     company = page.locator(".book-company li")
     await expect(company).to_have_count(1)
     await expect(company).to_contain_text("bob")
-    await expect(page.get_by_role("gridcell", name="bob", include_hidden=True)).to_have_count(2)
+    await set_hours(page, "08:00", "10:00")
+    await expect(tile(page, "A2")).to_contain_text("bob")
     await expect(page.locator(".book-desk.named .glyph")).to_have_text("bob")
     await assert_accessible(page)
     await assert_no_sideways_scroll(page)

@@ -197,7 +197,7 @@ def first_reads(state: State, now_ms: int) -> tuple[str, ...]:
         return (listed,)
     for day in (today + timedelta(days) for days in range(FIRST_DAYS)):
         start_cell, count = window_of(space, day, state.spaces.rules.get(space.id))
-        if count and start_cell + (count - 1) * space.slot_cells > now_cell:
+        if count and start_cell + count * space.slot_cells > now_cell:
             return listed, f"{listed}/{space.id}/availability?date={day}"
     return (listed,)
 

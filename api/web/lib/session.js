@@ -215,3 +215,6 @@ export async function needLogIn(reason = "") {
 
 /** The log-in dialog was closed without logging in. */
 export class Dismissed extends Error {}
+
+/** Whether to show how the cluster works: to administrators, and to everybody in the demo. */
+export const seesCluster = () => user()?.role === "admin" || Boolean(document.documentElement.dataset.demo);

@@ -3,7 +3,7 @@
 import { ask } from "./api.js";
 import { follow, onReset } from "./event_stream.js";
 import { onUser } from "./session.js";
-import { dayName, localText, spanName } from "./time.js";
+import { dayName, localText, spanName, useZones } from "./time.js";
 
 let reading = null;
 let known = [];
@@ -20,7 +20,11 @@ onUser(again); // some seats are shown to some people only
 /** All spaces, as GET /api/v1/spaces tells them. */
 export function spaces() {
   reading ??= ask("GET", "/api/v1/spaces").then(
-    (answer) => (known = answer.body.items),
+    (answer) => {
+      known = answer.body.items;
+      useZones(known.map((each) => each.timezone));
+      return known;
+    },
     (error) => {
       again();
       throw error;
@@ -37,16 +41,29 @@ export const longestMinutes = ({ policy }) =>
       .filter(Boolean),
   );
 
+/** The policy of a space for a user's group, or else for everybody; null for its staff. */
+function policyOf(space, who) {
+  if (!space || who?.role === "admin" || who?.staff_of.includes(space.id)) return null;
+  const mine = (each) => who?.groups.some((group) => group.id === each.group.id);
+  return space.group_policies.find(mine)?.policy || space.policy;
+}
+
+/** Whether the cancellation cutoff still lets a booking be cancelled, as far as the page knows. */
+export function mayCancel(booking, who) {
+  const minutes =
+    booking.status === "confirmed" && policyOf(spaceOf(booking.space_id), who)?.cancel_cutoff_minutes;
+  return !minutes || Date.now() <= Date.parse(booking.starts_at) - minutes * 60_000;
+}
+
 /**
  * Whether staff has to approve what one books on a seat, as far as the page knows: some people have rules of
  * their own.
  */
 export function isApproved({ space_id: id, seat_id: seatId }, who) {
   const space = spaceOf(id);
-  if (!space || who?.role === "admin" || who?.staff_of.includes(id)) return false;
+  const policy = policyOf(space, who);
+  if (!policy) return false;
   const zone = space.seats.find((each) => each.id === seatId)?.zone;
-  const mine = (each) => who?.groups.some((group) => group.id === each.group.id);
-  const policy = space.group_policies.find(mine)?.policy || space.policy;
   return Boolean(
     policy.approval_minutes || space.zone_rules.find((each) => each.zone === zone)?.approval_minutes,
   );

@@ -1,5 +1,5 @@
-// Dates and times as people read them: by the clocks of the space, never of the browser, with the zone named
-// and 24 hours to the day. What the API tells carries the space's own offset, so its wall clock stands in the
+// Dates and times as people read them: by the clocks of the space, with 24 hours to the day. The zone is named
+// where the browser's differs. What the API tells carries the space's own offset, so its wall clock stands in the
 // text itself; only what is told in UTC (events) and what lies beyond a day that is shown is reckoned here.
 
 import { language, locale } from "./i18n.js";
@@ -69,6 +69,10 @@ export const cityOf = (zone) =>
 /** "Москва, UTC+3" for a zone at an instant of the API. */
 export const zoneName = (zone, instant) => `${cityOf(zone)}, ${offsetName(offsetOf(instant))}`;
 
+/** The same, or "" if the browser's clock shows the same time at that instant. */
+export const foreignZone = (zone, instant) =>
+  offsetOf(instant) === offsetOf(here(instant)) ? "" : zoneName(zone, instant);
+
 /** A date in words: style "medium" (1 дек. 2026 г.), "long", or "weekday" (вт, 1 дек.). */
 export function dayName(date, style = "medium") {
   const fields =
@@ -86,9 +90,11 @@ export function hoursName(startsAt, endsAt) {
   return `${clock(startsAt)}–${nextDay}${midnight}${turned}`;
 }
 
-/** "10:00–12:00 (Москва, UTC+3)". */
-export const spanName = (startsAt, endsAt, zone) =>
-  `${hoursName(startsAt, endsAt)} (${zoneName(zone, startsAt)})`;
+/** "10:00–12:00", or "10:00–12:00 (Москва, UTC+3)" for a reader in another zone. */
+export function spanName(startsAt, endsAt, zone) {
+  const name = foreignZone(zone, startsAt);
+  return `${hoursName(startsAt, endsAt)}${name && ` (${name})`}`;
+}
 
 /** An instant, in milliseconds, by the clocks of a zone, as the API would write it. */
 export function localText(milliseconds, zone) {
@@ -125,11 +131,23 @@ export function daysAfter(date, days) {
 /** An instant that something happened at: date and clock as the API wrote it. */
 export const momentName = (instant) => `${dayName(instant)}, ${clock(instant)}`;
 
-const zoneHere = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+let ownZone = "";
+const zoneHere = () => (ownZone ||= Intl.DateTimeFormat().resolvedOptions().timeZone);
 const here = (instant) => localText(Date.parse(instant), zoneHere());
 
-/** The same for what belongs to no space: by the clocks of whoever looks, and the zone is named. */
-export const localMoment = (instant) => `${nearMoment(instant)} (${zoneName(zoneHere(), here(instant))})`;
+/** @type {string[]} */
+let zonesInUse = [];
+
+/** Tell `localMoment` the zones of all spaces. */
+export function useZones(zones) {
+  zonesInUse = [...new Set(zones)];
+}
+
+/** The same for what belongs to no space, by the browser's clock. Its zone is named if a space has another one. */
+export function localMoment(instant) {
+  const isAlone = zonesInUse.every((zone) => !foreignZone(zone, localText(Date.parse(instant), zone)));
+  return isAlone ? nearMoment(instant) : `${nearMoment(instant)} (${zoneName(zoneHere(), here(instant))})`;
+}
 
 /** Beside a moment that has named the zone. */
 export const nearMoment = (instant) => momentName(here(instant));

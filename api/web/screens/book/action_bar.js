@@ -5,10 +5,11 @@ import { byId, clear, el, find, icon } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
-import { isApproved, spaceOf } from "../../lib/spaces.js";
-import { dateOf } from "../../lib/time.js";
+import { isApproved, mayCancel, spaceOf } from "../../lib/spaces.js";
+import { clock, dateOf } from "../../lib/time.js";
 import { toCalendar } from "../../lib/to_calendar.js";
-import { refusalText } from "../../lib/ui.js";
+import { busy, refusalText } from "../../lib/ui.js";
+import { reasonOf, whenOf } from "./labels.js";
 
 // How often: once or some weeks, some working days, some months (requests.js makes the rules of them).
 const REPEATS = ["1", "2", "3", "4", "6", "8", "12", "d5", "d10", "d20", "m3", "m6", "m12"];
@@ -19,27 +20,29 @@ const repeatText = (repeat) => {
 };
 
 export class ActionBar {
-  /**
-   * `told` hears `confirm(repeat, whom)`, `like(place)`, `dismiss()`, `home()` when the focus has nowhere to be,
-   * `take(place)` for an alternative, `wait(place)`, `cancel(booking)`, `move(booking)`, `moveHere(booking)` for what
-   * is chosen; `what(place)` names a place and `when(place)` its day and length.
-   */
-  constructor(told, { what, when }) {
-    this.told = told;
-    this.what = what;
-    this.when = when;
+  constructor(screen) {
+    this.screen = screen;
+    this.dismiss = () => screen.selection.dismiss();
+    this.what = (place, short = false) => screen.what(place, short);
+    this.when = (place, dayOnly = false) => whenOf(screen.space, place, dayOnly);
     /** @type {string | null} */
     this.mode = null;
     this.node = el("section", { class: "book-bar card", "aria-label": say("book.bar"), hidden: true });
     this.node.addEventListener("keydown", ({ key }) => {
-      if (key === "Escape") told.dismiss();
+      if (key === "Escape") this.dismiss();
     });
-    // Toasts stand above it.
-    this.size = new ResizeObserver(() =>
-      byId("toasts").style.setProperty("--book-bar", `${this.node.offsetHeight}px`),
-    );
-    this.size.observe(this.node);
     this.said = el("p", { class: "unseen", role: "status" });
+  }
+
+  /** Keep toasts above the bar; returns the function that stops it. */
+  start() {
+    const { style } = byId("toasts");
+    const size = new ResizeObserver(() => style.setProperty("--book-bar", `${this.node.offsetHeight}px`));
+    size.observe(this.node);
+    return () => {
+      size.disconnect();
+      style.removeProperty("--book-bar");
+    };
   }
 
   show(name, ...children) {
@@ -47,7 +50,7 @@ export class ActionBar {
     this.mode = name;
     this.node.hidden = false;
     this.node.dataset.mode = name;
-    clear(this.node).append(...children.filter(Boolean));
+    clear(this.node).append(...children.flat().filter(Boolean));
     if (focused) this.read();
   }
 
@@ -61,7 +64,7 @@ export class ActionBar {
     this.mode = null;
     this.node.hidden = true;
     clear(this.node);
-    if (focused) this.told.home();
+    if (focused) this.screen.stage.focus();
   }
 
   /** Let a screen reader say it. */
@@ -79,13 +82,13 @@ export class ActionBar {
     });
   }
 
-  title(text, detail) {
+  title(text, ...details) {
     const [, what, zone = ""] = /^(.*?)( \([^()]*\))?$/.exec(text) ?? [text, text];
     return el(
       "div",
       { class: "book-what" },
       el("h2", { tabindex: "-1" }, what, el("span", { text: zone })),
-      detail && el("p", { class: "quiet", text: detail }),
+      details.filter(Boolean).map((detail) => el("p", { class: "quiet", text: detail })),
     );
   }
 
@@ -97,7 +100,7 @@ export class ActionBar {
         class: "quiet only",
         "aria-label": say(`book.${key}`),
         title: say(`book.${key}`),
-        on: { click: this.told.dismiss },
+        on: { click: this.dismiss },
       },
       icon("close"),
     );
@@ -117,17 +120,23 @@ export class ActionBar {
         el("button", {
           type: "button",
           text: this.what(place, true),
-          on: { click: () => this.told.take(place) },
+          on: { click: () => this.screen.actions.take(place) },
         }),
       ),
     );
   }
 
-  /** A place is chosen. `besides`: one's booking of another seat at that time. */
-  choice(place, moving, repeat = "1", whom = "", besides = null) {
+  /**
+   * A place is selected. `besides`: the user's booking of another desk at that time; `refusal`: why their limits
+   * forbid it, which leaves moving that booking, or booking for somebody else.
+   */
+  choice(place, { repeat, whom, besides, refusal }) {
+    const { actions } = this.screen;
+    const { moving } = actions;
     const isWeekend = [0, 6].includes(new Date(`${place.starts_at.slice(0, 10)}T00:00Z`).getUTCDay());
     const again =
       !moving &&
+      !place.here &&
       el(
         "select",
         { "aria-label": say("book.repeat") },
@@ -135,32 +144,23 @@ export class ActionBar {
           el("option", { value: each, selected: each === repeat, text: repeatText(each) }),
         ),
       );
-    const others = moving ? [] : this.told.represents();
-    const forWhom =
-      others.length > 0 &&
-      el(
-        "select",
-        { "aria-label": say("book.for") },
-        el("option", { value: "", text: say("book.for-me") }),
-        ...others.map(({ id, login }) =>
-          el("option", { value: id, selected: id === whom, text: say("book.for-other", { login }) }),
-        ),
-      );
-    if (again && forWhom) {
-      // A series is one's own.
-      const look = () => {
-        again.disabled = Boolean(forWhom.value);
-        if (again.disabled) again.value = "1";
-      };
-      forWhom.addEventListener("change", look);
-      look();
-    }
+    const forWhom = moving || place.here ? null : this.forWhom(whom);
     const go = this.button(
-      moving ? "move-here" : "confirm",
-      () => this.told.confirm(again ? again.value : "1", forWhom ? forWhom.value : ""),
+      moving ? "move-here" : place.here ? "sit-now" : "confirm",
+      () => busy(null, () => actions.confirm(again ? again.value : "1", forWhom?.value)),
       "main",
     );
-    const waits = isApproved(place, user()) && say("book.approval");
+    const reason = refusal && el("p", { class: "book-note warn", text: reasonOf(refusal) });
+    const look = () => {
+      const isForOther = Boolean(forWhom?.value);
+      go.disabled = Boolean(refusal) && !isForOther;
+      if (reason) reason.hidden = isForOther;
+      if (again) again.disabled = go.disabled;
+    };
+    forWhom?.addEventListener("change", look);
+    look();
+    const hint =
+      !refusal && (isApproved(place, user()) ? say("book.approval") : place.here && say("book.sit-now-hint"));
     const has = besides && say("book.besides", { what: this.what(besides, true) });
     this.show(
       "choice",
@@ -170,22 +170,41 @@ export class ActionBar {
       user() && this.star(place),
       go,
       this.shut("dismiss"),
-      waits && el("p", { class: "book-besides", text: waits }),
+      reason,
+      hint && el("p", { class: "book-note", text: hint }),
       besides &&
         el(
           "p",
-          { class: "book-besides" },
+          { class: "book-note" },
           has,
-          this.button("move-here", () => this.told.moveHere(besides), ""),
+          this.button("move-here", () => busy(null, () => actions.moveHere(besides)), ""),
         ),
     );
-    this.tell([say("book.chosen", { what: this.what(place) }), waits, has].filter(Boolean).join(". "));
+    this.tell(
+      [say("book.chosen", { what: this.what(place) }), reason?.textContent, hint, has]
+        .filter(Boolean)
+        .join(". "),
+    );
+  }
+
+  /** The list of people whom the user may book for; null if there is nobody. */
+  forWhom(chosen) {
+    const people = this.screen.finder.represents;
+    if (!people.length) return null;
+    return el(
+      "select",
+      { "aria-label": say("book.for") },
+      el("option", { value: "", text: say("book.for-me") }),
+      people.map(({ id, login }) =>
+        el("option", { value: id, selected: id === chosen, text: say("book.for-other", { login }) }),
+      ),
+    );
   }
 
   /** Whether one likes the seat. */
   star(place) {
     const draw = () => {
-      const likes = this.told.likes(place);
+      const likes = this.screen.finder.isFavourite(place);
       button.setAttribute("aria-pressed", String(likes));
       button.textContent = likes ? "★" : "☆";
     };
@@ -194,7 +213,7 @@ export class ActionBar {
       class: "quiet only",
       "aria-label": say("book.favourite"),
       title: say("book.favourite"),
-      on: { click: () => this.told.like(place).then(draw) },
+      on: { click: () => busy(null, () => this.screen.finder.toggleFavourite(place)).then(draw) },
     });
     draw();
     return button;
@@ -212,18 +231,24 @@ export class ActionBar {
   }
 
   /** It is booked, or moved: what, when and where, and what people do next. */
-  done(key, booking, undo) {
+  done(key, booking, isHere, undo) {
     const text = say(key, { what: this.what(booking) });
     const where = `${this.when(booking)} · ${spaceOf(booking.space_id)?.name ?? booking.space_id}`;
+    const isRequest = booking.status === "requested";
+    const deadline = booking.check_in_by && say("book.check-in-by", { time: clock(booking.check_in_by) });
+    const next = isRequest ? say("book.asked-hint") : deadline || (isHere && say("mine.checkInDone"));
     this.show(
       "done",
+      el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
       this.title(text, where),
       toCalendar(booking, this.what(booking)),
-      el("a", { class: "button quiet", href: hash("mine"), text: say("mine.title") }),
-      el("button", { type: "button", text: say("ui.undo"), on: { click: undo } }),
-      this.shut("close"),
+      mayCancel(booking, user()) &&
+        el("button", { type: "button", class: "quiet", text: say("book.undo"), on: { click: undo } }),
+      el("a", { class: "button", href: hash("mine"), text: say("mine.title") }),
+      this.button("finish", this.dismiss, "main"),
+      next && el("p", { class: deadline ? "book-note warn" : "book-note", text: next }),
     );
-    this.tell(`${text}. ${where}`);
+    this.tell([text, where, next].filter(Boolean).join(". "));
   }
 
   /** Nobody could say what became of it. */
@@ -241,6 +266,15 @@ export class ActionBar {
    * done.
    */
   taken(text, place, alternatives) {
+    const { actions, day, filters, space } = this.screen;
+    // The waitlist takes no slot that has begun.
+    const later = place.here
+      ? { ...place, starts_at: day.slots[day.running].ends_at, slots: place.slots - 1 }
+      : place;
+    const forWhom = this.forWhom("");
+    const wait = (seat) =>
+      busy(null, () => actions.join({ ...later, seat_id: seat, having: filters.having() }, forWhom?.value));
+    const what = filters.describe(space);
     this.show(
       "taken",
       this.title(text, alternatives.length ? say("book.near") : say("book.none-near")),
@@ -248,11 +282,16 @@ export class ActionBar {
       el(
         "div",
         { class: "book-options" },
-        place.seat_id &&
-          this.button("wait-seat", () => this.told.wait(place), "quiet", { title: this.what(place) }),
-        this.button("wait-any", () => this.told.wait({ ...place, seat_id: null }), "quiet", {
-          text: this.told.anyText(),
-        }),
+        later.slots !== 0 && [
+          forWhom,
+          place.seat_id && this.button("wait-seat", () => wait(place.seat_id)),
+          this.button(
+            "wait-any",
+            () => wait(null),
+            "quiet",
+            what ? { text: say("book.wait-with", { what }) } : {},
+          ),
+        ],
         place.seat_id && this.week(place),
       ),
       this.shut("close"),
@@ -263,12 +302,18 @@ export class ActionBar {
 
   /** One's own booking. */
   own(booking) {
+    const { actions } = this.screen;
     const whose = say(booking.status === "requested" ? "book.own-asked" : "book.own");
     this.show(
       "own",
       this.title(this.what(booking), `${whose} · ${this.when(booking)}`),
-      this.button("move", () => this.told.move(booking), ""),
-      this.button("cancel", () => this.told.cancel(booking), "danger"),
+      // Extending it and leaving early are in My bookings.
+      Date.parse(booking.starts_at) <= Date.now() && booking.status === "confirmed"
+        ? el("a", { class: "button main", href: hash("mine"), text: say("book.manage") })
+        : [
+            this.button("move", () => actions.startMove(booking), ""),
+            this.button("cancel", () => busy(null, () => actions.cancel(booking)), "danger"),
+          ],
       this.shut("close"),
     );
     this.tell(`${whose}: ${this.what(booking)}`);
@@ -280,7 +325,7 @@ export class ActionBar {
     this.show(
       "moving",
       this.title(say("book.where-to", { what: this.what(booking) }), say("book.where-to-hint")),
-      this.button("stay", this.told.dismiss),
+      this.button("stay", this.dismiss),
     );
     this.tell(say("book.where-to", { what: this.what(booking) }));
   }
@@ -303,7 +348,7 @@ export class ActionBar {
       this.title(say("book.series", { booked, count: answer.items.length })),
       el("ul", { class: "book-series" }, ...lines),
       undo && this.button("undo-series", undo),
-      this.button("close", this.told.dismiss, "main"),
+      this.button("close", this.dismiss, "main"),
     );
     this.tell(say("book.series", { booked, count: answer.items.length }));
     this.read();

@@ -19,9 +19,25 @@ export const NOWHERE = { row: -1, first: 0, last: -1 }; // a place that is not s
 export class BookingActions {
   constructor(screen) {
     this.screen = screen;
+    /** @type {any} */
     this.place = null; // what the button books
     this.moving = null; // the booking that is to have another place
     this.sending = null; // {row, first, last}: the cells of what is on its way
+  }
+
+  /** Start or stop moving a booking. Limits on new bookings are not shown meanwhile. */
+  setMoving(booking) {
+    const { day, stage } = this.screen;
+    this.moving = booking;
+    if (!day || day.isMoving === Boolean(booking)) return;
+    day.isMoving = Boolean(booking);
+    if (day.refusals.some(Boolean) || day.maxMinutes < Infinity) stage.render();
+  }
+
+  connectionChanged(connection) {
+    const { bar } = this.screen;
+    if (connection === "live" && bar.mode === "unknown") busy(null, () => this.carryOut());
+    if (connection !== "live" && this.sending) bar.pending(this.place, true);
   }
 
   /** Go on with a choice from before a reload, a log-in or another language. */
@@ -29,10 +45,10 @@ export class BookingActions {
     const { screen } = this;
     const again = (sent || confirmAfterLogIn) && user();
     confirmAfterLogIn = false;
-    this.moving = (moving && screen.bookings.get(moving)) || null;
+    this.setMoving((moving && screen.feed.bookings.get(moving)) || null);
     const cells = screen.day.cells(place);
-    if (cells && (again || screen.isFree(cells))) {
-      screen.choose(cells, repeat, whom);
+    if (cells && (again || screen.selection.isFree(cells))) {
+      screen.selection.choose(cells, repeat, whom);
       if (again) this.carryOut();
     } else if (sent && again) {
       this.place = { ...place, space_id: screen.space.id };
@@ -61,8 +77,8 @@ export class BookingActions {
 
   async carryOut() {
     const { screen, place, moving } = this;
-    this.sending = screen.selected || NOWHERE;
-    screen.paint(this.sending, "booking");
+    this.sending = screen.selection.cells || NOWHERE;
+    screen.stage.showSending(this.sending);
     screen.bar.pending(place, false);
     let [answer, problem] = [null, null];
     try {
@@ -72,39 +88,37 @@ export class BookingActions {
     } catch (error) {
       problem = error;
     }
-    const cells = this.sending;
     this.sending = null;
     if (screen.gone) return; // the view that is shown now asks with the same key
-    screen.paint(cells);
+    screen.stage.showSending(null);
     if (problem) await this.refused(place, problem);
-    else this.done(moving, answer);
+    else this.done(moving, answer, place.here);
   }
 
-  done(moving, answer) {
+  done(moving, answer, isHere) {
     const { screen } = this;
-    screen.letGo();
+    screen.selection.release();
     if (answer.items) {
       this.doneSeries(answer);
       return;
     }
-    if (moving) screen.put(moving, "free");
-    if (answer.user_id === user()?.id) screen.own(answer);
-    else if (answer.space_id === screen.space.id) screen.put(answer, "taken");
+    if (moving) screen.feed.put(moving, "free");
+    screen.feed.add(answer);
     const word = answer.status === "requested" ? "asked" : moving ? "moved" : "done";
-    screen.bar.done(`book.${word}`, answer, () => {
-      screen.dismiss();
+    screen.bar.done(`book.${word}`, answer, isHere, () => {
+      screen.selection.dismiss();
       busy(null, () => (moving ? this.moveBack(answer, moving) : this.giveBack(answer, "book.undone")));
     });
   }
 
   doneSeries(answer) {
     const { screen } = this;
-    for (const { booking } of answer.items) if (booking) screen.own(booking);
+    for (const { booking } of answer.items) if (booking) screen.feed.add(booking);
     screen.bar.series(answer, () =>
       busy(null, async () => {
         const { cancelled } = await requests.cancelSeries(answer.id);
-        for (const booking of cancelled) screen.disown(booking);
-        screen.dismiss();
+        for (const booking of cancelled) screen.feed.remove(booking);
+        screen.selection.dismiss();
         toast(say("book.series-undone", { count: cancelled.length }));
       }),
     );
@@ -117,7 +131,7 @@ export class BookingActions {
       screen.bar.unknown(place, () => this.carryOut());
       return;
     }
-    screen.letGo();
+    screen.selection.release();
     if (problem.status === 401) toast(problemText(problem), { kind: "bad" });
     else if (problem.body.alternatives) {
       const seat = labelOf(place.space_id, place.seat_id);
@@ -131,15 +145,17 @@ export class BookingActions {
         items: problem.body.items.map((each) => ({ starts_at: place.starts_at, ...each })),
       });
     else toast(problemText(problem), { kind: "bad" });
-    await busy(null, () => screen.load());
+    await busy(null, () => screen.feed.load());
   }
 
   /** An alternative was pressed: it is booked. */
   async take(place) {
     const { screen } = this;
     const cells = screen.day.cells(place);
-    if (cells && screen.isFree(cells)) screen.choose(cells);
-    else this.place = { ...place, slots: place.slots || screen.day.slotsOf(place) };
+    if (cells && screen.selection.isFree(cells)) {
+      screen.selection.choose(cells);
+      if (this.place.here) return; // it checks the user in, so they confirm it themselves
+    } else this.place = { ...place, slots: place.slots || screen.day.slotsOf(place) };
     await busy(null, () => this.confirm());
   }
 
@@ -148,7 +164,7 @@ export class BookingActions {
   async giveBack(booking, word) {
     const { screen } = this;
     const was = await requests.cancel(booking.id);
-    screen.disown(was);
+    screen.feed.remove(was);
     toast(
       say(word, { what: screen.what(was) }),
       word === "book.cancelled" ? { undo: () => this.take(was) } : {},
@@ -156,7 +172,7 @@ export class BookingActions {
   }
 
   async cancel(booking) {
-    this.screen.letGo();
+    this.screen.selection.release();
     await this.giveBack(booking, "book.cancelled");
   }
 
@@ -168,25 +184,27 @@ export class BookingActions {
 
   startMove(booking) {
     const { screen } = this;
-    screen.letGo();
-    this.moving = booking;
+    screen.selection.release();
+    this.setMoving(booking);
+    const cells = screen.day.cells(booking);
+    if (cells) screen.selection.setHours(cells.first, cells.last);
     screen.bar.moving(booking);
-    screen.home();
+    screen.stage.focus();
   }
 
   async moveBack(now, before) {
     const { screen } = this;
     const back = await requests.moveBack(before.id, { ...before, slots: screen.day.slotsOf(before) });
-    screen.put(now, "free");
-    screen.own(back);
+    screen.feed.put(now, "free");
+    screen.feed.add(back);
     toast(say("book.back", { what: screen.what(back) }));
   }
 
   /** Stand in line. Who gets the place at once, as later on, hears it from the event. */
-  async join(place) {
+  async join(place, whom = "") {
     const { screen } = this;
     if (!user()) await needLogIn("book.why");
-    const waiter = await requests.join(place);
+    const waiter = await requests.join(place, whom);
     const what = screen.what(waiter);
     if (waiter.status !== "promoted")
       toast(say("book.in-line", { what, ahead: waiter.position - 1 }), {
@@ -197,7 +215,7 @@ export class BookingActions {
           }),
       });
     if (screen.gone) return;
-    screen.letGo();
-    await screen.load();
+    screen.selection.release();
+    await screen.feed.load();
   }
 }

@@ -1,10 +1,9 @@
-// Where and when: the chooser of the space, the strip of dates, the hours, the filters. Native inputs do the
-// work, so keys, thumbs and screen readers know them.
+// Where and on which day: the list of spaces and the strip of dates. Native inputs do the work, so keyboards,
+// thumbs and screen readers know them.
 
-import { clear, el, find, findAll, icon, nextTask } from "../../lib/dom.js";
+import { clear, el, find, icon, nextTask } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { conditionText, fieldsOf, fits } from "../../lib/spaces.js";
-import { clock, dateOf, daysAfter, inWords, localText, today } from "../../lib/time.js";
+import { clock, dateOf, daysAfter, foreignZone, inWords, localText, today } from "../../lib/time.js";
 import { hoursOn } from "./day.js";
 
 const STRIP_DAYS = 14;
@@ -21,7 +20,7 @@ const horizonOf = (space, user) =>
 export function firstOpen(space) {
   const now = localText(Date.now(), space.timezone);
   const [first, hours] = [dateOf(now), hoursOn(space, dateOf(now))];
-  if (hours && minutes(clock(now)) < minutes(hours.closes) - space.slot_minutes) return first;
+  if (hours && minutes(clock(now)) < minutes(hours.closes)) return first;
   for (let days = 1; days < STRIP_DAYS; days += 1)
     if (hoursOn(space, daysAfter(first, days))) return daysAfter(first, days);
   return first;
@@ -30,15 +29,13 @@ export function firstOpen(space) {
 const minutes = (text) => 60 * Number(text.slice(0, 2)) + Number(text.slice(3));
 
 export class DatePicker {
-  /** `told` hears `space(id)`, `date(date)`, `hours(first, last)`, `filter()`, `any()`. */
-  constructor(told) {
-    this.told = told;
+  /** `visit(spaceId, date)` is called with what the user picks; the date is null for another space. */
+  constructor(visit) {
     this.wasScrolled = false;
-    this.wanted = new Set(); // attributes, zones as "zone:…", and conditions on own fields of the space as "has:…"
     this.spaces = el("select", {
       class: "book-space",
       "aria-label": say("book.space"),
-      on: { change: ({ target }) => told.space(target.value) },
+      on: { change: ({ target }) => visit(target.value, null) },
     });
     this.zone = el("p", { class: "quiet book-zone" });
     this.paper = el("p", { class: "book-paper", "aria-hidden": "true" }); // the day, where the strip is not printed
@@ -46,67 +43,26 @@ export class DatePicker {
       class: "book-dates",
       role: "radiogroup",
       "aria-label": say("book.date"),
-      on: { change: ({ target }) => told.date(target.value) },
+      on: { change: ({ target }) => visit(this.spaces.value, target.value) },
     });
     this.picker = el("input", {
       type: "date",
       "aria-label": say("book.other-date"),
       on: {
         change: ({ target }) => {
-          if (target.value && target.validity.valid) told.date(target.value);
+          if (target.value && target.validity.valid) visit(this.spaces.value, target.value);
         },
         click: ({ target }) => {
           if (matchMedia("(pointer: coarse)").matches) target.showPicker();
         }, // on a phone only an icon is seen of it
       },
     });
-    const hours = {
-      change: () =>
-        told.hours(Number(this.from.value), Math.max(Number(this.from.value), Number(this.to.value))),
-    };
-    this.from = el("select", { "aria-label": say("book.from"), on: hours });
-    this.to = el("select", { "aria-label": say("book.to"), on: hours });
-    this.any = el("button", {
-      type: "button",
-      class: "quiet",
-      text: say("book.any"),
-      on: { click: () => told.any() },
-    });
-    this.count = el("span", { class: "quiet", role: "status" });
-    this.filters = el("div", {
-      class: "book-filters",
-      hidden: true,
-      role: "group",
-      "aria-label": say("book.filter"),
-      on: { change: ({ target }) => this.toggle(target) },
-    });
-    this.parts = el("span", { class: "book-parts", role: "group", "aria-label": say("book.parts") });
-    this.quick = el(
+    this.head = el("div", { class: "book-head" }, this.spaces, this.paper, this.zone);
+    this.days = el(
       "div",
-      { class: "book-quick", hidden: true },
-      this.parts,
-      el(
-        "span",
-        { class: "book-hours-choice" },
-        this.from,
-        el("span", { "aria-hidden": "true", text: "–" }),
-        this.to,
-      ),
-      this.any,
-      this.count,
-    );
-    this.node = el(
-      "div",
-      { class: "book-when" },
-      el("div", { class: "book-head" }, this.spaces, this.paper, this.zone),
-      el(
-        "div",
-        { class: "book-days" },
-        this.strip,
-        el("span", { class: "book-pick" }, icon("calendar"), this.picker),
-      ),
-      this.quick,
-      this.filters,
+      { class: "book-days" },
+      this.strip,
+      el("span", { class: "book-pick" }, icon("calendar"), this.picker),
     );
   }
 
@@ -123,36 +79,15 @@ export class DatePicker {
     await nextTask();
   }
 
-  toggle(input) {
-    for (const { value } of input.options ?? [input]) this.wanted.delete(value);
-    if (input.options ? input.value : input.checked) this.wanted.add(input.value);
-    this.told.filter();
-  }
-
-  /** Whether a seat has all that is asked for: each of the attributes and conditions, one of the zones. */
-  wants(seat) {
-    const [zones, { attributes, fields }] = [this.named("zone:"), this.having()];
-    return (
-      (!zones.length || zones.includes(seat.zone)) &&
-      attributes.every((each) => seat.attributes.includes(each)) &&
-      fields.every((each) => fits(seat, each))
-    );
-  }
-
-  named(prefix) {
-    return [...this.wanted].flatMap((each) => (each.startsWith(prefix) ? [each.slice(prefix.length)] : []));
-  }
-
-  /** What a seat has to have, as the cluster is asked for it. */
-  having() {
-    return {
-      attributes: [...this.wanted].filter((each) => !each.includes(":")),
-      fields: this.named("has:"),
-    };
-  }
-
-  /** Show a space and a date. */
-  draw(spaces, space, date, user) {
+  /**
+   * Show a space and a date. The time zone is that of the first slot, or of noon.
+   *
+   * @param {any} [slot]
+   */
+  draw(spaces, space, date, user, slot) {
+    const instant = slot?.starts_at ?? localText(Date.parse(`${date}T12:00Z`), space.timezone);
+    const zone = foreignZone(space.timezone, instant);
+    this.zone.textContent = zone && say("book.zone", { zone });
     this.spaces.replaceChildren(
       ...spaces.map(({ id, name }) => el("option", { value: id, text: name, selected: id === space.id })),
     );
@@ -178,39 +113,6 @@ export class DatePicker {
     }
   }
 
-  /** Show what seats can be chosen by. */
-  drawFilters(space) {
-    const has = new Set(space.seats.flatMap((seat) => seat.attributes));
-    const offered = ["monitor", "window", "quiet", "accessible"]
-      .filter((each) => has.has(each))
-      .map((each) => [each, say(`book.has.${each}`)]);
-    if (space.zones.length > 1) offered.push(...space.zones.map((zone) => [`zone:${zone}`, zone]));
-    const asked = conditionsOf(space);
-    offered.push(...asked.filter((each) => each.length === 1).flat());
-    const lists = asked.filter((each) => each.length > 1);
-    const known = [...offered, ...lists.flat()].map(([value]) => value);
-    this.wanted = new Set([...this.wanted].filter((each) => known.includes(each)));
-    clear(this.filters).append(
-      ...offered.map(([value, text]) =>
-        el(
-          "label",
-          { class: "book-chip" },
-          el("input", { type: "checkbox", value, checked: this.wanted.has(value) }),
-          text,
-        ),
-      ),
-      ...lists.map(([[, name], ...options]) =>
-        el(
-          "select",
-          { "aria-label": name },
-          el("option", { value: "", text: say("book.has-any", { name }) }),
-          ...options.map(([value, text]) => el("option", { value, text, selected: this.wanted.has(value) })),
-        ),
-      ),
-    );
-    this.filters.hidden = !known.length;
-  }
-
   day(space, date, isToday, chosen) {
     const open = hoursOn(space, date);
     const name = `${dayInWords(date)}${isToday ? `, ${say("book.today")}` : ""}${open ? "" : `, ${say("book.state.closed")}`}`;
@@ -223,65 +125,4 @@ export class DatePicker {
       el("small", { text: inWords(date, { month: "short" }) }),
     );
   }
-
-  /** Show the hours that are chosen, among those of the day. */
-  drawHours(day, hours, zone) {
-    this.zone.textContent = zone;
-    this.quick.hidden = !hours;
-    if (!hours) return;
-    const option = (value, text, chosen) => el("option", { value, text, selected: value === chosen });
-    const ahead = day.slots.map((_, at) => at).slice(day.ahead);
-    this.from.replaceChildren(...ahead.map((at) => option(at, day.slots[at].name, hours.first)));
-    this.to.replaceChildren(
-      ...ahead.filter((at) => at >= hours.first).map((at) => option(at, endName(day, at), hours.last)),
-    );
-    const held = this.parts.contains(document.activeElement) && document.activeElement?.textContent;
-    this.parts.replaceChildren(
-      ...partsOf(day).map(({ name, first, last }) =>
-        el("button", {
-          type: "button",
-          text: name,
-          "aria-pressed": String(first === hours.first && last === hours.last),
-          on: { click: () => this.told.hours(first, last) },
-        }),
-      ),
-    );
-    if (held)
-      findAll(this.parts, "button")
-        .find((each) => each.textContent === held)
-        ?.focus();
-  }
-}
-
-/**
- * What one can ask of the own fields of a space, of what its seats have: for each field one pair of a condition and its text, or
- * its name and then several.
- */
-function conditionsOf(space) {
-  const pair = (condition) => [`has:${condition}`, conditionText(space, condition)];
-  return fieldsOf(space).flatMap(({ id, name, kind, options }) => {
-    const had = new Set(space.seats.map((seat) => seat.fields?.[id]).filter((value) => value !== undefined));
-    if (!had.size) return [];
-    if (kind === "flag") return [[pair(id)]];
-    const values =
-      kind === "number" ? [...had].sort((a, b) => a - b) : options.filter((option) => had.has(option));
-    return [[["", name], ...values.map((value) => pair(`${id}${kind === "number" ? ">=" : "="}${value}`))]];
-  });
-}
-
-/** What can be taken of a day with one press: {name, first, last}, all of it first, then the parts that its space names. */
-function partsOf(day) {
-  const whole = { name: say("book.whole-day"), starts: "00:00", ends: "24:00" };
-  return [whole, ...day.space.day_parts].flatMap(({ name, starts, ends }) => {
-    const columns = day.slots.flatMap(({ starts_at: from, ends_at: to }, at) => {
-      const end = dateOf(to) === day.date ? clock(to) : "24:00";
-      return at >= day.ahead && dateOf(from) === day.date && clock(from) >= starts && end <= ends ? [at] : [];
-    });
-    return columns.length ? [{ name, first: columns[0], last: columns[columns.length - 1] }] : [];
-  });
-}
-
-/** The end of a slot as a wall clock; with its offset when the next slot's beginning needs one. */
-function endName(day, at) {
-  return day.slots[at + 1]?.from === day.slots[at].to ? day.slots[at + 1].name : clock(day.slots[at].ends_at);
 }

@@ -7,9 +7,20 @@
 import { clock, dateOf, daysAfter, offsetOf } from "../../lib/time.js";
 
 const MAX_NEAR = 3; // free places offered of each kind, as many as a node offers
+// Limits that concern every slot of a booking; the others are decided by its first slot.
+const PER_SLOT = ["seated-elsewhere", "seated-in-another-space", "too-close", "barred"];
 const NIGHT_ENDS = "08:00"; // how much of the next morning is shown where the night is open
 
 export class Day {
+  /** The slot that is running and can still be taken by sitting down; -1 if there is none. */
+  running = -1;
+  /** While a booking is being moved, the limits on new bookings do not apply. */
+  isMoving = false;
+  /** Who has a cell, as far as they let the user see it; by "row.column". */
+  people = new Map();
+  /** The cells that the user is on the waitlist for. */
+  waiting = new Map();
+
   /**
    * `answer` is that of `availability`, `index` the log index that it reflects, `nightName` how a date after
    * this one is called.
@@ -18,6 +29,8 @@ export class Day {
     this.space = space;
     this.date = answer.date;
     this.index = index;
+    this.refusals = answer.refusals ?? [];
+    this.maxMinutes = answer.max_minutes ?? Infinity; // of one booking, by the reader's limits
     const times = answer.slots.map((slot) => slot.starts_at.slice(0, 16));
     const offsets = answer.slots.map((slot) => offsetOf(slot.starts_at));
     // Where the clocks change, an hour may stand twice: there the offset tells which is meant, as it does on
@@ -42,11 +55,62 @@ export class Day {
     this.rowOf = new Map(this.rows.map(({ seat }, row) => [seat.id, row]));
   }
 
-  state(row, column) {
-    return this.rows[row].states[column];
+  /** The answer calls the running slot past. Give it its real states; `own` are the user's bookings. */
+  openRunningSlot({ slot: column, free }, own) {
+    const [slot, isFree] = [this.slots[column], new Set(free)];
+    const mine = own.filter(
+      (each) => Date.parse(each.starts_at) < slot.to && Date.parse(each.ends_at) > slot.from,
+    );
+    for (const [row, { seat, states }] of this.rows.entries()) {
+      if (isFree.has(seat.id)) states[column] = "free";
+      else if (mine.some((each) => each.seat_id === seat.id)) states[column] = "mine";
+      else if (this.isOut(row, slot)) states[column] = "closed";
+      else states[column] = states[column + 1] === "reserved" ? "reserved" : "taken";
+    }
+    this.running = column;
   }
 
-  /** The first slot that has not begun, or the number of slots. */
+  /** The state of a cell; `blocked` if it is free, but the user's limits forbid it. */
+  state(row, column) {
+    return this.over(row, column, column);
+  }
+
+  /** Why the user may not book these slots on any desk: {code, limit, …} as in a problem, {maxMinutes}, or null. */
+  refusal(first, last) {
+    if (this.isMoving) return null;
+    for (let column = first; column <= last; column += 1) {
+      const found = this.refusals[column];
+      if (found && (column === first || PER_SLOT.includes(found.code))) return found;
+    }
+    const isTooLong = (last - first + 1) * this.space.slot_minutes > this.maxMinutes;
+    return isTooLong ? { maxMinutes: this.maxMinutes } : null;
+  }
+
+  /** The slots that are left between two wall clocks of this date: {first, last}, or null. */
+  between(starts, ends) {
+    const { ahead, date } = this;
+    const columns = this.slots.flatMap(({ starts_at: from, ends_at: to }, at) => {
+      const end = dateOf(to) === date ? clock(to) : "24:00";
+      return at >= ahead && dateOf(from) === date && clock(from) >= starts && end <= ends ? [at] : [];
+    });
+    return columns.length ? { first: columns[0], last: columns.at(-1) } : null;
+  }
+
+  /** Replace `people` or `waiting` by a value for each cell of these places. Returns the cells that changed. */
+  annotate(name, places, describe) {
+    const [before, now] = [this[name], new Map()];
+    for (const place of places) {
+      const [row, columns] = [this.rowOf.get(place.seat_id), this.columns(place)];
+      if (row === undefined || !columns) continue;
+      for (let at = columns[0]; at <= columns[1]; at += 1) now.set(`${row}.${at}`, describe(place));
+    }
+    this[name] = now;
+    return [...new Set([...before.keys(), ...now.keys()])]
+      .filter((key) => before.get(key) !== now.get(key))
+      .map((key) => key.split(".").map(Number));
+  }
+
+  /** The first slot that is not past, or the number of slots. */
   get ahead() {
     const states = this.rows[0]?.states || [];
     const at = states.findIndex((state) => state !== "past");
@@ -72,6 +136,7 @@ export class Day {
       starts_at: from.starts_at,
       ends_at: to.ends_at,
       slots: last - first + 1,
+      here: first === this.running,
     };
   }
 
@@ -97,8 +162,29 @@ export class Day {
 
   /** How a seat is at some hours as a whole: the worst of its cells. */
   over(row, first, last) {
+    if (this.isVacant(row, first, last)) return this.refusal(first, last) ? "blocked" : "free";
     const states = this.rows[row].states.slice(first, last + 1);
-    return ["past", "closed", "taken", "mine", "reserved"].find((state) => states.includes(state)) || "free";
+    return (
+      ["past", "mine", "closed", "taken", "reserved"].find((state) => states.includes(state)) ?? "closed"
+    );
+  }
+
+  /** Whether nobody has a seat at some hours and it is open to the user, whatever their limits say. */
+  isVacant(row, first, last) {
+    const { states } = this.rows[row];
+    for (let column = first; column <= last; column += 1) if (states[column] !== "free") return false;
+    return true;
+  }
+
+  /** The longest part of some hours for which a seat can be booked: {first, last}, or null. */
+  longestGap(row, first, last) {
+    let best = null;
+    for (let [from, at] = [first, first]; at <= last; at += 1) {
+      if (this.state(row, at) !== "free") from = at + 1;
+      else if ((!best || at - from > best.last - best.first) && !this.refusal(from, at))
+        best = { first: from, last: at };
+    }
+    return best;
   }
 
   /**
@@ -127,6 +213,10 @@ export class Day {
   /** Take over what a later answer says; the cells that differ, or null when it is not the same table. */
   merge(other) {
     const same =
+      this.ahead === other.ahead &&
+      this.running === other.running &&
+      JSON.stringify([this.refusals, this.maxMinutes]) ===
+        JSON.stringify([other.refusals, other.maxMinutes]) &&
       this.rows.length === other.rows.length &&
       this.slots.length === other.slots.length &&
       this.rows.every(
@@ -158,19 +248,14 @@ export class Day {
     );
   }
 
-  /** The first of `rows` that is free for all these hours, or -1. */
-  anySeat(rows, first, last) {
-    return rows.find((row) => this.over(row, first, last) === "free") ?? -1;
-  }
-
   /**
-   * Free places near to one that is not to be had: other times of the seat, then other seats at the time, as
-   * a node would offer them.
+   * Free places near one that is not available: the part of it that is free, other times of the seat, then
+   * other seats at that time.
    */
   near(row, first, last) {
     const length = last - first;
-    /** @type {any[]} */
-    const offered = [];
+    const gap = this.longestGap(row, first, last);
+    const offered = gap ? [this.place(row, gap.first, gap.last)] : [];
     for (let away = 1; away < this.slots.length && offered.length < MAX_NEAR; away += 1) {
       for (const at of [first + away, first - away]) {
         if (at >= 0 && at + length < this.slots.length && this.over(row, at, at + length) === "free")
@@ -202,6 +287,7 @@ export function withNight(day, next) {
   const early = next.slots.findIndex(({ starts_at: from }) => clock(from) >= NIGHT_ENDS);
   return {
     ...day,
+    refusals: day.refusals && [...day.refusals, ...(next.refusals ?? []).slice(0, early)],
     slots: [...day.slots, ...next.slots.slice(0, early)],
     seats: day.seats.map((seat, row) => ({
       ...seat,

@@ -1,39 +1,49 @@
-// The grid of seats × hours: the accessible twin of the plan, and the fastest way to choose.
+// The timeline: a grid of desks by the time slots that are left of the day.
 //
-// Rows are cloned, and get their cells when they are first shown; afterwards single cells change. All events are
-// heard at the grid itself. Focus roves (WAI-ARIA Authoring Practices, "grid"): one cell is in the order of Tab,
-// arrows move, Shift with arrows selects. On a phone the same elements are laid out as cards of chips by the
-// style alone, so what is read aloud and what keys do is the same on each screen.
+// Rows are built when they are first shown; afterwards single cells change. All events are handled at the grid
+// itself. Focus roves (WAI-ARIA Authoring Practices, "grid"): one cell is in the Tab order, arrows move, Shift
+// with arrows selects.
 
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { fieldTexts } from "../../lib/spaces.js";
+import { isLow } from "./desk_list.js";
+import { featuresOf } from "./labels.js";
 
 const PAGE_ROWS = 10;
-const LIT_MS = 1_200; // as long as book-lit in style.css
+const LIT_MS = 1_200; // as long as book-lit in grid.css
+const DENSE_FROM = 18; // with more columns than this, only full hours are labelled
+const STATES = ["free", "taken", "mine", "closed", "reserved", "blocked", "booking"];
 
 export class Grid {
-  /**
-   * `told` hears what people do: `choose(row, first, last)`, `open(row, column)` for a cell that cannot be
-   * chosen, `enter(row, column)`, `escape()`; `can(row, column)` says whether a cell can be chosen,
-   * `longest()` how many slots in a row.
-   */
-  constructor(told) {
-    this.told = told;
+  /** @type {Map<number, any>} The rows that were built. */
+  rows = new Map();
+  /** @type {number[]} */
+  shown = [];
+  /** @type {string[]} */
+  names = [];
+  first = 0;
+  /** @type {any} */
+  head = null;
+
+  constructor(selection) {
+    this.selection = selection;
     /** @type {any} */
     this.chosen = null; // {row, first, last}
     /** @type {number | null} */
     this.anchor = null; // where a selection by keys or dragging began
     /** @type {any} */
     this.dragging = null; // {row, from, to}
-    /** @type {Set<string>} */
-    this.waiting = new Set(); // cells that one waits for, as "row.column"
-    /** @type {Map<string, string>} */
-    this.people = new Map(); // who has a cell, by "row.column", as far as they let one see it
-    this.focus = [0, 0];
+    this.current = [0, 0]; // the cell that is in the Tab order
     /** @type {Record<string, string>} */
     this.words = {};
-    this.node = el("div", { class: "book-grid", role: "grid", "aria-multiselectable": "true" });
+    this.table = el("div", {
+      class: "book-grid",
+      role: "grid",
+      "aria-label": say("book.grid"),
+      "aria-multiselectable": "true",
+    });
+    this.node = el("div", { class: "book-table", tabindex: "-1" }, this.table);
+    this.legend = el("div", { class: "book-legend" });
     this.node.addEventListener("keydown", (event) => this.key(event));
     this.node.addEventListener("click", (event) => this.click(event));
     this.node.addEventListener("pointerdown", (event) => this.press(event));
@@ -44,142 +54,160 @@ export class Grid {
     });
   }
 
-  /** Draw a day; `filter` says which of its rows are seen. */
+  /** Start on a day; `show` says which of its rows are seen. */
   render(day) {
     this.day = day;
-    this.words = Object.fromEntries(
-      ["free", "taken", "mine", "closed", "reserved", "past", "booking"].map((state) => [
-        state,
-        say(`book.state.${state}`),
-      ]),
-    );
+    this.first = day.ahead; // earlier columns are past, and are not drawn
+    this.words = Object.fromEntries(STATES.map((state) => [state, say(`book.state.${state}`)]));
     this.chosen = this.anchor = null;
-    this.waiting = new Set();
-    this.people = new Map();
-    this.node.setAttribute("aria-label", say("book.grid"));
-    this.node.dataset.day = `${day.space.id} ${day.date}`;
-    this.node.style.setProperty("--slots", day.slots.length);
-    const head = el(
+    this.rows = new Map();
+    this.shown = [];
+    this.current = [-1, this.first];
+    this.names = day.slots.map(({ name }, at) => (at === day.running ? say("book.now") : name));
+    const names = this.names.slice(this.first);
+    const isMinor = (name) => names.length > DENSE_FROM && /:(?!00)/.test(name);
+    this.table.dataset.day = `${day.space.id} ${day.date}`;
+    this.table.style.setProperty("--slots", String(names.length));
+    this.head = el(
       "div",
       { role: "row", class: "book-hours" },
       el("span", { role: "columnheader", text: say("book.seat") }),
-      ...day.slots.map(({ name }) => el("span", { role: "columnheader", text: name })),
+      names.map((text) =>
+        el("span", { role: "columnheader" }, el("span", { class: isMinor(text) ? "unseen" : null, text })),
+      ),
     );
-    const model = el(
+    this.model = el(
       "div",
       { role: "row", class: "book-row" },
       el("span", { role: "rowheader" }, el("b", {}), el("small", {})),
-    );
-    this.cells = new DocumentFragment();
-    for (const { name } of day.slots)
-      this.cells.append(
+      names.map((name) =>
         el("span", { role: "gridcell", tabindex: "-1", "aria-selected": "false", "data-hour": name }),
-      );
-    this.rows = day.rows.map(({ seat }) => {
-      /** @type {any} */
-      const row = model.cloneNode(true);
-      const [title, detail] = row.firstChild.children;
-      title.textContent = seat.label;
-      const has = [
-        seat.zone,
-        ...seat.attributes.map((each) => say(`book.has.${each}`)),
-        ...fieldTexts(day.space, seat),
-      ].filter(Boolean);
-      if (has.length) detail.textContent = has.join(" · ");
-      else detail.remove();
-      return row;
-    });
-    this.node.replaceChildren(head, ...this.rows);
-    this.focus = [0, Math.min(day.ahead, day.slots.length - 1)];
-    if (this.rows.length && day.slots.length) this.cell(this.focus[0], this.focus[1]).tabIndex = 0;
+      ),
+    );
+    this.table.replaceChildren();
+    const states = ["free", "chosen", "mine", "taken", "closed"];
+    if (day.space.zone_rules.length) states.push("reserved");
+    if (day.refusals.some(Boolean)) states.push("blocked");
+    this.legend.replaceChildren(
+      el(
+        "ul",
+        { "aria-hidden": "true" },
+        states.map((state) => el("li", {}, el("i", { data: { key: state } }), say(`book.state.${state}`))),
+      ),
+      el("p", { class: "fine", text: say("book.hint") }),
+      el("p", { class: "coarse", text: say("book.hint-touch") }),
+    );
   }
 
+  /** A row is drawn before it is in the document, where each attribute would invalidate styles. */
+  build(row) {
+    const { seat } = this.day.rows[row];
+    /** @type {any} */
+    const node = this.model?.cloneNode(true);
+    const [title, detail] = node.firstChild.children;
+    node.dataset.row = row;
+    title.textContent = seat.label;
+    detail.textContent = featuresOf(this.day.space, seat);
+    this.rows.set(row, node);
+    for (let column = this.first; column < this.day.slots.length; column += 1) this.draw(row, column);
+    return node;
+  }
+
+  /** Show these rows. */
+  show(rows) {
+    if (String(rows) === String(this.shown)) return;
+    this.shown = rows;
+    this.table.replaceChildren(this.head, ...rows.map((row) => this.rows.get(row) ?? this.build(row)));
+    if (rows.length && !rows.includes(this.current[0])) this.rove(rows[0], this.current[1]);
+  }
+
+  /** After a change of size. All is read before anything is written: a read after a write lays the page out again. */
+  fit() {
+    const height = this.rows.get(this.shown[0])?.offsetHeight;
+    if (!height) return;
+    const skipped = [...this.rows.values()].filter(
+      (row) => !row.firstChild.checkVisibility?.({ contentVisibilityAuto: true }),
+    );
+    // Then it scrolls by itself.
+    this.node.classList.toggle("wide", this.table.offsetWidth > this.node.clientWidth - 20);
+    // Rows out of sight are as high as the first one, or scrolling to them would move what one is about to press.
+    for (const row of skipped) row.style.containIntrinsicHeight = `auto ${height}px`;
+  }
+
+  /** The element of a cell; undefined if it is past or its row is not built. */
   cell(row, column) {
-    const node = this.rows[row];
-    if (node && node.firstChild === node.lastChild) {
-      // Drawn before they are in the document, where each attribute would invalidate styles.
-      const cells = this.cells?.cloneNode(true);
-      for (const [at, cell] of cells?.childNodes.entries() ?? []) this.draw(row, at, null, cell);
-      node.append(cells);
-    }
-    return node?.children[column + 1];
+    return column < this.first ? undefined : this.rows.get(row)?.children[column - this.first + 1];
   }
 
   /** Where a node is: [row, column], or null. */
   at(node) {
     const cell = node.closest?.('[role="gridcell"]');
     if (!cell) return null;
-    return [this.rows.indexOf(cell.parentNode), [...cell.parentNode.children].indexOf(cell) - 1];
+    return [
+      Number(cell.parentNode.dataset.row),
+      [...cell.parentNode.children].indexOf(cell) - 1 + this.first,
+    ];
   }
 
-  /** Show how a cell is now. `how` overrides what the day says. */
-  draw(row, column, how, cell = this.cell(row, column)) {
-    const state = how || this.day.state(row, column);
-    const wait = state === "taken" && this.waiting.size && this.waiting.has(`${row}.${column}`);
-    const who = state === "taken" && this.people.size && this.people.get(`${row}.${column}`);
-    const words = [this.day.rows[row].seat.label, this.day.slots[column].name, this.words[state]];
+  /** Show how a cell is now, and return it. `how` overrides what the day says. */
+  draw(row, column, how) {
+    const { day } = this;
+    const cell = this.cell(row, column);
+    if (!cell) return undefined;
+    const state = how || day.state(row, column);
+    const waits = state === "taken" && day.waiting.has(`${row}.${column}`);
+    const who = state === "taken" && day.people.get(`${row}.${column}`);
+    const words = [day.rows[row].seat.label, this.names[column], this.words[state]];
     cell.dataset.state = state;
-    cell.setAttribute("aria-label", [...words, who, wait && say("book.waiting")].filter(Boolean).join(", "));
+    cell.setAttribute("aria-label", [...words, who, waits && say("book.waiting")].filter(Boolean).join(", "));
     if (who) cell.title = who;
     else cell.removeAttribute("title");
-    if (wait) cell.dataset.wait = "";
-    else delete cell.dataset.wait;
+    cell.toggleAttribute("data-wait", waits);
+    return cell;
   }
 
-  /** Cells that somebody else has changed: drawn, and lit for a moment. */
-  changed(cells) {
+  /** Draw cells that changed; `lit` for a moment if that happened just now. */
+  redraw(cells, lit) {
     for (const [row, column] of cells) {
-      this.draw(row, column);
-      const { classList } = this.cell(row, column);
-      classList.add("lit");
-      setTimeout(() => classList.remove("lit"), LIT_MS);
+      const cell = this.draw(row, column);
+      if (!cell || !lit) continue;
+      cell.classList.add("lit");
+      setTimeout(() => cell.classList.remove("lit"), LIT_MS);
     }
   }
 
-  /** Mark the cells that one waits for. */
-  wait(cells) {
-    const before = [...this.waiting.keys()].map((key) => key.split(".").map(Number));
-    this.waiting = new Set(cells.map((cell) => cell.join(".")));
-    for (const cell of [...before, ...cells]) this.draw(...cell);
-  }
-
-  /** Say who has which cells. */
-  name(people) {
-    const before = this.people;
-    this.people = people;
-    for (const key of new Set([...before.keys(), ...people.keys()])) {
-      const [row, column] = key.split(".").map(Number);
-      this.draw(row, column);
-    }
+  paint({ row, first, last }, how) {
+    for (let column = first; column <= last; column += 1) this.draw(row, column, how);
   }
 
   select(chosen) {
+    if (chosen === this.chosen) return;
     const mark = ({ row, first, last }, on) => {
       for (let at = first; at <= last; at += 1) {
-        const cell = this.cell(row, at);
-        cell.setAttribute("aria-selected", String(on));
-        cell.classList.toggle("joined", on && at < last);
+        this.cell(row, at)?.setAttribute("aria-selected", String(on));
+        this.cell(row, at)?.classList.toggle("joined", on && at < last);
       }
     };
     if (this.chosen) mark(this.chosen, false);
-    this.chosen = chosen;
-    if (chosen) mark(chosen, true);
+    // A row that is not built yet is marked once it is shown.
+    this.chosen = chosen && this.rows.has(chosen.row) ? chosen : null;
+    if (!this.chosen) return;
+    mark(chosen, true);
+    if (isLow()) this.cell(chosen.row, chosen.last).scrollIntoView({ block: "nearest", inline: "nearest" });
   }
 
-  /** Leave only the rows that `keep(row)` wants. */
-  filter(keep) {
-    this.rows.forEach((node, row) => {
-      node.hidden = !keep(row);
-      if (!node.hidden) this.cell(row, 0);
-    });
-    const [row, column] = this.focus;
-    const shown = this.rows.findIndex((node) => !node.hidden);
-    if (this.rows[row]?.hidden && shown >= 0) this.rove(shown, column);
+  reveal({ row, first }) {
+    this.rove(row, first);
+    this.cell(row, first).scrollIntoView({ block: "nearest", inline: "nearest" });
+  }
+
+  focus() {
+    this.cell(this.current[0], this.current[1])?.focus({ preventScroll: true });
   }
 
   rove(row, column, taking = false) {
-    this.cell(this.focus[0], this.focus[1])?.setAttribute("tabindex", "-1");
-    this.focus = [row, column];
+    this.cell(this.current[0], this.current[1])?.setAttribute("tabindex", "-1");
+    this.current = [row, column];
     const cell = this.cell(row, column);
     cell.tabIndex = 0;
     if (taking) cell.focus();
@@ -191,9 +219,13 @@ export class Grid {
   stretch(row, from, to) {
     const step = Math.sign(to - from);
     let end = from;
-    while (end !== to && this.told.can(row, end + step) && Math.abs(end + step - from) < this.told.longest())
+    while (
+      end !== to &&
+      this.selection.can(row, end + step) &&
+      Math.abs(end + step - from) < this.selection.longest()
+    )
       end += step;
-    this.told.choose(row, Math.min(from, end), Math.max(from, end));
+    this.selection.choose({ row, first: Math.min(from, end), last: Math.max(from, end) });
     return end;
   }
 
@@ -208,8 +240,8 @@ export class Grid {
 
   /** A tap: begin, go on to there, or let go. */
   pick(row, column) {
-    if (!this.told.can(row, column)) {
-      this.told.open(row, column);
+    if (!this.selection.can(row, column)) {
+      this.selection.explain(row, column);
       return;
     }
     const { chosen } = this;
@@ -217,7 +249,7 @@ export class Grid {
       const inside = chosen.first <= column && column <= chosen.last;
       if (inside && chosen.first === chosen.last) {
         this.anchor = null;
-        this.told.choose(null);
+        this.selection.choose(null);
         return;
       }
       if (!inside) {
@@ -230,19 +262,19 @@ export class Grid {
       }
     }
     this.anchor = column;
-    this.told.choose(row, column, column);
+    this.selection.choose({ row, first: column, last: column });
   }
 
   reaches(row, from, to) {
     for (let at = Math.min(from, to); at <= Math.max(from, to); at += 1)
-      if (!this.told.can(row, at)) return false;
-    return Math.abs(to - from) < this.told.longest();
+      if (!this.selection.can(row, at)) return false;
+    return Math.abs(to - from) < this.selection.longest();
   }
 
   press(event) {
     this.dragged = false;
     const at = event.pointerType === "mouse" && event.button === 0 ? this.at(event.target) : null;
-    if (!at || !this.told.can(...at)) return;
+    if (!at || !this.selection.can(...at)) return;
     this.dragging = { row: at[0], from: at[1], to: at[1] };
     addEventListener(
       "pointerup",
@@ -269,20 +301,20 @@ export class Grid {
     if (!at || event.altKey || event.metaKey) return;
     const [row, column] = at;
     const last = this.day.slots.length - 1;
-    if (event.key === "Enter" || event.key === " ") this.told.enter(row, column);
-    else if (event.key === "Escape") this.told.escape();
+    if (event.key === "Enter" || event.key === " ") this.selection.enter(row, column);
+    else if (event.key === "Escape") this.selection.dismiss();
     else if (event.shiftKey && (event.key === "ArrowLeft" || event.key === "ArrowRight"))
       this.grow(row, column, event.key === "ArrowLeft" ? -1 : 1);
     else {
       const goal = {
-        ArrowLeft: [row, Math.max(0, column - 1)],
+        ArrowLeft: [row, Math.max(this.first, column - 1)],
         ArrowRight: [row, Math.min(last, column + 1)],
-        ArrowUp: [this.shown(row, -1), column],
-        ArrowDown: [this.shown(row, 1), column],
-        PageUp: [this.shown(row, -PAGE_ROWS), column],
-        PageDown: [this.shown(row, PAGE_ROWS), column],
-        Home: [event.ctrlKey ? this.shown(row, -Infinity) : row, 0],
-        End: [event.ctrlKey ? this.shown(row, Infinity) : row, last],
+        ArrowUp: [this.rowAway(row, -1), column],
+        ArrowDown: [this.rowAway(row, 1), column],
+        PageUp: [this.rowAway(row, -PAGE_ROWS), column],
+        PageDown: [this.rowAway(row, PAGE_ROWS), column],
+        Home: [event.ctrlKey ? this.rowAway(row, -Infinity) : row, this.first],
+        End: [event.ctrlKey ? this.rowAway(row, Infinity) : row, last],
       }[event.key];
       if (!goal) return;
       this.rove(...goal, true);
@@ -291,18 +323,18 @@ export class Grid {
   }
 
   /** The row some shown rows away, or the last one that way. */
-  shown(row, by) {
-    const shown = this.rows.flatMap((node, at) => (node.hidden ? [] : [at]));
+  rowAway(row, by) {
+    const { shown } = this;
     return shown[Math.max(0, Math.min(shown.length - 1, shown.indexOf(row) + by))];
   }
 
   grow(row, column, step) {
     const { chosen } = this;
     if (chosen?.row !== row || this.anchor === null || column < chosen.first || column > chosen.last) {
-      if (!this.told.can(row, column)) return;
+      if (!this.selection.can(row, column)) return;
       this.anchor = column;
     }
-    const goal = Math.max(0, Math.min(this.day.slots.length - 1, column + step));
+    const goal = Math.max(this.first, Math.min(this.day.slots.length - 1, column + step));
     const end = this.stretch(row, this.anchor, goal);
     this.rove(row, end, true);
   }

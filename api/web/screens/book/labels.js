@@ -2,8 +2,9 @@
 // the space.
 
 import { say } from "../../lib/i18n.js";
-import { labelOf, spaceOf } from "../../lib/spaces.js";
-import { dateOf, dayName, localText, spanName } from "../../lib/time.js";
+import { fieldTexts, labelOf, spaceOf } from "../../lib/spaces.js";
+import { dateOf, dayName, hoursName, localText, spanName } from "../../lib/time.js";
+import { refusalText } from "../../lib/ui.js";
 import { dayInWords } from "./date_picker.js";
 
 const local = (instant, space) =>
@@ -18,16 +19,31 @@ export function placeOf(space, date, place, short = false) {
   const isHere = !place.space_id || place.space_id === space.id;
   const name = isHere ? seat : `${seat}, ${spaceOf(place.space_id)?.name || place.space_id}`;
   const [from, to] = [place.starts_at, place.ends_at].map((each) => local(each, space));
-  const span = spanName(from, to, space.timezone);
+  const span = short ? hoursName(from, to) : spanName(from, to, space.timezone);
   const other = dateOf(from) === date ? "" : `${dayName(from, "weekday")} · `;
-  return `${name} · ${other}${short ? span.replace(/ \([^)]*\)$/, "") : span}`;
+  return `${name} · ${other}${span}`;
 }
 
 /** "Tuesday, 24 November · 2 h" */
 export function whenOf(space, { starts_at: from, ends_at: to }, dayOnly = false) {
   const day = dayInWords(dateOf(local(from, space)));
   if (dayOnly) return day;
-  const all = Math.round((Date.parse(to) - Date.parse(from)) / 60_000);
-  const [hours, minutes] = [Math.floor(all / 60), all % 60];
-  return `${day} · ${say(`book.duration-${!hours ? "minutes" : minutes ? "both" : "hours"}`, { hours, minutes })}`;
+  return `${day} · ${durationOf(Math.round((Date.parse(to) - Date.parse(from)) / 60_000))}`;
 }
+
+function durationOf(all) {
+  const [hours, minutes] = [Math.floor(all / 60), all % 60];
+  return say(`book.duration-${!hours ? "minutes" : minutes ? "both" : "hours"}`, { hours, minutes });
+}
+
+/** A result of `Day.refusal` in words. */
+export const reasonOf = (refusal) =>
+  refusal.code
+    ? refusalText(refusal.code, refusal)
+    : say("book.at-most", { time: durationOf(refusal.maxMinutes) });
+
+/** What a desk offers: "Hall · monitor · Screen: 27 in". */
+export const featuresOf = (space, seat) =>
+  [seat.zone, ...seat.attributes.map((each) => say(`book.has.${each}`)), ...fieldTexts(space, seat)]
+    .filter(Boolean)
+    .join(" · ");

@@ -11,11 +11,12 @@ import { isLive } from "../../lib/spaces.js";
 const PAUSES_MS = [500, 1_000, 2_000, 4_000, 5_000, 5_000];
 const choice = pending("book");
 
-const wish = ({ space_id, seat_id, starts_at, slots }) => ({
+const wish = ({ space_id, seat_id, starts_at, slots }, whom) => ({
   space_id,
   ...(seat_id ? { seat_id } : {}),
   starts_at,
   slots,
+  ...(whom ? { user_id: whom } : {}),
 });
 
 const WEEKDAYS = ["SU", "MO", "TU", "WE", "TH", "FR", "SA"];
@@ -55,11 +56,15 @@ export function choose(place, { repeat = "1", moving = null, whom = "" } = {}) {
     });
   else if (repeat !== "1")
     choice.prepare("POST", "/api/v1/series", {
-      ...wish(place),
+      ...wish(place, whom),
       rrule: ruleOf(repeat, place),
       mode: "free",
     });
-  else choice.prepare("POST", "/api/v1/bookings", { ...wish(place), ...(whom ? { user_id: whom } : {}) });
+  else
+    choice.prepare("POST", "/api/v1/bookings", {
+      ...wish(place, whom),
+      ...(place.here ? { here: true } : {}),
+    });
 }
 
 /**
@@ -116,17 +121,18 @@ export const moveBack = (id, { seat_id, starts_at, slots }) =>
 const only = (having) => Object.fromEntries(Object.entries(having).filter(([, wanted]) => wanted.length));
 
 /** Stand in line for a place; without `seat_id` any seat will do that has what `having` names. */
-export const join = (place) =>
-  post("/api/v1/waitlist", { ...wish(place), ...(place.seat_id ? {} : only(place.having ?? {})) });
+export const join = (place, whom) =>
+  post("/api/v1/waitlist", { ...wish(place, whom), ...(place.seat_id ? {} : only(place.having ?? {})) });
 
 /**
  * Free places for a place's time by the clocks of each space, the best first: those that one usually has or
  * likes. In one space, or in all of them; `near` somebody, by their login.
  */
-export async function best({ starts_at: from, slots }, having, spaceId = "", near = "") {
+export async function best({ starts_at: from, slots, here }, having, spaceId = "", near = "") {
   const asked = new URLSearchParams({
     ...(spaceId ? { space_id: spaceId } : {}),
     ...(near ? { near } : {}),
+    ...(here && spaceId ? { here: "true" } : {}),
     date: from.slice(0, 10),
     time: from.slice(11, 16),
     slots: String(slots),
@@ -142,32 +148,6 @@ export async function chosenForOneself() {
     ask("GET", "/api/v1/me/deputies"),
   ]);
   return { favourites: favourites.body.items, represents: deputies.body.represents };
-}
-
-/**
- * Who is in on a day, of those who let one see it: [{login, seat_id, starts_at, ends_at, followed}]. Where it
- * cannot be read, as from a member of an older release, the day is shown without names.
- */
-export async function company(spaceId, date) {
-  try {
-    const path = `/api/v1/spaces/${encodeURIComponent(spaceId)}/people?date=${date}`;
-    const { items } = (await ask("GET", path)).body;
-    const followed = items.length ? await colleagues() : [];
-    return items.map((each) => ({ ...each, followed: followed.includes(each.login) }));
-  } catch (problem) {
-    if (!(problem instanceof Problem)) throw problem;
-    return [];
-  }
-}
-
-/** The logins of those of whose bookings one is told. */
-const colleagues = async () =>
-  (await ask("GET", "/api/v1/me/colleagues")).body.colleagues.map((each) => each.login);
-
-/** Be told when somebody books, or no longer. */
-export async function follow(login, wanted) {
-  const others = (await colleagues()).filter((each) => each !== login);
-  await ask("PUT", "/api/v1/me/colleagues", { body: { logins: wanted ? [...others, login] : others } });
 }
 
 /** Say which seats one likes. */

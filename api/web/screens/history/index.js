@@ -12,7 +12,7 @@ import { followOwn, onReset } from "../../lib/event_stream.js";
 import { say } from "../../lib/i18n.js";
 import { note } from "../../lib/route.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
-import { dateOf, dayName, hoursName, zoneName } from "../../lib/time.js";
+import { dateOf, dayName, foreignZone, hoursName } from "../../lib/time.js";
 import { busy, empty, problemText, toast } from "../../lib/ui.js";
 import { calendarCard } from "./calendar.js";
 import { saveCsv } from "./csv.js";
@@ -212,7 +212,7 @@ function row(booking, open) {
           datetime: booking.starts_at,
           text: `${dayName(dateOf(booking.starts_at))}, ${hoursName(booking.starts_at, booking.ends_at)}`,
         }),
-        el("span", { class: "quiet", text: zoneName(booking.timezone, booking.starts_at) }),
+        el("span", { class: "quiet", text: foreignZone(booking.timezone, booking.starts_at) }),
       ),
       el(
         "span",

@@ -8,7 +8,7 @@ import { ask, origins, Problem } from "../../lib/api.js";
 import { chip, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { user } from "../../lib/session.js";
+import { seesCluster, user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dayName, hoursName, momentName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
@@ -28,7 +28,7 @@ export async function storyOf(booking, box) {
         { class: "steps" },
         body.items.map((step, at) => line(step, body.items[at - 1], names)),
       ),
-      receipt(booking, body.items),
+      seesCluster() ? receipt(booking, body.items) : "",
     );
   } catch (problem) {
     clear(box).append(trouble(problem, () => storyOf(booking, box)));

@@ -29,15 +29,15 @@ export async function allPages(path, maxPages = MAX_PAGES) {
 export const represented = async () => (await ask("GET", "/api/v1/me/deputies")).body.represents;
 
 /**
- * `bookings` in the order in which they begin; `series` by the id of each booking of one; `graces` in minutes
- * by space; `checkedIn` ids. With `whose`, an id, the bookings of somebody who lets one book for them.
+ * `bookings` in the order in which they begin; `series` by the id of each booking of one;
+ * `checkedIn` ids. With `whose`, an id, the bookings of somebody who lets one book for them.
  */
 export async function loadMine(whose = "") {
-  const none = { items: [] };
+  const forWhom = whose && `user_id=${encodeURIComponent(whose)}`;
   const [upcoming, series, waitlist] = await Promise.all([
-    allPages(`/api/v1/bookings?when=upcoming${whose && `&user_id=${encodeURIComponent(whose)}`}`),
-    whose ? none : allPages("/api/v1/series?when=upcoming"),
-    whose ? { body: none } : ask("GET", "/api/v1/waitlist"),
+    allPages(`/api/v1/bookings?when=upcoming${forWhom && `&${forWhom}`}`),
+    allPages(`/api/v1/series?when=upcoming${forWhom && `&${forWhom}`}`),
+    ask("GET", `/api/v1/waitlist${forWhom && `?${forWhom}`}`),
     spaces(),
   ]);
   const bookings = upcoming.items
@@ -50,7 +50,6 @@ export async function loadMine(whose = "") {
     bookings,
     cut: upcoming.cut,
     series: new Map(),
-    graces: new Map(),
     checkedIn: new Set(),
     starts: new Map(bookings.map((each) => [each.id, Date.parse(each.starts_at)])),
     // What one got by waiting stands among the bookings.
@@ -76,24 +75,13 @@ export function keptMine(user) {
   if (kept?.user !== user) return null;
   const bookings = kept.bookings.filter((each) => Date.parse(each.ends_at) > Date.now());
   const starts = new Map(bookings.map((each) => [each.id, Date.parse(each.starts_at)]));
-  const unknown = { series: new Map(), graces: new Map(), checkedIn: new Set(), waiting: [], cut: false };
+  const unknown = { series: new Map(), checkedIn: new Set(), waiting: [], cut: false };
   return { user, at: kept.at, data: { ...unknown, bookings, starts } };
 }
 
-/**
- * Which spaces ask to check in, and whether one has where it is time to. A booking does not tell, its history
- * does; only those of now are asked.
- */
+/** A booking does not say that its owner has checked in, but its history does. Only current ones are asked. */
 async function addCheckIns(data) {
-  const now = Date.now();
-  const near = data.bookings.filter((each) => Date.parse(each.starts_at) - now < NEAR_MS);
-  await Promise.all(
-    [...new Set(near.map((each) => each.space_id))].map(async (id) => {
-      const { body } = await ask("GET", `/api/v1/spaces/${encodeURIComponent(id)}/checkin`);
-      if (body.grace_minutes) data.graces.set(id, body.grace_minutes);
-    }),
-  );
-  const open = near.filter((each) => data.graces.has(each.space_id) && checkInFrom(each) <= now);
+  const open = data.bookings.filter((each) => !each.check_in_by && checkInFrom(each) <= Date.now());
   await Promise.all(
     open.map(async ({ id }) => {
       if (await isCheckedIn(id)) data.checkedIn.add(id);
@@ -101,20 +89,20 @@ async function addCheckIns(data) {
   );
 }
 
-/** Whether somebody has said that they are there, and the booking was not moved since. */
+/** Whether somebody has said that they are there, and the booking has kept its start since. */
 export async function isCheckedIn(id) {
   const { body } = await ask("GET", `/api/v1/bookings/${encodeURIComponent(id)}/history`);
-  const since = body.items.map((each) => each.kind);
-  return since.lastIndexOf("checked-in") > since.lastIndexOf("moved");
+  const steps = body.items;
+  const moved = steps.findLastIndex(
+    (step, at) => step.kind === "moved" && step.starts_at !== steps[at - 1]?.starts_at,
+  );
+  return steps.findLastIndex((step) => step.kind === "checked-in") > moved;
 }
 
 export const checkInFrom = (booking) => Date.parse(booking.starts_at) - EARLY_MS;
 
 /** Until when one has to have checked in; 0 where nobody has to. */
-export function checkInUntil(data, booking) {
-  const grace = booking.status === "confirmed" && data.graces.get(booking.space_id);
-  return grace ? Math.min(Date.parse(booking.starts_at) + grace * 60_000, Date.parse(booking.ends_at)) : 0;
-}
+export const checkInUntil = (booking) => (booking.check_in_by ? Date.parse(booking.check_in_by) : 0);
 
 /** When the list will look different without anybody doing anything; Infinity: never. */
 export function nextMoment(data, now) {
@@ -122,7 +110,7 @@ export function nextMoment(data, now) {
     checkInFrom(each),
     Date.parse(each.starts_at),
     Date.parse(each.ends_at),
-    checkInUntil(data, each),
+    checkInUntil(each),
   ]);
   for (const each of data.waiting) moments.push(Date.parse(each.starts_at));
   return Math.min(...moments.filter((each) => each > now));

@@ -12,7 +12,7 @@ import { followOwn, onReset } from "../../lib/event_stream.js";
 import { say } from "../../lib/i18n.js";
 import { hash, note } from "../../lib/route.js";
 import { isLive, placeName, spaceOf, spaces } from "../../lib/spaces.js";
-import { clock, dateOf, dayName, daysAfter, hoursName, today, zoneName } from "../../lib/time.js";
+import { clock, dateOf, dayName, daysAfter, foreignZone, hoursName, today } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
 import { allPages } from "./data.js";
 import { slotsOf, zoneOf } from "./labels.js";
@@ -129,12 +129,12 @@ function draw(view) {
   const at = /** @type {any} */ (document.activeElement)?.dataset.booking;
   const { bookings, dates } = view;
   [view.opens, view.closes] = hoursShown(bookings);
-  const zones = new Set(bookings.map((each) => zoneName(zoneOf(each), each.starts_at)));
+  const zones = new Set(bookings.map((each) => foreignZone(zoneOf(each), each.starts_at)));
   view.zone.textContent =
     zones.size > 1
       ? say("week.zones")
       : zones.size
-        ? say("book.zone", { zone: [...zones][0] })
+        ? [...zones][0] && say("book.zone", { zone: [...zones][0] })
         : say("mine.empty");
   view.body.style.setProperty("--hours", view.closes - view.opens);
   const hours = Array.from({ length: view.closes - view.opens }, (_, each) => view.opens + each);

@@ -7,9 +7,9 @@ import { hash } from "../../lib/route.js";
 
 // What is said, and of what: the first of these that is seen.
 const HINTS = [
-  ["tour.choose", ".book-row:not([hidden])"],
+  ["tour.choose", ".book-map, .book-row, .book-tile"],
   ["tour.book", "#login, #account"],
-  ["tour.any", ".book-quick > button"],
+  ["tour.any", ".book-find"],
   ["tour.live", "#connection"],
   ["tour.cluster", "#nav [data-view=cluster], #account"],
 ];

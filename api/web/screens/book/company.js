@@ -1,0 +1,136 @@
+// "Who's in": the colleagues who have a desk on the day that is shown, and who let the user see it.
+
+import { ask, Problem } from "../../lib/api.js";
+import { clear, el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { labelOf } from "../../lib/spaces.js";
+import { hoursName } from "../../lib/time.js";
+import { busy, toast } from "../../lib/ui.js";
+
+const DEBOUNCE_MS = 5_000; // events that come together cause one read
+const PAGE = 30;
+const COLLEAGUES = "/api/v1/me/colleagues";
+
+const nameOf = (person) => person.login;
+
+export class Company {
+  timer = 0;
+  limit = PAGE;
+  /** @type {Map<string, HTMLElement>} The rows that are drawn, by their content. */
+  rows = new Map();
+
+  constructor(screen) {
+    this.screen = screen;
+    this.list = el("ul", { class: "plain" });
+    this.more = el("div", {});
+    this.node = el(
+      "section",
+      { class: "book-company", hidden: true },
+      el("h2", { text: say("book.company") }),
+      this.list,
+      this.more,
+    );
+  }
+
+  /** Read and draw after `wait` milliseconds. Nothing waits for it. */
+  read(wait = DEBOUNCE_MS) {
+    if (this.timer && wait) return;
+    clearTimeout(this.timer);
+    this.timer = setTimeout(async () => {
+      this.timer = 0;
+      const { day, gone } = this.screen;
+      if (!day || gone) return;
+      const people = day.space.anonymous ? [] : await readPeople(day.space.id, day.date);
+      if (day === this.screen.day && !this.screen.gone) this.draw(people);
+    }, wait);
+  }
+
+  /** Rows that have not changed stay as they are. */
+  draw(people) {
+    const { day, stage } = this.screen;
+    stage.redraw(day.annotate("people", people, nameOf));
+    const shown = people.toSorted((one, other) => other.followed - one.followed).slice(0, this.limit);
+    const before = this.rows;
+    this.rows = new Map(
+      shown.map((person) => {
+        const key = JSON.stringify([person, day.space.id, this.hoursLeft(person)]);
+        return [key, before.get(key) ?? this.row(person)];
+      }),
+    );
+    for (const [key, row] of before) if (!this.rows.has(key)) row.remove();
+    for (const [at, row] of [...this.rows.values()].entries())
+      if (this.list.children[at] !== row) this.list.insertBefore(row, this.list.children[at] ?? null);
+    if (this.node.hidden !== !people.length) this.node.hidden = !people.length;
+    const click = () => {
+      this.limit = Infinity;
+      this.draw(people);
+    };
+    const count = people.length - shown.length;
+    clear(this.more);
+    if (count)
+      this.more.append(el("button", { type: "button", text: say("mine.more", { count }), on: { click } }));
+  }
+
+  row(person) {
+    const name = nameOf(person);
+    const button = (text, act) =>
+      el("button", {
+        type: "button",
+        class: "quiet",
+        text,
+        "aria-label": `${text}: ${name}`,
+        on: { click: () => busy(null, act) },
+      });
+    const seat = labelOf(this.screen.space.id, person.seat_id);
+    return el(
+      "li",
+      {},
+      el("i", { "aria-hidden": "true", text: [...name][0] }),
+      el(
+        "span",
+        {},
+        el("b", { text: name }),
+        el("small", { class: "quiet", text: `${seat} · ${hoursName(person.starts_at, person.ends_at)}` }),
+      ),
+      this.hoursLeft(person) && button(say("book.sit-near"), () => this.sitNear(person)),
+      button(say(person.followed ? "book.unfollow" : "book.follow"), () => this.toggleFollowing(person)),
+    );
+  }
+
+  /** The slots in which a colleague is in and a desk can still be booked, or null. */
+  hoursLeft(person) {
+    const { day } = this.screen;
+    const [first, last] = day.columns(person) ?? [0, -1];
+    return last >= day.ahead ? { first: Math.max(first, day.ahead), last } : null;
+  }
+
+  async sitNear(person) {
+    const hours = this.hoursLeft(person);
+    if (!hours) return;
+    this.screen.selection.setHours(hours.first, hours.last);
+    await this.screen.finder.find(person.login);
+  }
+
+  /** Be notified when a colleague books, or no longer. */
+  async toggleFollowing(person) {
+    const rest = (await readFollowed()).filter((each) => each !== person.login);
+    await ask("PUT", COLLEAGUES, { body: { logins: person.followed ? rest : [...rest, person.login] } });
+    toast(say(person.followed ? "book.unfollowed" : "book.followed", { who: nameOf(person) }));
+    this.read(0);
+  }
+}
+
+const readFollowed = async () => (await ask("GET", COLLEAGUES)).body.colleagues.map((each) => each.login);
+
+/** [{login, seat_id, starts_at, ends_at, followed}]; empty if it cannot be read, as from an older node. */
+async function readPeople(spaceId, date) {
+  try {
+    const { items } = (await ask("GET", `/api/v1/spaces/${encodeURIComponent(spaceId)}/people?date=${date}`))
+      .body;
+    const followed = items.length ? await readFollowed() : [];
+    return items.map((each) => ({ ...each, followed: followed.includes(each.login) }));
+  } catch (problem) {
+    if (!(problem instanceof Problem)) throw problem;
+    return [];
+  }
+}

@@ -1,0 +1,122 @@
+// The desks as a list of buttons, each in its state at the selected hours: the view of a phone, and the
+// accessible counterpart of the floor plan.
+
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { hoursName } from "../../lib/time.js";
+import { featuresOf } from "./labels.js";
+
+/** In a low window the action bar would cover what is selected. */
+export const isLow = () => matchMedia("(max-height: 26rem)").matches;
+
+const ORDER = { mine: 0, free: 1, blocked: 1 }; // then desks that are free for a part of the hours, then the rest
+
+export class DeskList {
+  /** @type {Map<number, any>} The buttons that were built, by row. */
+  tiles = new Map();
+  /** @type {number[]} */
+  shown = [];
+  /** @type {any} */
+  hours = null;
+  chosen = -1;
+  pressed = -1;
+
+  /** `press(row)` is called when a desk is pressed. */
+  constructor(press) {
+    this.press = (row) => {
+      this.pressed = row;
+      press(row);
+    };
+    this.node = el("div", { class: "book-list", role: "group", "aria-label": say("book.seats") });
+  }
+
+  render(day) {
+    this.day = day;
+    this.tiles = new Map();
+    this.shown = [];
+    this.node.replaceChildren();
+  }
+
+  /** These rows with the most useful first. */
+  sorted(rows, { first, last }) {
+    const { day } = this;
+    /** @type {number[][]} */
+    const groups = [[], [], [], []];
+    for (const row of rows)
+      groups[ORDER[day.over(row, first, last)] ?? (day.longestGap(row, first, last) ? 2 : 3)].push(row);
+    return groups.flat();
+  }
+
+  show(rows, hours) {
+    const isSame = String(rows) === String(this.shown);
+    this.hours = hours;
+    this.shown = rows;
+    const tiles = rows.map((row) => this.draw(row));
+    if (!isSame) this.node.replaceChildren(...tiles);
+  }
+
+  build(row) {
+    const { seat } = this.day.rows[row];
+    const features = featuresOf(this.day.space, seat);
+    const tile = el(
+      "button",
+      { type: "button", class: "book-tile", data: { seat: seat.id }, on: { click: () => this.press(row) } },
+      el("b", { text: seat.label }),
+      el("span", {}),
+      features && el("small", { text: features }),
+    );
+    this.tiles.set(row, { tile, look: "" });
+    return this.tiles.get(row);
+  }
+
+  /** The button of a row, brought up to date. It is not touched if it looks right. */
+  draw(row) {
+    const built = this.tiles.get(row) ?? this.build(row);
+    const state = this.day.over(row, this.hours.first, this.hours.last);
+    const [text, isChosen] = [this.status(row, state), row === this.chosen];
+    const look = `${state} ${isChosen} ${text}`;
+    if (look !== built.look) {
+      built.look = look;
+      built.tile.dataset.state = state;
+      built.tile.setAttribute("aria-pressed", isChosen);
+      built.tile.children[1].textContent = text;
+    }
+    return built.tile;
+  }
+
+  /** "free", "free 14:00–18:00", "taken · Ada". */
+  status(row, state) {
+    const { day } = this;
+    const { first, last } = this.hours;
+    const word = say(`book.state.${state}`);
+    if (state in ORDER) return word;
+    if (day.waiting.has(`${row}.${first}`)) return say("book.waiting");
+    const gap = day.longestGap(row, first, last);
+    if (gap)
+      return `${say("book.state.free")} ${hoursName(day.slots[gap.first].starts_at, day.slots[gap.last].ends_at)}`;
+    return [word, day.people.get(`${row}.${first}`)].filter(Boolean).join(" · ");
+  }
+
+  select(cells, hours) {
+    const isSameTime = hours.first === this.hours.first && hours.last === this.hours.last;
+    const rows = isSameTime ? [this.chosen, cells?.row] : this.shown;
+    this.chosen = cells?.row ?? -1;
+    this.hours = hours;
+    for (const row of rows) if (this.tiles.has(row)) this.draw(row);
+    if (this.chosen === this.pressed && cells && isLow()) this.reveal(cells);
+  }
+
+  redraw(cells) {
+    for (const row of new Set(cells.map(([each]) => each))) if (this.tiles.has(row)) this.draw(row);
+  }
+
+  reveal({ row }) {
+    this.pressed = row;
+    this.tiles.get(row)?.tile.scrollIntoView({ block: "nearest" });
+  }
+
+  focus() {
+    const row = this.shown.includes(this.pressed) ? this.pressed : this.shown[0];
+    this.tiles.get(row)?.tile.focus({ preventScroll: true });
+  }
+}

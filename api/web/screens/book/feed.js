@@ -1,0 +1,190 @@
+// Reads the day that is shown, and keeps it current from the event stream.
+//
+// A slot changes only by an answer or an event, so what is drawn is committed. Events at or below the index of
+// the last answer are in it already, and those that arrive during a read wait for it: slots never go back in
+// time.
+
+import { ask, onConnection } from "../../lib/api.js";
+import { follow, onReset } from "../../lib/event_stream.js";
+import { say } from "../../lib/i18n.js";
+import { note } from "../../lib/route.js";
+import { user } from "../../lib/session.js";
+import { isLive, spaces } from "../../lib/spaces.js";
+import { daysAfter } from "../../lib/time.js";
+import { busy, toast } from "../../lib/ui.js";
+import { weekdayOf } from "./date_picker.js";
+import { Day, opensThrough, placesOf, withNight } from "./day.js";
+import * as requests from "./requests.js";
+
+const TYPES = ["deskraft.booking", "deskraft.seat", "deskraft.space", "deskraft.waitlist"];
+const DEBOUNCE_MS = 250; // changes of a space come in groups
+const JITTER_MS = 15_000; // when a slot begins, not all pages ask at the same moment
+const HISTORY_DAYS = 14; // habits are found in them; no booking is that long
+const DAY_MS = 86_400_000;
+
+export class DayFeed {
+  /** The user's live bookings around the day, by id. */
+  bookings = new Map();
+  /** @type {any[]} The same with completed ones. */
+  history = [];
+  /** @type {any[] | null} Events that arrived while the day is being read. */
+  missed = null;
+  failed = false;
+  timers = {};
+
+  constructor(screen) {
+    this.screen = screen;
+  }
+
+  /** Follow events; returns the function that stops it. */
+  start() {
+    const stops = [
+      follow(TYPES, (event) => this.onEvent(event)),
+      onReset(() => this.reload()),
+      onConnection((connection) => connection === "live" && this.failed && this.reload()),
+    ];
+    return () => {
+      for (const stop of stops) stop();
+      Object.values(this.timers).forEach(clearTimeout);
+    };
+  }
+
+  /** Read the day. If it is drawn already, only what differs is redrawn. */
+  async load() {
+    const { screen } = this;
+    const { space, date, stage } = screen;
+    /** @type {any[]} */
+    const missed = [];
+    this.missed = missed;
+    note("book", { space: space.id, date });
+    stage.node.setAttribute("aria-busy", "true");
+    let day;
+    let running;
+    let own;
+    try {
+      [{ day, running }, own] = await Promise.all([
+        readDay(space, date),
+        user()
+          ? requests.mine(space.id, daysAfter(date, -HISTORY_DAYS), daysAfter(date, 1))
+          : { bookings: [], history: [], waiting: [] },
+      ]);
+      this.failed = false;
+      if (running) day.openRunningSlot(running, own.bookings);
+      if (!screen.day) await stage.prepare(day);
+    } catch (problem) {
+      this.failed = true;
+      throw problem;
+    } finally {
+      if (this.missed === missed) stage.node.removeAttribute("aria-busy");
+    }
+    if (this.missed !== missed || screen.gone) return; // another day was asked for meanwhile
+    this.missed = null;
+    this.bookings = new Map(own.bookings.map((each) => [each.id, each]));
+    this.history = own.history;
+    const changed = screen.day?.space === space && screen.day.date === date ? screen.day.merge(day) : null;
+    if (changed) screen.selection.cellsChanged(changed, false);
+    else screen.render(day);
+    stage.redraw(screen.day.annotate("waiting", own.waiting, () => true));
+    for (const event of missed) this.onEvent(event);
+    this.reloadAtNextSlot();
+    screen.company?.read(0);
+  }
+
+  /** As `load`, soon, and once for all that asks for it together. */
+  reload(wait = DEBOUNCE_MS, name = "reload", work = () => this.load()) {
+    clearTimeout(this.timers[name]);
+    this.timers[name] = setTimeout(() => busy(null, work), wait);
+  }
+
+  /** The cluster's clock decides what is past, so the day is read again when a slot begins or ends. */
+  reloadAtNextSlot() {
+    const { slots, ahead, running } = this.screen.day;
+    const wait = (running < 0 ? (slots[ahead]?.from ?? Infinity) : slots[running].to) - Date.now();
+    clearTimeout(this.timers.slot);
+    if (wait < DAY_MS) this.reload(Math.max(wait, 1_000) + Math.random() * JITTER_MS, "slot");
+  }
+
+  onEvent(event) {
+    if (this.missed) {
+      this.missed.push(event);
+      return;
+    }
+    const { screen } = this;
+    const { type, data } = event;
+    const me = user()?.id;
+    const isOwn = me && data.user_id === me;
+    // Good news, even when the day shows it already.
+    if (type === "deskraft.waitlist.promoted" && isOwn)
+      toast(say("book.promoted", { what: screen.what(data) }));
+    if (Number(event.id.split(".")[0]) <= screen.day.index) return;
+    if (type.startsWith("deskraft.space.") || type === "deskraft.seat.revised") {
+      if (data.space_id === screen.space.id) this.reload(DEBOUNCE_MS, "space", () => this.loadSpace());
+      return;
+    }
+    if (isOwn) this.onOwnEvent(event);
+    const places = placesOf(event, me).filter((place) => place.space_id === screen.space.id);
+    for (const place of places) this.put(place, place.state);
+    if (places.length) screen.company?.read();
+  }
+
+  async loadSpace() {
+    const { screen } = this;
+    screen.spaces = await spaces();
+    screen.space = screen.spaces.find(({ id }) => id === screen.space.id) || screen.spaces[0];
+    await this.load();
+  }
+
+  onOwnEvent({ data, id }) {
+    if (data.booking_id && isLive(data))
+      this.bookings.set(data.booking_id, { ...data, id: data.booking_id, revision: id });
+    else if (data.booking_id && data.status) this.bookings.delete(data.booking_id);
+    this.reload(); // the waitlist, and what the user's limits still allow
+  }
+
+  /** A place has become `taken`, `mine` or `free`. */
+  put(place, state) {
+    if (place.space_id !== this.screen.day.space.id) return;
+    const changed = this.screen.day.put(place, state);
+    if (changed) this.screen.selection.cellsChanged(changed);
+    else this.reload();
+  }
+
+  /** A booking was made on this screen, for the user or for somebody else. */
+  add(booking) {
+    const isOwn = booking.user_id === user()?.id;
+    if (isOwn) this.bookings.set(booking.id, booking);
+    this.put(booking, isOwn ? "mine" : "taken");
+  }
+
+  remove(booking) {
+    this.bookings.delete(booking.id);
+    this.put(booking, "free");
+  }
+
+  /** The user's bookings in this space that overlap these slots. */
+  ownDuring(first, last) {
+    const { slots, space } = this.screen.day;
+    return [...this.bookings.values()].filter(
+      (each) =>
+        each.space_id === space.id &&
+        Date.parse(each.starts_at) < slots[last].to &&
+        Date.parse(each.ends_at) > slots[first].from,
+    );
+  }
+
+  bookingAt(row, column) {
+    return this.ownDuring(column, column).find((each) => each.seat_id === this.screen.day.rows[row].seat.id);
+  }
+}
+
+/** The day of a space, with the early hours of the next one where it is open through the night. */
+async function readDay(space, date) {
+  const read = (day) => ask("GET", `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=${day}`);
+  const [answer, night] = await Promise.all([
+    read(date),
+    opensThrough(space, date) ? read(daysAfter(date, 1)) : null,
+  ]);
+  const body = night ? withNight(answer.body, night.body) : answer.body;
+  const index = Math.min(answer.index, night?.index ?? answer.index);
+  return { day: new Day(space, body, index, weekdayOf), running: body.running };
+}

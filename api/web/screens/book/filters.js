@@ -1,0 +1,117 @@
+// Which desks to show: by name, zone, attributes and the custom fields of the space.
+
+import { clear, el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { conditionText, fieldsOf, fits } from "../../lib/spaces.js";
+
+const SEARCH_FROM = 20; // with more desks than this there is a search field
+
+export class Filters {
+  /** Attributes, zones as "zone:…", and conditions on custom fields as "has:…". */
+  wanted = new Set();
+
+  constructor(onChange) {
+    this.onChange = onChange;
+    this.node = el("div", {
+      class: "book-filters",
+      role: "group",
+      "aria-label": say("book.filter"),
+      on: { change: ({ target }) => this.toggle(target) },
+    });
+    this.search = el("input", {
+      type: "search",
+      class: "book-search",
+      "aria-label": say("book.search"),
+      placeholder: say("book.search"),
+      on: { input: onChange },
+    });
+  }
+
+  toggle(input) {
+    for (const { value } of input.options ?? [input]) this.wanted.delete(value);
+    if (input.options ? input.value : input.checked) this.wanted.add(input.value);
+    this.onChange();
+  }
+
+  /** A test of whether a seat has all that is asked for: the name, the attributes and conditions, one of the zones. */
+  test() {
+    const [zones, { attributes, fields }] = [this.named("zone:"), this.having()];
+    const name = this.search.value.trim().toLowerCase();
+    return (seat) =>
+      seat.label.toLowerCase().includes(name) &&
+      (!zones.length || zones.includes(seat.zone)) &&
+      attributes.every((each) => seat.attributes.includes(each)) &&
+      fields.every((each) => fits(seat, each));
+  }
+
+  named(prefix) {
+    return [...this.wanted].flatMap((each) => (each.startsWith(prefix) ? [each.slice(prefix.length)] : []));
+  }
+
+  /** What a seat has to have, as the cluster is asked for it. */
+  having() {
+    return {
+      attributes: [...this.wanted].filter((each) => !each.includes(":")),
+      fields: this.named("has:"),
+    };
+  }
+
+  /** The same in words; empty if nothing is asked for. */
+  describe(space) {
+    const { attributes, fields } = this.having();
+    return [
+      ...attributes.map((each) => say(`book.has.${each}`)),
+      ...fields.map((each) => conditionText(space, each)),
+    ].join(", ");
+  }
+
+  /** Show what seats can be chosen by. */
+  draw(space, seatCount) {
+    this.search.hidden = seatCount <= SEARCH_FROM;
+    const has = new Set(space.seats.flatMap((seat) => seat.attributes));
+    const offered = ["monitor", "window", "quiet", "accessible"]
+      .filter((each) => has.has(each))
+      .map((each) => [each, say(`book.has.${each}`)]);
+    if (space.zones.length > 1) offered.push(...space.zones.map((zone) => [`zone:${zone}`, zone]));
+    const asked = conditionsOf(space);
+    offered.push(...asked.filter((each) => each.length === 1).flat());
+    const lists = asked.filter((each) => each.length > 1);
+    const known = [...offered, ...lists.flat()].map(([value]) => value);
+    this.wanted = new Set([...this.wanted].filter((each) => known.includes(each)));
+    clear(this.node).append(
+      ...offered.map(([value, text]) =>
+        el(
+          "label",
+          { class: "book-chip" },
+          el("input", { type: "checkbox", value, checked: this.wanted.has(value) }),
+          text,
+        ),
+      ),
+      ...lists.map(([[, name], ...options]) =>
+        el(
+          "select",
+          { "aria-label": name },
+          el("option", { value: "", text: say("book.has-any", { name }) }),
+          ...options.map(([value, text]) => el("option", { value, text, selected: this.wanted.has(value) })),
+        ),
+      ),
+    );
+    this.node.hidden = !known.length;
+  }
+}
+
+/**
+ * What one can ask of the own fields of a space, of what its seats have: for each field one pair of a condition and its text, or
+ * its name and then several.
+ */
+function conditionsOf(space) {
+  const pair = (condition) => [`has:${condition}`, conditionText(space, condition)];
+  return fieldsOf(space).flatMap(({ id, name, kind, options }) => {
+    const had = new Set(space.seats.map((seat) => seat.fields?.[id]).filter((value) => value !== undefined));
+    if (!had.size) return [];
+    if (kind === "flag") return [[pair(id)]];
+    const values =
+      kind === "number" ? [...had].sort((a, b) => a - b) : options.filter((option) => had.has(option));
+    return [[["", name], ...values.map((value) => pair(`${id}${kind === "number" ? ">=" : "="}${value}`))]];
+  });
+}

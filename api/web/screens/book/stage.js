@@ -1,0 +1,214 @@
+// Where the desks are shown. A space with a floor plan opens on it, with the desk list beside or below it for
+// keyboards and screen readers. The other layout is the timeline; a phone has the list alone instead.
+//
+// Only what is visible is built, a page of desks at a time, and an update touches only what changed.
+
+import { clear, el, find, icon, nextTask } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { daysAfter } from "../../lib/time.js";
+import { empty } from "../../lib/ui.js";
+import { covers } from "./day.js";
+import { DeskList } from "./desk_list.js";
+import { Grid } from "./grid.js";
+import { reasonOf } from "./labels.js";
+import { Plan } from "./plan.js";
+
+const LAYOUT = "book.layout";
+const LIST_PAGE = 40;
+const GRID_PAGE = 200;
+const TOP = 61; // px of the header, as in grid.css; setting --book-top restyles every cell
+const PHONE = matchMedia("(max-width: 40rem)"); // as in the stylesheets
+
+const setText = (node, text) => {
+  if (node.textContent !== text) node.textContent = text;
+};
+
+export class Stage {
+  /** @type {number[]} The rows that pass the filters. */
+  matching = [];
+  pages = 1;
+  /** @type {any} The cells that are being booked. */
+  sending = null;
+  /** @type {any} The day that the plan has laid out. */
+  planned = null;
+
+  constructor(screen) {
+    this.screen = screen;
+    const press = (row) => screen.selection.pressSeat(row);
+    this.plan = new Plan(press);
+    this.list = new DeskList(press);
+    this.grid = new Grid(screen.selection);
+    /** @type {any} The list or the timeline, whichever is shown. */
+    this.view = this.list;
+    this.tabs = el("div", {
+      class: "book-tabs",
+      role: "group",
+      "aria-label": say("book.layout"),
+      hidden: true,
+    });
+    this.count = el("span", { class: "quiet book-count", role: "status" });
+    this.notice = el("p", { class: "book-notice", role: "status" });
+    this.nothing = el("div", { class: "card", hidden: true });
+    this.map = el("div", { class: "book-map" }, this.plan.node);
+    this.more = el("button", { type: "button", class: "book-more", on: { click: () => this.showMore() } });
+    this.desks = el("div", { class: "book-desks" });
+    this.node = el("div", { class: "book-stage", hidden: true }, this.map, this.desks);
+  }
+
+  /** Follow the size of the window; returns the function that stops it. */
+  start() {
+    const header = find(document, ".top");
+    const size = new ResizeObserver(() => {
+      const top = header.offsetHeight;
+      this.grid.fit();
+      this.node.style.setProperty("--book-top", top === TOP ? "" : `${top}px`);
+    });
+    for (const each of [this.desks, header]) size.observe(each);
+    const render = () => this.screen.day && this.render();
+    PHONE.addEventListener("change", render);
+    return () => {
+      size.disconnect();
+      PHONE.removeEventListener("change", render);
+    };
+  }
+
+  /** Lay out the first plan in a task of its own: code that runs for the first time is slow. */
+  async prepare(day) {
+    await nextTask();
+    this.layOutPlan(day);
+    await nextTask();
+  }
+
+  layOutPlan(day) {
+    if (this.planned !== day) this.plan.render(day);
+    this.planned = day;
+    this.plan.people = day.people;
+  }
+
+  /** Draw the day in the layout that fits it. */
+  render() {
+    const { day, selection } = this.screen;
+    this.layOutPlan(day);
+    const hasPlan = Boolean(selection.hours) && this.plan.width > 0;
+    const layout = hasPlan && localStorage.getItem(LAYOUT) !== "grid" ? "plan" : "grid";
+    this.map.hidden = layout !== "plan";
+    this.view = layout === "plan" || PHONE.matches ? this.list : this.grid;
+    this.view.render(day);
+    this.desks.replaceChildren(this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
+    Object.assign(this.node.dataset, { layout, day: `${day.space.id} ${day.date}` });
+    this.drawTabs(hasPlan, layout);
+    this.pages = 1;
+    this.filter();
+  }
+
+  drawTabs(hasPlan, layout) {
+    const hadFocus = this.tabs.contains(document.activeElement);
+    const tab = (name, drawing, text) => {
+      const click = () => {
+        localStorage.setItem(LAYOUT, name);
+        this.render();
+      };
+      const pressed = String(name === layout);
+      const attributes = { type: "button", "aria-pressed": pressed, data: { layout: name }, on: { click } };
+      return el("button", attributes, icon(drawing), text);
+    };
+    this.tabs.hidden = !hasPlan;
+    this.tabs.replaceChildren(
+      tab("plan", "map", say("book.plan")),
+      tab("grid", "list", say(PHONE.matches ? "book.list" : "book.timeline")),
+    );
+    if (hadFocus) find(this.tabs, "[aria-pressed=true]").focus();
+  }
+
+  /** Show the desks that pass the filters. The list is sorted only here, so no update moves a desk. */
+  filter() {
+    const { day, filters, selection } = this.screen;
+    if (!day) return; // it is on its way
+    const { hours, cells } = selection;
+    const wants = filters.test();
+    this.matching = day.rows.flatMap(({ seat }, row) => (wants(seat) ? [row] : []));
+    this.node.hidden = !hours || !this.matching.length;
+    this.nothing.hidden = !this.node.hidden;
+    if (this.node.hidden) clear(this.nothing).append(this.whyNothing());
+    if (!hours) {
+      setText(this.notice, "");
+      return;
+    }
+    const limit = this.pages * (this.view === this.list ? LIST_PAGE : GRID_PAGE);
+    const rows = (this.view === this.list ? this.list.sorted(this.matching, hours) : this.matching).slice(
+      0,
+      limit,
+    );
+    const isKept = cells && this.matching.includes(cells.row);
+    if (isKept && !rows.includes(cells.row)) rows.unshift(cells.row);
+    this.view.show(rows, hours);
+    this.more.hidden = rows.length >= this.matching.length;
+    this.more.textContent = say("book.more-seats", { count: this.matching.length - rows.length });
+    if (cells && !isKept) selection.choose(null);
+    else this.update();
+  }
+
+  whyNothing() {
+    const { day, selection } = this.screen;
+    if (selection.hours) return empty(say("book.no-seats"));
+    const click = () => this.screen.visit(day.space.id, daysAfter(day.date, 1));
+    const next = el("button", { type: "button", text: say("book.next-day"), on: { click } });
+    return empty(say(day.slots.length ? "book.day-over" : "book.shut"), next);
+  }
+
+  showMore() {
+    const shown = this.list.node.childElementCount;
+    this.pages += 1;
+    this.filter();
+    if (this.view === this.list)
+      find(this.list.node, `:scope > :nth-child(${shown + 1})`)?.focus({ preventScroll: true });
+  }
+
+  /** Show the hours and the selection, and all that follows from them. */
+  update() {
+    const { day, selection, timePicker } = this.screen;
+    const { hours, cells } = selection;
+    if (!hours) return;
+    timePicker.draw(day, hours, selection.longest());
+    this.view.select(cells, hours);
+    const refusal = day.refusal(hours.first, hours.last);
+    setText(this.notice, refusal ? reasonOf(refusal) : "");
+    const free = this.matching.filter((row) => day.isVacant(row, hours.first, hours.last)).length;
+    setText(this.count, say("book.free-of", { free, count: this.matching.length }));
+    if (this.map.hidden) return;
+    const matching = new Set(this.matching);
+    this.plan.draw(hours, cells?.row ?? null, (row) => matching.has(row));
+  }
+
+  /** Redraw cells, each [row, column]; `lit` draws attention to them. */
+  redraw(cells, lit = false) {
+    if (!cells.length) return;
+    const { day } = this.screen;
+    this.plan.people = day.people;
+    // A cell that is being booked stays so until it is somebody's.
+    const isSending = ([row, column]) =>
+      this.sending && covers(this.sending, row, column) && day.isVacant(row, column, column);
+    this.view.redraw(
+      cells.filter((cell) => !isSending(cell)),
+      lit,
+    );
+    this.update();
+  }
+
+  /** Mark the cells that are being booked; null when the answer is there. */
+  showSending(cells) {
+    const marked = cells ?? this.sending;
+    this.sending = cells;
+    if (this.view === this.grid && marked) this.grid.paint(marked, cells && "booking");
+  }
+
+  /** Bring selected cells into view. The plan does that by itself. */
+  reveal(cells) {
+    this.filter();
+    if (this.map.hidden) this.view.reveal(cells);
+  }
+
+  focus() {
+    this.view.focus();
+  }
+}

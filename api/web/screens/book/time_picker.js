@@ -1,0 +1,81 @@
+// The hours to book: two native lists, and a button for each named part of the day.
+
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { clock, dateOf } from "../../lib/time.js";
+
+export class TimePicker {
+  /** @type {any} */
+  drawn = {};
+
+  /** `set(first, last)` is called with the slots that the user picks. */
+  constructor(set) {
+    this.set = set;
+    const change = () => {
+      const { day, first, last } = this.drawn;
+      const [from, to] = [Number(this.from.value), Number(this.to.value)];
+      // A start after the end keeps the length.
+      set(from, to >= from ? to : Math.min(from + last - first, day.slots.length - 1));
+    };
+    this.from = el("select", { "aria-label": say("book.from"), on: { change } });
+    this.to = el("select", { "aria-label": say("book.to"), on: { change } });
+    const dash = el("span", { "aria-hidden": "true", text: "–" });
+    this.node = el("span", { class: "book-time" }, this.from, dash, this.to);
+    this.parts = el("span", { class: "book-parts", role: "group", "aria-label": say("book.parts") });
+  }
+
+  /** Show the selected hours among those that are left of the day; a booking has `longest` slots at most. */
+  draw(day, { first, last }, longest) {
+    const before = this.drawn;
+    if (before.day === day && before.first === first && before.last === last) return;
+    this.drawn = { day, first, last, parts: before.day === day ? before.parts : partsOf(day, longest) };
+    const option = (value, text) => el("option", { value, text });
+    const ahead = [...day.slots.keys()].slice(day.ahead);
+    if (before.day !== day) {
+      this.from.replaceChildren(
+        ...ahead.map((at) => option(at, at === day.running ? say("book.now") : day.slots[at].name)),
+      );
+      this.parts.replaceChildren(
+        ...this.drawn.parts.map((part) =>
+          el("button", {
+            type: "button",
+            text: part.name,
+            on: { click: () => this.set(part.first, part.last) },
+          }),
+        ),
+      );
+    }
+    this.to.replaceChildren(
+      ...ahead
+        .filter((at) => at >= first && at <= Math.max(last, first + longest - 1))
+        .map((at) => option(at, endName(day, at))),
+    );
+    this.from.value = first;
+    this.to.value = last;
+    for (const [at, part] of this.drawn.parts.entries())
+      this.parts.children[at].setAttribute(
+        "aria-pressed",
+        String(part.first === first && part.last === last),
+      );
+  }
+}
+
+/** The whole day, then the parts that the space names, as far as one booking can cover them: [{name, first, last}]. */
+function partsOf(day, longest) {
+  const whole = {
+    name: say(day.ahead > 0 ? "book.rest-of-day" : "book.whole-day"),
+    starts: "00:00",
+    ends: "24:00",
+  };
+  return [whole, ...day.space.day_parts].flatMap(({ name, starts, ends }) => {
+    const hours = day.between(starts, ends);
+    return hours && hours.last - hours.first < longest ? [{ name, ...hours }] : [];
+  });
+}
+
+/** The end of a slot as a wall clock; with its offset when the start of the next slot needs one. */
+function endName({ slots, date }, at) {
+  const end = slots[at].ends_at;
+  if (slots[at + 1]?.from === slots[at].to) return slots[at + 1].name;
+  return dateOf(end) !== date && clock(end) === "00:00" ? "24:00" : clock(end);
+}

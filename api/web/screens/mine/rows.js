@@ -1,0 +1,167 @@
+// The rows of My bookings: a booking or a waitlist entry, with its state and its buttons.
+
+import { ask } from "../../lib/api.js";
+import { chip } from "../../lib/components.js";
+import { el, icon } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { conditionText, labelOf, placeName, spaceOf } from "../../lib/spaces.js";
+import { clock, foreignZone, hoursName, localText } from "../../lib/time.js";
+import { toCalendar } from "../../lib/to_calendar.js";
+import { confirmDialog, toast } from "../../lib/ui.js";
+import { act, checkIn, giveBack, laterOf, takeAnother } from "./actions.js";
+import { checkInFrom, checkInUntil, NEAR_MS } from "./data.js";
+import { dayTitle, zoneOf } from "./labels.js";
+import { openMove } from "./move.js";
+import { writeOn } from "./notes.js";
+import { extend, hasSlotsLeft, leaveEarly } from "./running.js";
+
+export function bookingRow(view, booking) {
+  const fresh = view.seen.size && view.seen.get(booking.id) !== booking.revision;
+  return el(
+    "li",
+    { class: fresh ? "item fresh" : "item", data: { booking: booking.id } },
+    when(booking),
+    el(
+      "div",
+      { class: "what" },
+      el("strong", { text: booking.seat_label }),
+      el("span", { text: spaceOf(booking.space_id)?.name || booking.space_name || booking.space_id }),
+      notes(view, booking),
+      booking.seat_unavailable && el("span", { class: "problem", text: say("mine.noSeat") }),
+    ),
+    status(view, booking),
+    actions(view, booking),
+  );
+}
+
+const when = (place, ...before) =>
+  el(
+    "div",
+    { class: "when" },
+    before,
+    el("time", { datetime: place.starts_at, text: hoursName(place.starts_at, place.ends_at) }),
+    el("span", { class: "quiet", text: foreignZone(zoneOf(place), place.starts_at) }),
+  );
+
+function notes(view, booking) {
+  const [series, from, until] = [
+    view.data.series.get(booking.id),
+    checkInFrom(booking),
+    checkInUntil(booking),
+  ];
+  const found = [booking.subject, booking.note].filter(Boolean);
+  if (series)
+    found.push(`↻ ${say("mine.ofSeries", { number: series.number, of: series.record.booking_ids.length })}`);
+  if (until && !isHere(view, booking) && Date.now() < until && from - Date.now() < NEAR_MS) {
+    const [first, last] = [from, until].map((each) => clock(localText(each, zoneOf(booking))));
+    found.push(say("mine.checkInTime", { first, last }));
+  }
+  return found.map((text) => el("span", { class: "quiet", text }));
+}
+
+const isHere = (view, booking) => view.data.checkedIn.has(booking.id) || view.here.has(booking.id);
+
+function status(view, booking) {
+  if (booking.status === "requested") return chip("warn", "…", say("mine.requested"));
+  if (isHere(view, booking)) return chip("good", "✓", say("mine.here"));
+  return Date.parse(booking.starts_at) <= Date.now()
+    ? chip("mine", "▶", say("mine.now"))
+    : chip("good", "●", say("mine.confirmed"));
+}
+
+function actions(view, booking) {
+  const [now, from, until] = [Date.now(), checkInFrom(booking), checkInUntil(booking)];
+  const isRunning = booking.status === "confirmed" && Date.parse(booking.starts_at) <= now;
+  const mustCheckIn = from <= now && now < until && !isHere(view, booking);
+  const named = (name, kind, work) => {
+    const text = say(`mine.${name}`);
+    const button = el("button", {
+      type: "button",
+      class: kind,
+      data: { act: name },
+      "aria-label": `${text}: ${placeName(booking)}`,
+      text,
+      on: { click: () => work(button) },
+    });
+    return button;
+  };
+  const note = named("note", "quiet only", async () => {
+    if (await writeOn(booking)) await view.reload();
+  });
+  note.title = note.textContent;
+  note.replaceChildren(icon("edit"));
+  return el(
+    "div",
+    { class: "acts" },
+    booking.seat_unavailable &&
+      Date.parse(booking.starts_at) > now &&
+      named("anotherSeat", "main", (button) => takeAnother(view, booking, button)),
+    mustCheckIn && named("checkIn", "main", (button) => checkIn(view, booking, button)),
+    spaceOf(booking.space_id) &&
+      Date.parse(booking.starts_at) > now &&
+      named("move", "", () => openMove(booking, view.reload, laterOf(view, booking))),
+    isRunning && spaceOf(booking.space_id) && named("extend", "", (button) => extend(view, booking, button)),
+    isRunning &&
+      hasSlotsLeft(booking) &&
+      named("leaveEarly", "", (button) => leaveEarly(view, booking, button)),
+    // Somebody who has come leaves early instead, unless only the running slot is left.
+    !(isRunning && isHere(view, booking) && hasSlotsLeft(booking)) &&
+      named("cancel", "danger", (button) => giveBack(view, booking, button)),
+    note,
+    toCalendar(booking, placeName(booking)),
+  );
+}
+
+export function waitingSection(view, waiting) {
+  return el(
+    "section",
+    { "aria-labelledby": "waiting" },
+    el("h2", { id: "waiting", text: say("mine.waiting") }),
+    el("p", { class: "quiet", text: say("mine.waitingHint") }),
+    el(
+      "ul",
+      { class: "items" },
+      waiting.map((each) => waitingRow(view, each)),
+    ),
+  );
+}
+
+function waitingRow(view, place) {
+  const has = [
+    ...place.attributes.map((each) => say(`book.has.${each}`)),
+    ...(place.fields ?? []).map((each) => conditionText(spaceOf(place.space_id), each)),
+  ].join(", ");
+  const any = has ? say("mine.anyWith", { what: has }) : say("mine.anySeat");
+  const seat = place.seat_id ? labelOf(place.space_id, place.seat_id) : any;
+  const what = placeName({ ...place, seat_label: seat });
+  const leave = el("button", {
+    type: "button",
+    class: "danger",
+    data: { act: "leave" },
+    "aria-label": `${say("mine.leave")}: ${what}`,
+    text: say("mine.leave"),
+  });
+  leave.addEventListener("click", async () => {
+    if (!(await confirmDialog(say("mine.leaveSure", { what }), { danger: true, confirm: say("mine.leave") })))
+      return;
+    await act(view, leave, async () => {
+      await ask("POST", `/api/v1/waitlist/${encodeURIComponent(place.id)}/leave`, { body: {} });
+      toast(say("mine.left"));
+    });
+  });
+  const line =
+    place.position === 1 ? say("mine.nextInLine") : say("mine.before", { count: place.position - 1 });
+  return el(
+    "li",
+    { class: "item", data: { booking: place.id } },
+    when(place, el("span", {}, dayTitle(place))),
+    el(
+      "div",
+      { class: "what" },
+      el("strong", { text: seat }),
+      el("span", { text: spaceOf(place.space_id)?.name || place.space_id }),
+    ),
+    place.status === "outdated" ? chip("warn", "!", say("mine.outdated")) : chip("", "…", line),
+    el("div", { class: "acts" }, leave),
+  );
+}

@@ -1,0 +1,88 @@
+// A booking that has begun: extending it, and leaving early.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { placeName, spaceOf } from "../../lib/spaces.js";
+import { clock, dateOf, daysAfter, hoursName, localText } from "../../lib/time.js";
+import { busy, confirmDialog, toast } from "../../lib/ui.js";
+import { form } from "../admin/forms.js";
+import { opensThrough } from "../book/day.js";
+import { act, path } from "./actions.js";
+import { zoneOf } from "./labels.js";
+
+const MAX_OFFERED = 24; // end times
+
+const slotMs = (booking) => (spaceOf(booking.space_id)?.slot_minutes ?? Infinity) * 60_000;
+const endClock = (instant) => (clock(instant) === "00:00" ? "24:00" : clock(instant));
+
+/** The end of the slot that is running, in milliseconds. */
+function runningSlotEnd(booking) {
+  const start = Date.parse(booking.starts_at);
+  return start + (Math.floor((Date.now() - start) / slotMs(booking)) + 1) * slotMs(booking);
+}
+
+/** Whether leaving now would free anything. */
+export const hasSlotsLeft = (booking) => runningSlotEnd(booking) < Date.parse(booking.ends_at);
+
+export async function leaveEarly(view, booking, button) {
+  const time = clock(localText(runningSlotEnd(booking), zoneOf(booking)));
+  const confirm = say("mine.leaveEarly");
+  const text = say("mine.leaveEarlySure", { seat: booking.seat_label, time });
+  if (!(await confirmDialog(text, { title: say("mine.leaveEarlyTitle"), confirm }))) return;
+  await act(view, button, async () => {
+    const { body } = await ask("POST", path(booking, "end"), { body: {} });
+    toast(say("mine.endsAt", { seat: body.seat_label, time: endClock(body.ends_at) }));
+  });
+}
+
+/** The slots after a booking for which its desk stays free, and the state of the one that stops them. */
+async function slotsAfter(booking) {
+  const space = spaceOf(booking.space_id);
+  const date = dateOf(localText(Date.parse(booking.ends_at) - 1, space.timezone));
+  const dates = opensThrough(space, date) ? [date, daysAfter(date, 1)] : [date];
+  const address = `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=`;
+  const days = await Promise.all(dates.map((each) => ask("GET", address + each)));
+  const later = days
+    .flatMap(({ body }) => {
+      const states = body.seats.find(({ id }) => id === booking.seat_id)?.slots ?? [];
+      return body.slots.map((slot, at) => ({ ...slot, state: states[at] }));
+    })
+    .filter((slot) => Date.parse(slot.ends_at) > Date.parse(booking.ends_at));
+  const stop = later.findIndex((slot) => slot.state !== "free");
+  return { free: stop < 0 ? later : later.slice(0, stop), obstacle: later[stop] };
+}
+
+export async function extend(view, booking, button) {
+  const after = await busy(button, () => slotsAfter(booking));
+  if (!after) return;
+  if (!after.free.length) {
+    const values = { seat: booking.seat_label, time: endClock(booking.ends_at) };
+    toast(say(after.obstacle ? "mine.extendTaken" : "mine.extendClosed", values), { kind: "bad" });
+    return;
+  }
+  const picks = after.free.slice(0, MAX_OFFERED).map(({ ends_at: end }, at) => {
+    const value = Math.round((Date.parse(end) - Date.parse(booking.starts_at)) / slotMs(booking));
+    const input = el("input", { type: "radio", name: "slots", value, checked: at === 0 });
+    return el("label", {}, input, el("span", { text: endClock(end) }));
+  });
+  const longer = await form({
+    title: say("mine.extendTitle"),
+    content: [
+      el("p", { text: `${booking.seat_label} · ${hoursName(booking.starts_at, booking.ends_at)}` }),
+      el("fieldset", { class: "picks" }, el("legend", { text: say("mine.extendUntil") }), picks),
+    ],
+    send: say("mine.extend"),
+    work: async (fields) => {
+      const body = { slots: Number(new FormData(fields).get("slots")) };
+      return (await ask("POST", path(booking, "move"), { body })).body;
+    },
+  });
+  if (!longer) return;
+  toast(
+    longer.status === "requested"
+      ? say("book.asked", { what: placeName(longer) })
+      : say("mine.endsAt", { seat: longer.seat_label, time: endClock(longer.ends_at) }),
+  );
+  await view.reload();
+}
