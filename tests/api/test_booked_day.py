@@ -1,0 +1,134 @@
+"""Sitting down now, extending and leaving early; and what availability, suggestions and alternatives offer."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.api.conftest import Node, expect_problem
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+from tests.api.test_on_behalf import a_helper, items
+
+DATE = "2026-12-01"
+AVAILABILITY = f"/api/v1/spaces/hq/availability?date={DATE}"
+SUGGESTIONS = f"/api/v1/suggestions?space_id=hq&date={DATE}"
+
+
+def at(clock: str) -> str:
+    return f"{DATE}T{clock}:00+03:00"
+
+
+async def limit(node: Node, **policy: Any) -> None:
+    await good(await node.patch(HQ, {"policy": policy}, await node.admin()))
+
+
+async def kinds(node: Node, booking: dict[str, Any], token: str) -> list[str]:
+    return [each["kind"] for each in await items(node, f"{BOOKINGS}/{booking['id']}/history", token)]
+
+
+async def test_the_running_slot_is_offered_and_checks_in(node: Node) -> None:
+    node.replica.set_clock(at("13:42"))
+    alice = await node.user()
+    before = await good(await node.get(AVAILABILITY, alice))
+    assert before["slots"][before["running"]["slot"]]["starts_at"] == at("13:00")
+    assert before["running"]["free"] == [seat["id"] for seat in before["seats"]]
+    assert await items(node, SUGGESTIONS + "&time=13:00", alice) == []
+    first = (await items(node, SUGGESTIONS + "&time=13:00&here=true", alice))[0]
+    booking = await booked(node, alice, seat_id=first["seat_id"], starts_at=first["starts_at"], here=True)
+    assert await kinds(node, booking, alice) == ["confirmed", "checked-in"]
+    assert (await good(await node.get(AVAILABILITY)))["running"]["free"] == before["running"]["free"][1:]
+    node.replica.set_clock(at("23:00"))
+    assert "running" not in await good(await node.get(AVAILABILITY))
+
+
+@pytest.mark.parametrize(
+    ("who", "more", "start"),
+    [
+        ("alice", {"here": True}, "10:00"),
+        ("alice", {}, "11:00"),
+        ("staff", {"guest": {"name": "Vera"}}, "10:00"),
+        ("staff", {"user_id": ""}, "10:00"),
+        ("deputy", {"user_id": "", "here": True}, "11:00"),
+    ],
+)
+async def test_a_day_that_has_begun(node: Node, who: str, more: dict[str, Any], start: str) -> None:
+    node.replica.set_clock(at("10:05"))
+    alice = await node.user()
+    token = alice if who == "alice" else await a_helper(node, who, alice)
+    body = {"space": "hq", "seat": "A1", "date": DATE, "part": "day"} | more
+    if "user_id" in body:
+        body["user_id"] = await id_of(node, alice)
+    booking = await good(await node.post("/book", body, token), 201)
+    assert booking["starts_at"] == at(start)
+    assert ("checked-in" in await kinds(node, booking, token)) == (start == "10:00")
+
+
+@pytest.mark.parametrize("who", ["owner", "staff", "deputy"])
+async def test_extend_and_leave_early(node: Node, who: str) -> None:
+    node.replica.set_clock(at("09:58"))
+    alice, carol = await node.user(), await node.user("carol")
+    token = alice if who == "owner" else await a_helper(node, who, alice)
+    path = f"{BOOKINGS}/{(await booked(node, alice, slots=2))['id']}"
+    await expect_problem(await node.post(path + "/end", None, token), 409, "booking-not-begun")
+    node.replica.set_clock(at("10:01"))
+    assert (await good(await node.post(path + "/move", {"slots": 6}, token)))["ends_at"] == at("16:00")
+    await expect_problem(
+        await node.post(path + "/move", {"starts_at": at("17:00")}, token), 409, "booking-begun"
+    )
+    await good(await node.post("/api/v1/waitlist", PLACE | {"starts_at": at("11:00")}, carol), 201)
+    await expect_problem(await node.post(path + "/end", None, carol), 404, "booking-not-found")
+    ended = await good(await node.post(path + "/end", None, token))
+    assert (ended["status"], ended["ends_at"]) == ("confirmed", at("11:00"))
+    assert await good(await node.post(path + "/end", None, token)) == ended
+    assert await kinds(node, ended, alice) == ["confirmed", "moved", "ended"]
+    assert [each["starts_at"] for each in await items(node, BOOKINGS, carol)] == [at("11:00")]
+    await expect_problem(await node.post(path + "/move", {"slots": 2}, token), 409, "seat-taken")
+
+
+async def test_availability_says_what_booking_would_say(node: Node) -> None:
+    node.replica.set_clock(at("09:30"))
+    alice, bob, clerk = await node.user(), await node.user("bob"), await a_clerk(node)
+    assert "refusals" not in await good(await node.get(AVAILABILITY, alice))
+    await limit(node, notice_minutes=120, one_seat_at_a_time=True, weekly_minutes=240, longest_minutes=180)
+    assert (await good(await node.get(AVAILABILITY, alice)))["max_minutes"] == 180
+    await booked(node, alice, starts_at=at("14:00"), slots=2)
+    day = await good(await node.get(AVAILABILITY, alice))
+    assert day["max_minutes"] == 120
+    refused = {
+        slot["starts_at"]: each for slot, each in zip(day["slots"], day["refusals"], strict=True) if each
+    }
+    assert {start[11:16]: each["code"] for start, each in refused.items()} == {
+        **dict.fromkeys(("09:00", "10:00", "11:00"), "too-late-to-book"),
+        **dict.fromkeys(("14:00", "15:00"), "seated-elsewhere"),
+    }
+    for start, each in refused.items():
+        answer = await node.post(BOOKINGS, PLACE | {"seat_id": "A2", "starts_at": start, "here": True}, alice)
+        assert (await expect_problem(answer, 409, each["code"]))["limit"] == each["limit"]
+    assert sum(map(bool, (await good(await node.get(AVAILABILITY, bob)))["refusals"])) == 3
+    assert "refusals" not in await good(await node.get(AVAILABILITY, clerk))
+    assert "refusals" not in await good(await node.get(AVAILABILITY))
+    node.replica.set_clock(at("10:01"))  # without a new entry
+    assert (await good(await node.get(AVAILABILITY, await node.user("carol"))))["refusals"][4] is not None
+
+
+async def test_what_is_offered_can_be_booked(node: Node) -> None:
+    node.replica.set_clock(at("08:30"))
+    alice, bob = await node.user(), await node.user("bob")
+    await limit(node, notice_minutes=180, one_seat_at_a_time=True)
+    await booked(node, bob, starts_at=at("12:00"))
+    await booked(node, alice, seat_id="A2", starts_at=at("13:00"))
+    taken = await expect_problem(
+        await node.post(BOOKINGS, PLACE | {"starts_at": at("12:00")}, alice), 409, "seat-taken"
+    )
+    assert [each["starts_at"] for each in taken["alternatives"][:3]] == [
+        at("14:00"),
+        at("15:00"),
+        at("16:00"),
+    ]
+    for clock in ("10:00", "13:00"):
+        assert await items(node, f"{SUGGESTIONS}&time={clock}", alice) == []
+    for each in taken["alternatives"] + await items(node, SUGGESTIONS + "&time=12:00", alice):
+        made = await booked(node, alice, seat_id=each["seat_id"], starts_at=each["starts_at"])
+        await good(await node.post(f"{BOOKINGS}/{made['id']}/cancel", None, alice))

@@ -1,0 +1,293 @@
+"""Rules where features meet: what is used and held counts, giving back is free, and a declined change changes nothing."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
+from deskraft.statemachine.booking.approval.held_places import place_of
+from deskraft.statemachine.booking.bookings.history import is_checked_in
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
+from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
+from deskraft.statemachine.booking.series.model import BookSeries
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.limits import MAX_DECLINED_SEATS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    Outage,
+    Policy,
+    PutSeat,
+    SeatDetails,
+    SpaceRules,
+    ZoneRules,
+)
+from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, SEATS, TODAY, World, new_space
+from tests.statemachine.test_approval import answer, at, sound, status
+
+TEN = FREE_CELL  # it is 08:00
+MIDNIGHT = TODAY * CELLS_PER_DAY
+
+
+class Office(World):
+    """Version 3, with Bob as staff."""
+
+    def __init__(self, seats: tuple[str, ...] = SEATS, grace: int = 0, **limits: Any) -> None:
+        super().__init__(spaces=(new_space(seats=seats),))
+        assert self.do(RaiseVersion(2)).ok
+        assert self.do(RaiseVersion(3)).ok
+        assert self.do(SetStaff("bob", ("hq",)), session="s-root").ok
+        assert self.do(SetCheckIn("hq", grace), session="s-root").ok
+        self.limit(**limits)
+
+    def limit(self, **limits: Any) -> None:
+        assert self.set_rules(SpaceRules("hq", policy=Policy(**limits))).ok
+
+    def grid(self, *windows: tuple[int, int], **more: Any) -> DayGrid:
+        windows = windows or tuple((OPEN_CELL + day * CELLS_PER_DAY, 14) for day in range(9))
+        week, month = (MIDNIGHT, MIDNIGHT + 7 * CELLS_PER_DAY), (MIDNIGHT, MIDNIGHT + 31 * CELLS_PER_DAY)
+        return replace(super().grid(*windows, **more), week=week, month=month)
+
+    def get(self, booking_id: str = "b1") -> Booking:
+        return self.state.bookings.by_id[booking_id]
+
+    def move(self, start: int, slots: int, seat: str = "A1", user: str = "ann", **more: Any) -> Outcome:
+        want = self.booking("b1", seat, start, slots, **more)
+        return self.do(MoveBooking(self.get().revision, want), session=f"s-{user}")
+
+    def put_seat(self, seat_id: str, **details: Any) -> None:
+        revision, seat = (
+            self.state.spaces.by_id["hq"].revision,
+            SeatDetails("hq", seat_id, seat_id, **details),
+        )
+        outcome = self.do(PutSeat(revision, False, seat, ChangeConsent("", "keep", "")), session="s-root")
+        if not outcome.ok:
+            consent = ChangeConsent(outcome.result.token, "keep", "")
+            assert self.do(PutSeat(revision, False, seat, consent), session="s-root").ok
+
+    def wait(self, name: str, want: BookSeat, user: str = "ann") -> None:
+        assert self.do(JoinWaitlist(name, want), session=f"s-{user}").ok
+
+
+# --- used time --------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("minutes", "left"), [(-1, 240), (1, 240), (2, 235), (235, 5)])
+def test_the_used_part_of_a_cancelled_booking_counts(minutes: int, left: int) -> None:
+    office = Office(weekly_minutes=240)
+    office.booked(slots=4)
+    at(office, TEN, minutes)
+    assert office.cancel("b1").ok
+    sound(office)
+    outcome = office.book("b2", start=TEN + 5 * HOUR, slots=4)
+    assert (240 if outcome.ok else outcome.result.left) == left
+
+
+def test_used_time_counts_after_it_was_archived() -> None:
+    office = Office(monthly_minutes=240)
+    office.booked(slots=4)
+    at(office, TEN + 3 * HOUR)
+    assert office.cancel("b1").ok
+    at(office, TEN + 8 * CELLS_PER_DAY)
+    assert "b1" not in office.state.bookings.by_id
+    assert office.book("b2", start=TEN + 8 * CELLS_PER_DAY + HOUR, slots=2).result.left == 60
+    sound(office)
+
+
+@pytest.mark.parametrize(
+    ("limits", "code"), [({"daily_bookings": 1}, "too-many-that-day"), ({"gap_minutes": 60}, "too-close")]
+)
+@pytest.mark.parametrize("minutes", [10, 55])
+def test_a_visit_counts_as_a_booking(limits: dict[str, int], code: str, minutes: int) -> None:
+    office = Office(**limits)
+    office.booked()
+    at(office, TEN, minutes)
+    assert office.cancel("b1").ok
+    assert office.book("b2", start=TEN + HOUR).code == ("ok" if minutes == 10 else code)
+
+
+def test_leaving_early_ignores_the_cutoff_and_frees_the_rest_of_the_quota() -> None:
+    office = Office(weekly_minutes=240, cancel_cutoff_minutes=60)
+    office.booked(slots=4)
+    office.wait("w", office.booking("got", "A2", TEN + 5 * HOUR, 2))
+    at(office, TEN, 70)
+    assert office.cancel("b1").code == "too-late-to-cancel"
+    assert office.do(EndBooking("b1"), session="s-ann").result.end_cell == TEN + 2 * HOUR
+    assert status(office, "got") == "confirmed"
+    assert office.book("b3", start=TEN + 8 * HOUR).code == "too-much-that-week"
+    sound(office)
+
+
+def test_a_booking_kept_outside_the_hours_counts_that_day() -> None:
+    office = Office(daily_minutes=120)
+    office.booked(slots=2)
+    assert (
+        office.book("b2", start=TEN + 4 * HOUR, grid=office.grid((TEN + 4 * HOUR, 4))).code
+        == "too-much-that-day"
+    )
+
+
+# --- gaining and giving back ------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("minutes", [-30, 30])
+@pytest.mark.parametrize("approval", [0, 600])
+@pytest.mark.parametrize("comes", [False, True])
+def test_an_extension_does_not_escape_the_grace(minutes: int, approval: int, comes: bool) -> None:
+    office = Office(grace=60)
+    office.booked()
+    office.limit(approval_minutes=approval)
+    at(office, TEN, minutes)
+    assert office.move(TEN, 8).ok
+    at(office, TEN, max(minutes, -10))
+    assert not comes or office.do(CheckIn("b1"), session="s-ann").ok
+    sound(office)
+    assert answer(office).ok
+    at(office, TEN + HOUR)
+    assert status(office) == ("confirmed" if comes else "released")
+
+
+@pytest.mark.parametrize(
+    ("limits", "day", "code"),
+    [({"notice_minutes": 600}, 0, "too-late-to-book"), ({"horizon_days": 1}, 3, "beyond-horizon")],
+)
+def test_notice_and_horizon_bind_only_what_is_gained(limits: dict[str, int], day: int, code: str) -> None:
+    office, ten = Office(), TEN + day * CELLS_PER_DAY
+    office.booked(start=ten, slots=6)
+    office.limit(**limits)
+    assert office.move(ten, 7).code == code
+    assert office.move(ten + 2 * HOUR, 4).ok
+    assert office.move(ten + 3 * HOUR, 4).code == code
+    assert office.move(ten + 2 * HOUR, 4, "A2").ok
+
+
+@pytest.mark.parametrize("details", [{"retired": True}, {"outages": (Outage(TEN, TEN + 9 * HOUR, ""),)}, {}])
+def test_a_kept_booking_can_be_shortened(details: dict[str, Any]) -> None:
+    office = Office()
+    office.booked(slots=6)
+    office.put_seat("A1", **details)
+    closed = office.grid((OPEN_CELL + CELLS_PER_DAY, 14))
+    assert office.move(TEN + 1, 2, grid=closed).code == "closed"
+    assert office.move(TEN + HOUR, 2, grid=closed).ok
+    assert not office.move(TEN + HOUR, 3, grid=closed).ok
+    sound(office)
+
+
+def test_alternatives_of_a_series_fit_beside_the_rest_of_it() -> None:
+    office = Office(weekly_minutes=60)
+    office.booked("taken", user="bob")
+    items = office.booking("s1"), office.booking("s2", start=TEN + CELLS_PER_DAY)
+    first, second = office.do(BookSeries("s", "FREQ=DAILY", False, items), session="s-ann").result.items
+    assert (first.code, first.alternatives, second.code) == ("seat-taken", (), "ok")
+
+
+# --- changes that need approval ---------------------------------------------------------------------------------------
+
+CHANGES = [(TEN, 4, "A1"), (TEN + HOUR, 2, "A1"), (TEN + 5 * HOUR, 2, "A2")]
+
+
+def an_approved_booking(**limits: int) -> Office:
+    office = Office(approval_minutes=600, **limits)
+    office.booked(slots=2)
+    assert answer(office).ok
+    return office
+
+
+@pytest.mark.parametrize("change", CHANGES)
+@pytest.mark.parametrize("lapses", [False, True])
+def test_a_declined_change_leaves_the_booking_as_it_was(change: tuple[int, int, str], lapses: bool) -> None:
+    office = an_approved_booking()
+    before = office.get()
+    office.wait("w", office.booking("got"), "root")
+    at(office, TEN, -10)
+    assert office.do(CheckIn("b1"), session="s-ann").ok
+    assert office.move(*change).result.status == "requested"
+    sound(office)
+    if lapses:
+        at(office, TEN)
+    else:
+        assert answer(office, approved=False).ok
+        assert answer(office, approved=False).ok
+    assert (status(office), place_of(office.get())) == ("confirmed", place_of(before))
+    assert is_checked_in(office.state, office.get())
+    assert "got" not in office.state.bookings.by_id
+    sound(office)
+
+
+@pytest.mark.parametrize("change", CHANGES[1:])
+@pytest.mark.parametrize("how", ["approve", "cancel", "erase"])
+def test_the_approved_place_is_freed_with_the_request(change: tuple[int, int, str], how: str) -> None:
+    office = an_approved_booking()
+    assert office.move(*change).ok
+    office.wait("w", office.booking("got"), "root")
+    if how == "erase":
+        assert office.do(EraseAccount("hash-ann"), session="s-ann").ok
+    else:
+        assert (answer(office) if how == "approve" else office.cancel("b1")).ok
+    assert status(office, "got") == "confirmed"
+    sound(office)
+
+
+def test_the_approved_place_counts_and_is_bound_by_the_cutoff() -> None:
+    office = an_approved_booking(daily_minutes=180, one_seat_at_a_time=True, cancel_cutoff_minutes=60)
+    assert office.move(TEN + CELLS_PER_DAY, 2).ok
+    assert office.book("b2", "A2").code == "seated-elsewhere"
+    assert office.book("b2", start=TEN + 4 * HOUR, slots=2).code == "too-much-that-day"
+    at(office, TEN, -30)
+    assert office.cancel("b1").code == "too-late-to-cancel"
+    assert office.move(TEN, 2).result.status == "confirmed"
+    assert office.move(TEN, 3).result.status == "requested"
+    assert office.cancel("b1").code == "too-late-to-cancel"
+    sound(office)
+
+
+def test_leaving_early_approves_nothing() -> None:
+    office = Office(approval_minutes=600)
+    at(office, TEN, 5)
+    assert office.do(BookFor("", "", "", office.booking(slots=4), here=True), session="s-ann").ok
+    assert office.do(EndBooking("b1"), session="s-bob").result.status == "requested"
+    at(office, TEN + HOUR)
+    assert status(office) == "declined"
+
+
+# --- waiters ----------------------------------------------------------------------------------------------------------
+
+
+def test_declined_waiters_keep_their_position() -> None:
+    office = Office(seats=("A1", "A2"))
+    assert office.do(SetStaff("bob", ()), session="s-root").ok
+    office.put_seat("A1", zone="lab")
+    rules = SpaceRules("hq", zones=(ZoneRules("lab", (), approval_minutes=60),))
+    assert office.set_rules(rules).ok
+    for seat in ("A1", "A2"):
+        office.booked(seat, seat, user="root")
+    for user in ("ann", "bob"):
+        office.wait(f"w-{user}", office.booking(f"got-{user}", ""), user)
+    assert office.cancel("A1", user="root").ok
+    office.put_seat("A2", attributes=("quiet",))  # a new revision of the space
+    for user in ("ann", "bob"):
+        assert answer(office, f"got-{user}", approved=False, by="root").ok
+    sound(office)
+    assert office.cancel("A2", user="root").ok
+    ann, bob = (office.state.waitlist.by_id[f"w-{user}"] for user in ("ann", "bob"))
+    assert (ann.status, bob.status) == ("promoted", "waiting")
+    got = office.get(ann.want.booking_id)
+    assert (got.seat_id, got.status) == ("A2", "confirmed")
+
+
+def test_staff_need_not_decline_a_waiter_at_every_seat() -> None:
+    office = Office(approval_minutes=60)
+    office.wait("w", office.booking("got", ""))
+    for _ in range(MAX_DECLINED_SEATS):
+        (booking_id,) = office.state.requests.open
+        assert answer(office, booking_id, approved=False).ok
+    assert not office.state.requests.open
+    office.limit()
+    assert office.state.waitlist.by_id["w"].status == "promoted"
