@@ -81,14 +81,22 @@ class Browsing(BaseClient):
         zone: str | None = None,
         near: str | None = None,
         here: bool = False,
+        user_id: str | None = None,
+        guest: bool = False,
+        booking_id: str | None = None,
+        explain: bool = False,
     ) -> list[Suggestion]:
         """The best free seats for a local time, or for a `part` of the day, such as "day": first those `near` the user with that login,
         if their seat is visible to the caller, then the caller's usual and favourite seats. With `here`, the running slot counts too.
+
+        All can be booked by the caller: for themselves, for `user_id` or a `guest`, or as the new place of `booking_id`. With `explain`,
+        a rule that forbids the time raises Refused.
         """
         query = {
             "date": date, "time": clock, "part": part, "slots": slots, "space_id": space_id,
-            "zone": zone, "near": near, "here": "true" if here else None, **_having(attributes, fields),
+            "zone": zone, "near": near, "user_id": user_id, "booking_id": booking_id, **_having(attributes, fields),
         }  # fmt: skip
+        query |= {name: "true" for name, on in (("here", here), ("guest", guest), ("explain", explain)) if on}
         return (await self._read("/api/v1/suggestions", Suggestions, query, signed=self._signs)).items
 
     async def seat_day(self, space_id: str, seat_id: str, date: str, as_of: int | None = None) -> SeatHistory:

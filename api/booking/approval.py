@@ -16,7 +16,7 @@ from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import booking_view
+from deskraft.api.core.serializers import approved_place_view, booking_view
 from deskraft.statemachine.booking.approval.model import AnswerRequest, OpenRequest
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.series.model import AnswerSeries
@@ -70,6 +70,7 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
         created_at=instant_of_ms(booking.created_at_ms, zone),
         lapses_at=instant_of_ms(request.due_ms, zone),
         series_id=None if series is None else series.id,
+        approved_place=approved_place_view(booking, state),
     )
 
 

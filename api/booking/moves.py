@@ -50,6 +50,7 @@ MOVE_PROBLEMS = (
     "booking-changed",
     "too-late-to-cancel",
     "too-many-changes",
+    "person-blocked",
 )
 CALLS = Routes()
 

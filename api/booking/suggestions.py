@@ -9,16 +9,18 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Iterator
 from datetime import time
 from typing import NamedTuple
 
 from aiohttp import web
 
+from deskraft.api.auth.handlers import refusal_of
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookable import FOR_WHAT, bookable_seats, purpose_of
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.bookings.resolve import parse_time
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
@@ -26,22 +28,16 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
-from deskraft.api.spaces.spaces.availability import Wanted
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
-from deskraft.api.spaces.spaces.reader_limits import trial_place
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.node.replica import Replica, UnavailableError
-from deskraft.statemachine.booking import decision
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
-from deskraft.statemachine.booking.bookings.placement import end_of
-from deskraft.statemachine.booking.policies import closed_zones
-from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.delivery.notifications.bursts import may_see_bookings
+from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
-from deskraft.statemachine.spaces.spaces.model import Seat, Space
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
-from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.wire.bookings import SuggestionsView, SuggestionView
 
 MAX_SUGGESTED = 10
@@ -89,20 +85,6 @@ PART = Parameter(
     "Instead of `time` and `slots`: one of the `day_parts` of the space, or `day`.",
     {"type": "string", "minLength": 1, "maxLength": MAX_TITLE_CHARACTERS},
     _parse_part,
-)
-
-
-def _parse_here(text: str) -> bool:
-    if text not in ("true", "false"):
-        raise parameter_refusal("here", "must be true or false")
-    return text == "true"
-
-
-HERE = Parameter(
-    "here",
-    "The running slot counts too. Book such a suggestion with `here`.",
-    {"type": "boolean", "default": False},
-    _parse_here,
 )
 
 
@@ -177,15 +159,14 @@ def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int
     "The best free seats for a time",
     {200: SuggestionsView},
     access="optional",
-    query=(DATE, TIME, SLOTS, PART, HERE, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),
+    query=(DATE, TIME, SLOTS, PART, *FOR_WHAT, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),
     problems=(
-        "unknown-space",
-        "off-grid",
-        "closed",
-        "past",
         "nonexistent-time",
         "ambiguous-time",
         "invalid-body",
+        "forbidden",
+        "booking-not-found",
+        *BOOK_PROBLEMS,
     ),
 )
 async def suggest(context: RequestContext, _: None) -> web.Response:
@@ -208,13 +189,15 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     found: list[tuple[Distance, tuple[int, int], int, SuggestionView]] = []
     scanned = 0
     recent = await _recent(context.services.replica, reader_id)
+    denial = None
     for space in spaces:
         if scanned >= MAX_SCANNED:
             break
         scanned += len(space.seats)
         await asyncio.sleep(0)  # others have their turn
         try:
-            start_cell, slots = _time_in(context, state, space, now_ms)
+            purpose = purpose_of(state, query, reader_id, space)
+            start_cell, slots = _time_in(context, state, space, now_ms, running=purpose.begun)
             wanted = wanted_in(query, state, space)
         except Refusal:
             if len(spaces) == 1:
@@ -225,10 +208,9 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
         end_cell = start_cell + slots * space.slot_cells
         colleague_at = _seat_near(state, space, start_cell, end_cell, reader_id, query.get("near", ""))
         order = {seat.id: place for place, seat in enumerate(space.seats)}
-        want = trial_place(state, space, start_cell, slots)
-        for seat in free_seats(
-            state, ApplyContext(0, now_ms), reader_id, want, wanted, here=query.get("here", False)
-        ):
+        refused, seats = bookable_seats(state, space, start_cell, slots, purpose, wanted, now_ms)
+        denial = denial or refused
+        for seat in seats:
             reasons = habits.reasons(space.id, seat.id)
             distance = FAR
             if colleague_at in order:
@@ -245,6 +227,8 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
             found.append((distance, habits.rank(space.id, seat.id), extras, view))
         found.sort(key=lambda each: each[:3])  # stable: among equals, the order of spaces and seats
         del found[MAX_SUGGESTED:]
+    if denial is not None and not found and query.get("explain"):
+        raise refusal_of(context, Outcome(denial[0], context.index, 0, denial[1]))
     return json_answer(SuggestionsView([view for *_, view in found]), context.index)
 
 
@@ -278,31 +262,12 @@ def _distance(state: State, space_id: str, seat_id: str, other_id: str, order: d
     return 2, abs(order[seat_id] - order[other_id])
 
 
-def _time_in(context: RequestContext, state: State, space: Space, now_ms: int) -> tuple[int, int]:
+def _time_in(
+    context: RequestContext, state: State, space: Space, now_ms: int, *, running: bool
+) -> tuple[int, int]:
     """The first cell of the wanted time in a space, and its slots. Raises `Refusal`."""
     query = context.query
     if "part" in query:
-        rules, here = state.spaces.rules.get(space.id), query.get("here", False)
-        return slots_of_part(space, rules, query["date"], query["part"], now_ms, running=here)
+        rules = state.spaces.rules.get(space.id)
+        return slots_of_part(space, rules, query["date"], query["part"], now_ms, running=running)
     return cell_of_local(space, query["date"], query["time"]), query.get("slots", 1)
-
-
-def free_seats(
-    state: State, context: ApplyContext, reader_id: str, want: BookSeat, wanted: Wanted, *, here: bool
-) -> Iterator[Seat]:
-    """The seats that a user could book at the time of `want`, in the space's order. "" is an anonymous user."""
-    if decision.decide(state, context, reader_id, want, begun=here, any_seat=True) is not None:
-        return
-    space = state.spaces.by_id[want.space_id]
-    closed = closed_zones(state, reader_id, space.id)
-    start_cell, end_cell = want.start_cell, end_of(want)
-    for seat in space.seats:
-        if not wanted.has(state, space.id, seat.id) or decision.seat_breach(
-            state, context, closed, want, seat.id
-        ):
-            continue
-        days = state.occupancy.seat(space.id, seat.id)
-        assert days is not None, "a seat of a space has its days"
-        taken = cells_between(days, start_cell, end_cell)
-        if not taken and not state.occupancy.out_of_service(space.id, seat.id, start_cell, end_cell):
-            yield seat

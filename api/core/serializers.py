@@ -10,6 +10,7 @@ from typing import Literal
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.statemachine.accounts.users.model import GUEST, User
+from deskraft.statemachine.booking.approval.held_places import approved_place
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import is_retired as is_seat_retired
 from deskraft.statemachine.booking.deadlines import check_in_due_ms
@@ -252,7 +253,14 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
         seat_unavailable=status == "confirmed" and is_seat_unavailable(state, booking),
         subject=subject_of(booking, state) or None if reader_id == booking.user_id else None,
         check_in_by=instant_of_ms(due_ms, zone) if due_ms else None,
+        approved_place=approved_place_view(booking, state) if status == "requested" else None,
     )
+
+
+def approved_place_view(booking: Booking, state: State) -> AlternativeView | None:
+    """What a changed booking returns to if the change is declined."""
+    place = approved_place(state, booking)
+    return None if place is None else views_of((place,), state)[0]
 
 
 def subject_of(booking: Booking, state: State) -> str:

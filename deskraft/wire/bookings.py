@@ -36,6 +36,23 @@ class PersonView(Struct, frozen=True):
     login: str
 
 
+class AlternativeView(Struct, frozen=True):
+    """A free place instead of a taken one."""
+
+    space_id: str
+    seat_id: str
+    starts_at: Instant
+    ends_at: Instant
+
+
+ApprovedPlace = Annotated[
+    AlternativeView | None,
+    Meta(
+        description="While a change waits for approval: the place that is held too, and restored if it is declined."
+    ),
+]
+
+
 class BookingView(Struct, frozen=True):
     """A booking; `completed` means that it was confirmed and its end is past. What is `requested` holds the seat until staff has approved
     it, and is `confirmed` then, or `declined`. A guest's has no `user_id`.
@@ -65,6 +82,7 @@ class BookingView(Struct, frozen=True):
             description="Without a check-in it is released then. Null: checked in, or no check-in is needed."
         ),
     ] = None
+    approved_place: ApprovedPlace = None
 
 
 class BookingsView(Struct, frozen=True):
@@ -78,15 +96,6 @@ class BasketView(Struct, frozen=True):
     """The bookings, in the order of the request."""
 
     items: list[BookingView]
-
-
-class AlternativeView(Struct, frozen=True):
-    """A free place instead of a taken one."""
-
-    space_id: str
-    seat_id: str
-    starts_at: Instant
-    ends_at: Instant
 
 
 class StepView(Struct, frozen=True):
@@ -332,6 +341,7 @@ class RequestView(Struct, frozen=True):
     created_at: Instant
     lapses_at: Instant
     series_id: Annotated[str | None, Meta(description="Its series, which can be answered as a whole.")] = None
+    approved_place: ApprovedPlace = None
 
 
 class RequestsView(Struct, frozen=True):

@@ -54,16 +54,14 @@ def decide(
     there. `beside`: the places that the same command books before it. `any_seat`: the seat stands for all, and the caller asks
     `seat_breach` about each. `exempt`: the actor is known to be an administrator.
     """
-    if leaving is None:
-        fault = validate_placement(tables, context, want, begun=begun)
-        user_id = for_user_id or actor_id
-    else:
-        fault = _validate_change(tables, context, actor_id, leaving, want)
-        user_id = leaving.user_id
+    fault = (
+        validate_placement(tables, context, want, begun=begun)
+        if leaving is None
+        else _validate_change(tables, context, actor_id, leaving, want)
+    )
     if fault is not None:
         return fault, None
-    spaces = tables.spaces
-    if not (spaces.rules or tables.accounts.own_limits):
+    if not (tables.spaces.rules or tables.accounts.own_limits):
         return None
     if exempt or (actor_id and policies.is_administrator(tables, actor_id)):
         return None
@@ -71,12 +69,13 @@ def decide(
         return deprecated.check_booking_policy(
             tables, context, actor_id, want, leaving, beside, for_user_id, any_seat=any_seat
         )
+    user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     held = leaving
     if leaving is not None:
         if (breach := _cutoff_breach(tables, context, actor_id, leaving, want)) is not None:
             return breach
         held = _nearest_held(tables, leaving, want)
-    rules = spaces.rules.get(want.space_id)
+    rules = tables.spaces.rules.get(want.space_id)
     if rules is not None:
         context.work += len(rules.zones) // 2 + len(rules.group_policies) // 16
         if rules.zones and not any_seat:

@@ -86,6 +86,8 @@ class Change:
     def quotas(self) -> Iterator[tuple[Code, int, Range]]:
         """The quotas that are set: the refusal, the limit in minutes, and the period in which the place starts."""
         policy, grid = self.policy, self.want.grid
+        if self.user_id in NOBODY:  # guests have none
+            return
         if policy.daily_minutes:
             yield "too-much-that-day", policy.daily_minutes, date_of(grid, self.start)
         if policy.weekly_minutes:
@@ -107,8 +109,6 @@ class Change:
             return counted(booking.space_id, booking.start_cell, booking.end_cell)
 
         own = present(self.leaving_id) if self.leaving_id else 0
-        if user_id in NOBODY:  # whose bookings are in no total
-            return 0, own
         others = tables.bookings.booked_cells(user_id, space_id, first, last) - own
         others += tables.archive.used_cells(user_id, space_id, first, last)
         others += sum(counted(each.space_id, *range_of(each)) for each in self.beside)
@@ -176,7 +176,7 @@ def _too_early_or_late(change: Change) -> Breach | None:
 def _too_long(change: Change) -> Breach | None:
     policy, had, cells = change.policy, change.had, change.end - change.start
     most = (policy.longest_minutes, policy.daily_minutes, policy.weekly_minutes, policy.monthly_minutes)
-    longest = min(filter(None, most), default=0)
+    longest = policy.longest_minutes if change.user_id in NOBODY else min(filter(None, most), default=0)
     if 0 < longest < cells * CELL_MINUTES and (had is None or cells > had.end_cell - had.start_cell):
         return "too-long", Limit(longest)
     return None

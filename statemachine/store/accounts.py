@@ -246,7 +246,9 @@ class AccountStore:
     def session(self, session_id: str) -> Session | None:
         """A log-in or a token, as rules see it."""
         token = self.tokens.get(session_id)
-        return self.login(session_id) if token is None else token.session
+        if token is not None:
+            return token.session
+        return self.login(session_id) if session_id in self._sso.sessions else self.sessions.get(session_id)
 
     def login(self, session_id: str) -> Session | None:
         """A log-in, unless it came by an identity provider that has been removed and only waits to be deleted."""

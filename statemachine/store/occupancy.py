@@ -94,6 +94,12 @@ class Occupancy:
         seats = self._spaces.get(space_id)
         return None if seats is None else seats.get(seat_id)
 
+    def take(self, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> bool:
+        """`claim` cells of a known seat, unless it is out of service then."""
+        if self._outages and self.out_of_service(space_id, seat_id, start_cell, end_cell):
+            return False
+        return self.claim(self._spaces[space_id][seat_id], start_cell, end_cell)
+
     def claim(self, days: SeatDays, start_cell: int, end_cell: int) -> bool:
         """Mark the cells `[start_cell, end_cell)` taken; False, and nothing changes, when any of them is taken."""
         day, low = divmod(start_cell, CELLS_PER_DAY)

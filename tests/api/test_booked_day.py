@@ -132,3 +132,33 @@ async def test_what_is_offered_can_be_booked(node: Node) -> None:
     for each in taken["alternatives"] + await items(node, SUGGESTIONS + "&time=12:00", alice):
         made = await booked(node, alice, seat_id=each["seat_id"], starts_at=each["starts_at"])
         await good(await node.post(f"{BOOKINGS}/{made['id']}/cancel", None, alice))
+
+
+async def test_suggestions_are_for_whom_they_would_be_booked(node: Node) -> None:
+    alice, clerk = await node.user(), await a_clerk(node)
+    await limit(node, one_seat_at_a_time=True, daily_minutes=60)
+    mine, path = await booked(node, alice), SUGGESTIONS + "&time=10:00"
+    await booked(node, clerk, seat_id="A2")
+    assert await items(node, path, alice) == await items(node, path, clerk) == []
+    await expect_problem(await node.get(path + "&explain=true", alice), 409, "seated-elsewhere")
+    assert await items(node, f"{path}&user_id={mine['user_id']}", clerk) == []
+    assert await items(node, f"{path}&guest=true&slots=2", clerk)
+    await expect_problem(await node.get(path + "&guest=true", alice), 403, "forbidden")
+    await expect_problem(await node.get(f"{path}&booking_id={mine['id']}"), 404, "booking-not-found")
+    other = (await items(node, f"{path}&booking_id={mine['id']}", alice))[0]
+    await good(await node.post(f"{BOOKINGS}/{mine['id']}/move", {"seat_id": other["seat_id"]}, alice))
+
+
+async def test_a_declined_extension_keeps_the_approved_hours(node: Node) -> None:
+    await limit(node, approval_minutes=600)
+    alice, clerk = await node.user(), await a_clerk(node)
+    path = f"{BOOKINGS}/{(await booked(node, alice, slots=2))['id']}"
+    await good(await node.post(path + "/approve", None, clerk))
+    asked = await good(await node.post(path + "/move", {"slots": 4}, alice))
+    assert (asked["status"], asked["approved_place"]["ends_at"]) == ("requested", at("12:00"))
+    assert (await items(node, "/api/v1/spaces/hq/requests", clerk))[0]["approved_place"] == asked[
+        "approved_place"
+    ]
+    kept = await good(await node.post(path + "/decline", {"reason": "A workshop"}, clerk))
+    assert (kept["status"], kept["ends_at"], kept["approved_place"]) == ("confirmed", at("12:00"), None)
+    assert (await kinds(node, kept, alice))[-1] == "change-declined"

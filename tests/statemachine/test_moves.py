@@ -7,8 +7,7 @@ from typing import Any
 import pytest
 
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
-from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.booking.moves.model import MoveBooking, at_its_time
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Limit, Outage, Policy

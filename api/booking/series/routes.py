@@ -57,8 +57,7 @@ from deskraft.api.core.serializers import booking_view, etag, status_at, views_o
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
-from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.booking.moves.model import MoveBooking, at_its_time
 from deskraft.statemachine.booking.on_behalf import spaces_of
 from deskraft.statemachine.booking.series.model import (
     BookSeries,

@@ -19,6 +19,9 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.spaces import SlotRefusalView
 
+MAX_WORK = (
+    10_000  # about microseconds; the slots beyond it, of somebody with thousands of bookings, are not judged
+)
 _TRIAL_ID = "?"  # no booking has it
 
 
@@ -55,7 +58,11 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
     context, zone = ApplyContext(0, now_ms), zone_of(space.timezone)
     wants = [trial_place(state, space, start_cell + number * space.slot_cells, 1) for number in range(count)]
     refusals: list[SlotRefusalView | None] = []
+    context.allow(MAX_WORK)
     for want in wants:
+        if context.exhausted:
+            refusals.append(None)
+            continue
         code, limit = decision.decide(state, context, reader_id, want, begun=True, any_seat=True) or (
             "ok",
             None,

@@ -54,6 +54,7 @@ from deskraft.statemachine.accounts.users.model import (
 from deskraft.statemachine.archive.settling import erase_archived
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.policies import DECISION_VERSION
 from deskraft.statemachine.booking.waitlist.rules import forget_user, serve_again
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHARS
@@ -296,6 +297,8 @@ def set_staff(tables: Tables, context: ApplyContext, envelope: Envelope, command
     position = len(context.events)
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     _put_staff(tables, context, actor_id, user.id, tuple(sorted(set(command.space_ids))))
+    if tables.version >= DECISION_VERSION:
+        serve_again(tables, context, user.id)  # staff may have any zone, at any notice
     return Outcome("ok", context.index, position)
 
 

@@ -6,6 +6,7 @@ present rules. Whether the seat is free is decided by occupancy alone.
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Literal
 
 from deskraft.statemachine.booking import policies
@@ -57,12 +58,10 @@ def validate_placement(
 
 def claim(tables: Tables, want: BookSeat) -> bool:
     """Mark the cells of a valid request taken; False, and nothing changes, when any of them is, or out of service."""
-    days = tables.occupancy.seat(want.space_id, want.seat_id)
-    assert days is not None, "a faultless wish has a seat"
-    end_cell = end_of(want)
-    if tables.occupancy.out_of_service(want.space_id, want.seat_id, want.start_cell, end_cell):
-        return False
-    return tables.occupancy.claim(days, want.start_cell, end_cell)
+    start_cell = want.start_cell
+    return tables.occupancy.take(
+        want.space_id, want.seat_id, start_cell, start_cell + want.slots * want.grid.slot_cells
+    )
 
 
 def is_free(tables: Tables, want: BookSeat) -> bool:
@@ -111,9 +110,11 @@ def confirm(
     approve it.
     """
     now_ms = context.now_ms
-    context.verdicts.pop(user_id, None)
-    due_ms = policies.answer_due_ms(tables, by_user_id or user_id, user_id, want)
+    due_ms = 0
+    if tables.spaces.rules or tables.accounts.own_limits:
+        due_ms = policies.answer_due_ms(tables, by_user_id or user_id, user_id, want)
     if tables.waitlist.by_id:
+        context.verdicts.pop(user_id, None)
         end_waits(tables, context, user_id, want)
     booking = Booking(
         want.booking_id,
@@ -121,7 +122,7 @@ def confirm(
         want.seat_id,
         user_id,
         want.start_cell,
-        end_of(want),
+        want.start_cell + want.slots * want.grid.slot_cells,
         "requested" if due_ms else "confirmed",
         now_ms,
         0,
@@ -154,7 +155,8 @@ def schedule_follow_ups(
         tables.check_ins.expect(booking)
     if tables.notifications.settings:
         tables.notifications.remind(booking, context.now_ms)
-    notify_colleagues(tables, context, booking)
+    if tables.accounts.followers:
+        notify_colleagues(tables, context, booking)
 
 
 def notify_colleagues(tables: Tables, context: ApplyContext, booking: Booking) -> None:
@@ -195,6 +197,7 @@ def _covers(tables: Tables, got: BookSeat, waiter: WaitlistEntry) -> bool:
     )
 
 
+@lru_cache(maxsize=4096)  # many ask for the same times; the function is pure, so members cannot diverge
 def validate_slots(
     grid: DayGrid, slot_minutes: int, start_cell: int, slots: int
 ) -> Literal["malformed", "off-grid", "closed"] | None:

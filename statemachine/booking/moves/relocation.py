@@ -5,6 +5,8 @@ Moves, leaving early and declined changes all end in `relocate`.
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from deskraft.statemachine.accounts.users.model import GUEST
 from deskraft.statemachine.booking.approval.held_places import (
     approved_booking,
@@ -17,8 +19,8 @@ from deskraft.statemachine.booking.approval.held_places import (
 )
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.model import Alternative, Booking, StepKind
-from deskraft.statemachine.booking.bookings.placement import ask_staff, notify_colleagues
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingAffected, StepKind
+from deskraft.statemachine.booking.bookings.placement import ask_staff, is_retired, notify_colleagues
 from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.record import CELL_MS
@@ -73,9 +75,18 @@ def relocate(
     _update_check_in(tables, context, before, booking, could_check_in=could_check_in)
     event = BookingMoved(booking, before, by_user_id, context.now_ms, cause, reason, besides, kept)
     position = context.record(event)
+    if cause == "declined" and _is_unavailable(tables, place):  # it was not listed when that was decided
+        context.record(BookingAffected(booking, "", context.now_ms))
     offer_places(tables, context, (place_of(before), *besides))
     serve_again(tables, context, before.user_id)
     return booking, position
+
+
+def _is_unavailable(tables: Tables, place: Alternative) -> bool:
+    seat = place.space_id, place.seat_id
+    return is_retired(tables, *seat) or tables.occupancy.out_of_service(
+        *seat, place.start_cell, place.end_cell
+    )
 
 
 def _update_check_in(
@@ -95,4 +106,6 @@ def _update_check_in(
         check_ins.expect(booking)
         pending = check_ins.expected.get(booking.id)
         if pending is not None and pending.due_ms <= context.now_ms:
-            check_ins.drop_expected(booking.id)  # it began before the grace period was set
+            # It began without a deadline, so the grace period starts now.
+            due_ms = context.now_ms + pending.due_ms - booking.start_cell * CELL_MS
+            check_ins.put_expected(replace(pending, due_ms=due_ms))

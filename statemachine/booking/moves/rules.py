@@ -61,6 +61,9 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return Outcome("ok", context.index, len(context.events), before)  # it is there already
     if replace(place, seat_id=before.seat_id) == place_of(before):
         want = at_its_time(before, want.seat_id, want.grid.rules_revision)
+    standing = tables.accounts.standings.get(user_id)
+    if standing is not None and standing.blocked_at_ms and not policies.covers(before, want):
+        return context.refuse("person-blocked")
     denial = decision.decide(tables, context, actor_id, want, leaving=before)
     if denial is not None:
         return context.refuse(denial[0], details=denial[1])

@@ -127,12 +127,14 @@ def _book_item(
 def _with_alternatives(
     tables: Tables, context: ApplyContext, user_id: str, item: BookSeat, for_user_id: str, result: ItemResult
 ) -> ItemResult:
-    """Add what can be booked instead of a taken place, now that the rest of the series counts against the limits."""
-    if result.code not in ("seat-taken", "out-of-service") or decision.decide(
-        tables, context, user_id, item, for_user_id, any_seat=True
-    ):
+    """Add what can be had instead of a taken place, now that the rest of the series has its places and counts against the limits."""
+    if result.code not in ("seat-taken", "out-of-service"):
         return result
-    return ItemResult(result.code, None, alternatives_to(tables, context, user_id, item, for_user_id))
+    staying = result.booking  # of a move
+    if staying is None and decision.decide(tables, context, user_id, item, for_user_id, any_seat=True):
+        return result
+    found = alternatives_to(tables, context, user_id, item, for_user_id, leaving=staying)
+    return ItemResult(result.code, staying, found)
 
 
 @rule(CancelSeries, grows=False, bulk=True, attributed=False)
@@ -241,6 +243,13 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
             results.append(ItemResult(outcome.code, booking, outcome.alternatives))
     if not any(each.code == "ok" for each in results):
         return refusal_of_several(context, results)
+    if tables.version >= policies.DECISION_VERSION:
+        results = [
+            _with_alternatives(tables, context, user_id, move.want, series.user_id, result)
+            if result.alternatives
+            else result
+            for move, result in zip(command.moves, results, strict=True)
+        ]
     position = len(context.events) - (len(context.events) > first)
     return Outcome("ok", context.index, position, BasketResult(tuple(results)))
 

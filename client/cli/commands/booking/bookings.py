@@ -211,7 +211,8 @@ def book(
         if seat == ANY:
             wanted = None if part else slots
             found = await client.suggestions(
-                date, time, part=part, slots=wanted, space_id=space_id, attributes=attributes, fields=fields, near=near, here=here
+                date, time, part=part, slots=wanted, space_id=space_id, attributes=attributes, fields=fields, near=near, here=here,
+                user_id=user_id, guest=guest is not None, explain=True,
             )  # fmt: skip
             places = [(each.space_id, each.seat_id) for each in found]
         if not places:

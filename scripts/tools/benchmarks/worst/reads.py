@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from deskraft.statemachine import limits
 from scripts.tools.benchmarks.worst.accounts import KIOSK_KEY, OWN_FEED, PROVIDER, SPACE_FEED
-from scripts.tools.benchmarks.worst.office import EMPTY_DAY, MEMBER, SPACE, Office, date_of
+from scripts.tools.benchmarks.worst.office import EMPTY_DAY, MEMBER, REGULAR, SPACE, Office, date_of
 from scripts.tools.benchmarks.worst.registry import REQUESTS, RequestCase, dry_run, read
 
 V1 = "/api/v1"
@@ -113,6 +113,7 @@ read(V1 + "/events", PAGE + "&after=0.0", by=MEMBER, statuses=(200, 410))
 read(V1 + "/me/security-log", PAGE, by=MEMBER)
 read(V1 + "/suggestions", f"?date={date_of(EMPTY_DAY)}&time=10:00", by=MEMBER)
 read(V1 + "/spaces/{space_id}/availability", FULL_DAY, by=MEMBER)
+read(V1 + "/spaces/{space_id}/availability", f"?date={date_of(1)}", by=REGULAR)
 read(V1 + "/spaces/{space_id}/people", FULL_DAY, by=MEMBER)
 read(V1 + "/spaces/{space_id}/seats/{seat_id}/day", FULL_DAY, by=MEMBER)
 read(V1 + "/spaces/{space_id}/day", FULL_DAY)

@@ -29,8 +29,7 @@ from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, CancelBooking, DayGrid
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
-from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.moves.rules import at_its_time
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
     BookSeries,
@@ -42,6 +41,7 @@ from deskraft.statemachine.booking.series.model import (
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace
 from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
@@ -305,9 +305,20 @@ def _at_the_corner(person: Person, name: str, state: State, dice: random.Random)
     expected = [each for each in state.user_bookings(person.id) if each in state.check_ins.expected]
     if expected:
         return "check-in", CheckIn(dice.choice(expected))
+    mine = (state.bookings.by_id[each] for each in state.user_bookings(person.id))
+    now_cell = state.now_ms // CELL_MS
+    running = [each for each in mine if each.status in LIVE and each.start_cell <= now_cell < each.end_cell]
     grid = DayGrid(
         state.spaces.by_id[CORNER].revision, 1, ((SOON - SOON % 288, 288), (SOON - SOON % 288 + 288, 288))
     )
+    if running and state.version > 2:
+        booking = running[0]
+        if booking.end_cell > now_cell + 1:
+            return "end", EndBooking(booking.id)
+        longer = BookSeat(
+            booking.id, CORNER, booking.seat_id, booking.start_cell, now_cell + 3 - booking.start_cell, grid
+        )
+        return "extend", MoveBooking(booking.revision, longer)
     return "book-corner", BookSeat(name, CORNER, SEATS[0], SOON + dice.randrange(2), 1, grid)
 
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Container, Iterable
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged, SetDeputies, ShowTo
 from deskraft.statemachine.accounts.groups.model import GroupsChanged
 from deskraft.statemachine.accounts.sessions.model import SessionEnded
@@ -28,15 +30,18 @@ from deskraft.statemachine.accounts.users.model import (
     UserBlocked,
     UserUnblocked,
 )
+from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
 from deskraft.statemachine.booking.bookings.model import (
+    Alternative,
     Booking,
     BookingAffected,
     BookingCancelled,
     BookSeat,
     SeatBooked,
 )
+from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
@@ -55,7 +60,7 @@ from deskraft.statemachine.spaces.spaces.model import SeatRevised, SpaceRevised
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.deadlines import deadline_complaints
 from scripts.tools.simulator.workloads.people import ANNEX, HEAD, HOURS, closed_days, opening_of
-from scripts.tools.simulator.workloads.quotas import Quotas, Range
+from scripts.tools.simulator.workloads.quotas import Held, Quotas, Range
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.product import Act
@@ -105,6 +110,7 @@ class Replay:
         self._staff: dict[str, tuple[str, ...]] = {}  # the spaces of each
         self._quotas = Quotas()
         self._over: dict[str, Booking] = {}  # they still count against quotas
+        self._approved: dict[str, Alternative] = {}  # held too, by bookings whose change waits for approval
         self._zones: dict[str, str] = {}  # of each seat
         self._large: set[str] = set()  # seats with that field set
         self._kept: dict[str, tuple[str, ...]] = {}  # zones, and for which groups they are
@@ -191,8 +197,11 @@ class Replay:
                 self._notified(place, booking, reason)
                 if isinstance(event, BookingCancelled):
                     self._live.pop(booking.id, None)
+                    self._approved.pop(booking.id, None)
+                    self._note_used(booking)
             case BookingReleased(booking=booking) | BookingDeclined(booking=booking):
                 self._over.pop(booking.id, None)
+                self._approved.pop(booking.id, None)
                 self._live.pop(booking.id, None)
             case (
                 SeatBooked(booking=booking, by_user_id=by) | BookingRequested(booking=booking, by_user_id=by)
@@ -200,20 +209,11 @@ class Replay:
                 self._booked(place, booking, by)
                 if isinstance(event, SeatBooked) and self._zones.get(booking.seat_id) in self._asked:
                     self._by_staff(place, event, by or booking.user_id)
-            case BookingApproved(by_user_id=by):
+            case BookingApproved(booking=booking, by_user_id=by):
+                self._approved.pop(booking.id, None)
                 self._by_staff(place, event, by)
-            case BookingMoved(booking=booking, before=old, by_user_id=by) if booking.space_id == ANNEX:
-                del self._live[old.id]
-                if (
-                    by == booking.user_id != ERASED
-                    and booking.seat_id != old.seat_id
-                    and not self._may_sit(by, booking.seat_id)
-                ):
-                    self._complain(place, f"{by} moved {booking.id} to a seat that is kept for others")
-                was, now = (old.start_cell, old.end_cell), (booking.start_cell, booking.end_cell)
-                if not self._within_quotas(booking.user_id, now, was):
-                    self._complain(place, f"{booking.id} was moved beyond {booking.user_id}'s quota")
-                self._placed(place, booking, self._closed_to(booking.seat_id) if was == now else None)
+            case BookingMoved(booking=booking) if booking.space_id == ANNEX:
+                self._moved(place, event)
             case WaitingBegun(waiter=waiter) if waiter.want.space_id == ANNEX:
                 self._line[waiter.id] = waiter
             case WaitingEnded(waiter=waiter):
@@ -326,10 +326,65 @@ class Replay:
         most = self._quotas.policy_of(user_id).live_bookings
         return (not most or self._of(user_id) < most) and self._within_quotas(user_id, place)
 
-    def _within_quotas(self, user_id: str, new: Range, old: Range = (0, 0)) -> bool:
+    def _within_quotas(self, user_id: str, new: Range, old: Held = ((0, 0),)) -> bool:
         had = (*self._live.values(), *self._over.values())
-        others = [(each.start_cell, each.end_cell) for each in had if each.user_id == user_id]
+        others = [self._times_of(each) for each in had if each.user_id == user_id]
         return user_id in NOBODY or self._quotas.allow(user_id, others, new, old)
+
+    def _places_of(self, booking: Booking) -> list[Booking | Alternative]:
+        return [booking, self._approved[booking.id]] if booking.id in self._approved else [booking]
+
+    def _times_of(self, booking: Booking) -> Held:
+        return tuple((each.start_cell, each.end_cell) for each in self._places_of(booking))
+
+    def _taken(self, seat_id: str) -> list[tuple[str, Range]]:
+        """Who holds a seat when."""
+        return [
+            (booking.id, (each.start_cell, each.end_cell))
+            for booking in self._live.values()
+            for each in self._places_of(booking)
+            if each.seat_id == seat_id
+        ]
+
+    def _note_used(self, cancelled: Booking) -> None:
+        if cancelled.space_id == ANNEX and (cells := used_cells(cancelled)):
+            self._over[cancelled.id] = replace(cancelled, end_cell=cancelled.start_cell + cells)
+
+    def _moved(self, place: EventPosition, event: BookingMoved) -> None:
+        booking, old, by = event.booking, event.before, event.by_user_id
+        del self._live[old.id]
+        now, times = (booking.start_cell, booking.end_cell), self._times_of(old)
+        keeps = any(
+            each.seat_id == booking.seat_id and each.start_cell <= now[0] and now[1] <= each.end_cell
+            for each in self._places_of(old)
+        )
+        if event.cause == "declined" and self._places_of(old)[1:] != [place_of(booking)]:
+            self._complain(place, f"a declined change did not leave {booking.id} as it was")
+        self._approved.pop(old.id, None)
+        if event.approved is not None:
+            self._approved[old.id] = event.approved
+        if (
+            by == booking.user_id != ERASED
+            and booking.seat_id != old.seat_id
+            and not keeps
+            and not self._may_sit(by, booking.seat_id)
+        ):
+            self._complain(place, f"{by} moved {booking.id} to a seat that is kept for others")
+        if not event.cause and not self._within_quotas(booking.user_id, now, times):
+            self._complain(place, f"{booking.id} was moved beyond {booking.user_id}'s quota")
+        if booking.seat_id == old.seat_id:  # it may keep what is out of service
+            gained = (now[0], min(now[1], old.start_cell)), (max(now[0], old.end_cell), now[1])
+            hindered = [
+                (max(start, low), min(end, high))
+                for start, end in (() if keeps else gained)
+                for low, high in self._hindered(booking.seat_id)
+                if max(start, low) < min(end, high)
+            ]
+            self._placed(place, booking, hindered)
+        else:
+            self._placed(
+                place, booking, [] if keeps else self._closed_to(booking.seat_id) if now == times[0] else None
+            )
 
     def _booked(self, place: EventPosition, booking: Booking, by_user_id: str) -> None:
         user_id, cells = booking.user_id, (booking.start_cell, booking.end_cell)
@@ -353,9 +408,9 @@ class Replay:
     def _placed(self, place: EventPosition, booking: Booking, hindered: list[Range] | None = None) -> None:
         if _meets(booking, self._hindered(booking.seat_id) if hindered is None else hindered):
             self._complain(place, f"{booking.id} has what is closed or out of service")
-        for other in self._live.values():
-            if other.seat_id == booking.seat_id and _meets(booking, [(other.start_cell, other.end_cell)]):
-                self._complain(place, f"{booking.id} and {other.id} overlap")
+        for other_id, time in self._taken(booking.seat_id):
+            if _meets(booking, [time]):
+                self._complain(place, f"{booking.id} and {other_id} overlap")
         self._live[booking.id] = booking
 
     # The line.
@@ -370,6 +425,7 @@ class Replay:
                 and other.user_id != ERASED
                 and _wish(other) == _wish(waiter)
                 and other.conditions == waiter.conditions
+                and not (other.declined_seats and booking.status == "requested")
                 and self._may_have(other.user_id, _wish(other)[1:])
                 and self._may_sit(other.user_id, booking.seat_id)
             ):
@@ -392,9 +448,7 @@ class Replay:
                 continue
             if not self._may_have(waiter.user_id, (start, end)) or not self._may_sit(waiter.user_id, seat_id):
                 continue
-            taken = [
-                (each.start_cell, each.end_cell) for each in self._live.values() if each.seat_id == seat_id
-            ]
+            taken = [time for _, time in self._taken(seat_id)]
             if not any(low < end and start < high for low, high in (*self._hindered(seat_id), *taken)):
                 self._complain(place, f"{waiter.id} waits for what is free")
 

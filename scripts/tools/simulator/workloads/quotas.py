@@ -51,6 +51,9 @@ PART_TIME = "part-time"  # the group with quotas of its own
 DAY, WEEK, MONTH = (0, 1), (2, 7), (1, 31)  # a day of the annex on which one begins, and its length in days
 
 Range = tuple[int, int]
+Held = tuple[
+    Range, ...
+]  # the time of a booking, and its approved time while a change waits; the longer one counts
 T = TypeVar("T")
 
 
@@ -139,19 +142,23 @@ class Quotas:
         shared = [each.policy for each in self.rules.group_policies if each.group_id in groups]
         return (*own, *shared, self.rules.policy)[0]
 
-    def allow(self, user_id: str, others: list[Range], new: Range, old: Range = (0, 0)) -> bool:
+    def allow(self, user_id: str, others: list[Held], new: Range, old: Held = ((0, 0),)) -> bool:
         """Whether a user with `others` may take `new`, giving up `old`. Whoever is over a quota may keep as much, and get no more."""
         first, last = self.own[user_id].barred if user_id in self.own else (0, 0)
-        if first < new[1] and new[0] < last and not old[0] <= new[0] < new[1] <= old[1]:
+        barred = range(max(first, new[0]), min(last, new[1]))
+        if any(all(not start <= cell < end for start, end in old) for cell in barred):
             return False
         policy = self.policy_of(user_id)
         limits = {DAY: policy.daily_minutes, WEEK: policy.weekly_minutes, MONTH: policy.monthly_minutes}
         for period, limit in limits.items():
             within = period_of(new[0], period)
-            if limit and _minutes([*others, new], within) > max(limit, _minutes([*others, old], within)):
+            if limit and _minutes([*others, (new,)], within) > max(limit, _minutes([*others, old], within)):
                 return False
         return True
 
 
-def _minutes(places: list[Range], within: Range) -> int:
-    return CELL_MINUTES * sum(end - start for start, end in places if within[0] <= start < within[1])
+def _minutes(bookings: list[Held], within: Range) -> int:
+    return CELL_MINUTES * sum(
+        max((end - start for start, end in places if within[0] <= start < within[1]), default=0)
+        for places in bookings
+    )

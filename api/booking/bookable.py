@@ -1,0 +1,97 @@
+"""The seats that a request for suggestions could book: for the reader, for somebody else, or as the new place of a booking."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from msgspec.structs import replace
+
+from deskraft.api.booking.bookings.routes import OF_WHOM
+from deskraft.api.core.endpoint import Parameter
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.spaces.spaces.availability import Wanted
+from deskraft.api.spaces.spaces.reader_limits import trial_place
+from deskraft.statemachine.accounts.users.model import GUEST
+from deskraft.statemachine.booking import decision, policies
+from deskraft.statemachine.booking.bookings.cancellation import booking_for
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.placement import is_free
+from deskraft.statemachine.booking.waitlist.promotion import with_seat
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.spaces.spaces.model import Seat, Space
+from deskraft.statemachine.state import State
+
+
+def _flag(name: str, description: str) -> Parameter:
+    def parse(text: str) -> bool:
+        if text not in ("true", "false"):
+            raise parameter_refusal(name, "must be true or false")
+        return text == "true"
+
+    return Parameter(name, description, {"type": "boolean", "default": False}, parse)
+
+
+def _id(name: str, description: str) -> Parameter:
+    return Parameter(name, description, OF_WHOM.schema, OF_WHOM.parse)
+
+
+FOR_WHAT = (
+    _flag("here", "The running slot counts too. Book such a suggestion with `here`."),
+    _id("user_id", "By the limits of this person, for staff and their deputies."),
+    _flag("guest", "By the limits of a guest, for staff."),
+    _id("booking_id", "Other seats to which this booking can move."),
+    _flag("explain", "When a rule forbids that time, answer with its refusal instead of an empty list."),
+)
+
+
+class Purpose(NamedTuple):
+    """Who would book in a space, and for whom. The actor "" is an anonymous reader."""
+
+    actor_id: str
+    user_id: str
+    begun: bool  # the running slot may be booked
+    leaving: Booking | None = None
+
+
+def purpose_of(state: State, query: Mapping[str, Any], reader_id: str, space: Space) -> Purpose:
+    """Read the parameters `FOR_WHAT`. Raises `Refusal`."""
+    named = [name for name in ("user_id", "guest", "booking_id") if query.get(name)]
+    if len(named) > 1:
+        raise parameter_refusal(named[1], f"stands beside {named[0]}")
+    user_id = GUEST if query.get("guest") else query.get("user_id", reader_id)
+    if named == ["booking_id"]:
+        booking = booking_for(state, reader_id, query["booking_id"]) if reader_id else None
+        if booking is None or booking.space_id != space.id:
+            raise Refusal("booking-not-found")
+        return Purpose(reader_id, booking.user_id, False, booking)
+    if user_id == reader_id:
+        return Purpose(reader_id, user_id, query.get("here", False))
+    if not reader_id or not policies.may_act_for(state, reader_id, user_id, space.id):
+        raise Refusal("forbidden")
+    return Purpose(reader_id, user_id, policies.is_staff(state, reader_id, space.id))
+
+
+def bookable_seats(
+    state: State, space: Space, start_cell: int, slots: int, purpose: Purpose, wanted: Wanted, now_ms: int
+) -> tuple[decision.Denial | None, list[Seat]]:
+    """Why no seat can be had at a time, or else the free seats that can, in the space's order."""
+    actor_id, user_id, begun, leaving = purpose
+    others = [seat for seat in space.seats if leaving is None or seat.id != leaving.seat_id]
+    if not others:
+        return None, []
+    context = ApplyContext(0, now_ms)
+    want = replace(trial_place(state, space, start_cell, slots), seat_id=others[0].id)
+    denial = decision.decide(
+        state, context, actor_id, want, user_id, begun=begun, leaving=leaving, any_seat=True
+    )
+    if denial is not None:
+        return denial, []
+    closed = policies.closed_zones(state, policies.whose_zones(state, actor_id, user_id, space.id), space.id)
+    return None, [
+        seat
+        for seat in others
+        if wanted.has(state, space.id, seat.id)
+        and decision.seat_breach(state, context, closed, want, seat.id, leaving) is None
+        and is_free(state, with_seat(want, seat.id))
+    ]
