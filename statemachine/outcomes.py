@@ -128,7 +128,7 @@ Code = Literal[
     "affected-changed",  # accepted bookings would be touched that the request did not name; with `Affected`
     "too-many-affected",  # to be cancelled in one change; with `Limit`
     "import-refused",  # some rows cannot be had; with `Imported`
-    # Booking policies (policies.py); each with the `Limit`.
+    # Booking policies (booking/decision.py); each with the `Limit`.
     "barred",  # an administrator lets the user have no seat then
     "reserved",  # the seat is for groups that the user is not in
     "beyond-horizon",

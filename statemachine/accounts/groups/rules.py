@@ -1,6 +1,6 @@
 """The rules of groups: administrators create them and manage their members.
 
-Zone access is enforced in `booking/policies.py`. A user's memberships are stored in `AccountStatus.groups`, so they end with the account.
+Zone access is enforced in `booking/decision.py`. A user's memberships are stored in `AccountStatus.groups`, so they end with the account.
 
 A group that a space's rules refer to cannot be removed: its reserved seats would open to everybody, or to nobody.
 """

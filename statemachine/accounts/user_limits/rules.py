@@ -1,6 +1,6 @@
 """Per-user overrides of a space's limits, and periods in which a user is barred from having a seat.
 
-An administrator sets all of them at once. They are enforced in `booking/policies.py`. They end with the account.
+An administrator sets all of them at once. They are enforced in `booking/decision.py`. They end with the account.
 """
 
 from __future__ import annotations

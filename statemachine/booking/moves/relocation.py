@@ -19,7 +19,13 @@ from deskraft.statemachine.booking.approval.held_places import (
 )
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingAffected, StepKind
+from deskraft.statemachine.booking.bookings.model import (
+    Alternative,
+    Booking,
+    BookingAffected,
+    BookingStatus,
+    StepKind,
+)
 from deskraft.statemachine.booking.bookings.placement import ask_staff, is_retired, notify_colleagues
 from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
@@ -43,7 +49,7 @@ def relocate(
 
     With `due_ms` the place waits for approval until then, and what was approved stays held meanwhile.
     """
-    status = "requested" if due_ms else "confirmed"
+    status: BookingStatus = "requested" if due_ms else "confirmed"
     booking = Booking(
         before.id, place.space_id, place.seat_id, before.user_id, place.start_cell, place.end_cell, status, before.created_at_ms, 0,
         context.revision,

@@ -30,6 +30,7 @@ export function takeAnother(view, booking, button) {
       date: dateOf(booking.starts_at),
       time: clock(booking.starts_at),
       slots: String(slotsOf(booking) || 1),
+      booking_id: booking.id,
     });
     const { items } = (await ask("GET", `/api/v1/suggestions?${asked}`)).body;
     if (!items.length) {
