@@ -96,17 +96,17 @@ def anybody_is_staff(patch: pytest.MonkeyPatch) -> None:
 
 def lists_are_not_compared(patch: pytest.MonkeyPatch) -> None:
     """A change is committed whatever bookings it touches by now."""
-    patch.setattr(spaces, "_refusal_of_consent", lambda *_: None)
+    patch.setattr(spaces, "refusal_of_consent", lambda *_: None)
 
 
 def nobody_is_notified(patch: pytest.MonkeyPatch) -> None:
     """Bookings that a change touches are neither cancelled nor reported."""
-    patch.setattr(spaces, "_settle", lambda *_: None)
+    patch.setattr(spaces, "settle", lambda *_: None)
 
 
 def anybody_administers(patch: pytest.MonkeyPatch) -> None:
     """A change of a space asks for no role."""
-    as_it_is = spaces._refusal_of_maker
+    as_it_is = spaces.refusal_of_maker
 
     def of_anybody(
         tables: Tables,
@@ -118,7 +118,7 @@ def anybody_administers(patch: pytest.MonkeyPatch) -> None:
     ) -> Outcome | None:
         return as_it_is(tables, entry, HEAD, space, base, consent)
 
-    patch.setattr(spaces, "_refusal_of_maker", of_anybody)
+    patch.setattr(spaces, "refusal_of_maker", of_anybody)
 
 
 def no_policy_binds(patch: pytest.MonkeyPatch) -> None:
@@ -145,15 +145,17 @@ def baskets_in_part(patch: pytest.MonkeyPatch) -> None:
     """What is free of a basket is booked before the rest is looked at."""
     as_it_is = baskets.book_all
 
-    def in_part(tables: Tables, entry: ApplyContext, user_id: str, items: tuple[BookSeat, ...]) -> Outcome:
+    def in_part(
+        tables: Tables, entry: ApplyContext, user_id: str, items: tuple[BookSeat, ...], for_user_id: str = ""
+    ) -> Outcome:
         first = items[0]
         allowed = decision.decide(tables, entry, user_id, first) is None
-        if len(items) > 1 and allowed and claim(tables, first):
+        if len(items) > 1 and allowed and not for_user_id and claim(tables, first):
             confirm(tables, entry, user_id, first)
             rest = as_it_is(tables, entry, user_id, items[1:])
             if not rest.ok:
                 return rest
-        return as_it_is(tables, entry, user_id, items)
+        return as_it_is(tables, entry, user_id, items, for_user_id)
 
     for module in (baskets, series):
         patch.setattr(module, "book_all", in_part)
