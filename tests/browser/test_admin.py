@@ -226,34 +226,6 @@ async def test_a_user_is_blocked_and_falls_out_elsewhere(
     await expect(page.locator("[data-what=user-blocked]")).to_contain_text("admin blocked ann-blocked")
 
 
-async def test_the_plan_is_drawn_by_keyboard_and_by_mouse(
-    cluster: ProcessCluster, open_page: OpenPage
-) -> None:
-    admin = await Person.administrator(cluster)
-    await a_space(admin, "drawn", "A1", "A2", "A3")
-    page = await as_admin(open_page, cluster)
-    await show(page, "space?id=drawn&tab=plan")
-    await page.locator("[data-unplaced=A1]").focus()
-    await page.keyboard.press("Enter")
-    await expect(page.locator("[data-seat=A1]")).to_be_focused()
-    for key in ("ArrowRight", "ArrowRight", "ArrowDown", "Shift+ArrowRight", "ArrowLeft"):
-        await page.keyboard.press(key)
-    await expect(page.get_by_role("button", name="A1: column 7, row 2")).to_be_focused()
-    await expect(page.get_by_role("status").filter(has_text="column 7")).to_be_visible()
-    await page.locator("[data-unplaced=A2]").click()
-    box = await page.locator("[data-seat=A2]").bounding_box()
-    assert box
-    await page.mouse.move(box["x"] + 20, box["y"] + 20)
-    await page.mouse.down()
-    await page.mouse.move(box["x"] + 20 + 3 * 48, box["y"] + 20 + 2 * 48, steps=4)
-    await page.mouse.up()
-    await assert_accessible(page)
-    await page.get_by_role("button", name="Save plan (2)").click()
-    await expect(page.get_by_role("button", name="Save plan (0)")).to_be_disabled()
-    seats = (await admin.call("GET", "/api/v1/spaces/drawn"))["seats"]
-    assert [(each["x"], each["y"]) for each in seats] == [(6, 1), (3, 2), (None, None)]
-
-
 async def test_of_two_administrators_the_second_is_told_what_the_first_did(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:

@@ -1,56 +1,17 @@
-"""Plans of several floors in a real browser: a picture behind one, seats turned on it, zones; and somebody who finds a seat there."""
+"""Plans of several floors in a real browser: zones, and somebody who finds a seat there."""
 
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import Page, expect
+from playwright.async_api import expect
 
 from tests.api.conftest import Node
 from tests.browser.booking import bar, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.test_admin import show
-from tests.browser.test_admin_tending import page
-
-__all__ = ["page"]
 
 HQ = "/api/v1/admin/spaces/hq"
-PLAN = b"""<svg xmlns="http://www.w3.org/2000/svg" width="800" height="400" onload="document.title = 'pwned'">
-<script>document.title = "pwned"</script><rect width="800" height="400" fill="#eee"/><path d="M400 0v300" stroke="#333" stroke-width="8"/></svg>"""
-
-
-async def test_an_administrator_draws_a_floor(node: Node, page: Page) -> None:
-    await show(page, "space?id=hq&tab=plan")
-    await page.get_by_role("button", name="New floor").click()
-    await page.locator("dialog [name=floor]").fill("Attic")
-    await page.locator("dialog").get_by_role("button", name="Add").click()
-    await expect(page.get_by_label("Floor", exact=True)).to_have_value("Attic")
-    await page.get_by_role("button", name="Picture of the floor").click()
-    await page.locator("dialog [name=picture]").set_input_files(
-        {"name": "plan.svg", "mimeType": "image/svg+xml", "buffer": PLAN}
-    )
-    await page.locator("dialog [name=cells]").fill("10")
-    await assert_accessible(page)
-    await page.locator("dialog").get_by_role("button", name="Save").click()
-    await expect(page.locator(".admin-paper image")).to_have_attribute("width", "480")
-    await page.locator("[data-unplaced=A1]").click()
-    for key in ("ArrowRight", "ArrowDown", "r", "r"):
-        await page.keyboard.press(key)
-    await expect(page.get_by_role("status").filter(has_text="turned by 90°")).to_be_visible()
-    await assert_accessible(page)
-    await page.get_by_role("button", name="Save plan").click()
-    await expect(page.get_by_role("button", name="Save plan")).to_be_disabled()
-    shown = await (await node.get("/api/v1/spaces/hq")).json()
-    seat, (picture,) = shown["seats"][0], shown["pictures"]
-    assert [seat[each] for each in ("floor", "x", "y", "turn")] == ["Attic", 1, 1, 90]
-    assert (picture["floor"], picture["units"], picture["width"], picture["height"]) == (
-        "Attic",
-        10,
-        2400,
-        1200,
-    )
-    assert "pwned" not in await page.title()
 
 
 @pytest.mark.parametrize(

@@ -1,50 +1,66 @@
-// The picture behind a plan: chosen as a file, made small enough here, and sent.
+// The drawing behind a plan: read from a file, fitted to the cluster's limits, and uploaded in parts.
 //
-// It is drawn anew before it is sent, so an SVG becomes a picture that can do nothing, and what a camera has written into a photograph stays
-// behind. The cluster looks at it once more.
+// It is drawn anew before it is sent, so an SVG becomes pixels that can run nothing, and a photograph's metadata
+// stays behind. The cluster checks it once more.
 
 import { ask } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
-import { pictureOf } from "../../lib/spaces.js";
-import { confirmDialog, toast } from "../../lib/ui.js";
-import { button, field, form, Mistake, t } from "./common.js";
+import { Mistake, t } from "./common.js";
 
-const MAX_BYTES = 192 * 1024; // as the cluster takes them
-const SIDES = [2400, 2000, 1600, 1200, 900, 700, 500, 300]; // of the longer side, in pixels: the first that is small enough
-const QUALITY = 0.8;
+export const PICTURE_TYPES = "image/png,image/jpeg,image/webp,image/svg+xml";
+// As the cluster takes them.
+const MAX_BYTES = 4 * 1024 * 1024;
+const PART_BYTES = 192 * 1024;
+const MAX_SIDE = 8192;
+const MAX_PIXELS = 4096 * 4096; // the largest canvas of Safari on a phone
+const QUALITIES = [0.9, 0.75];
+const SMALLER = 0.75; // for the next attempt, when no quality fits
+const MAX_ATTEMPTS = 8;
 
-/** A file as something to draw, with its sides. */
-async function read(file) {
+async function decoded(file) {
   const image = new Image();
   image.src = URL.createObjectURL(file);
   try {
     await image.decode();
+    return image;
   } catch {
-    throw new Mistake(t("notAPicture"));
+    throw new Mistake(t(file.type === "application/pdf" ? "plan.isPdf" : "plan.notAnImage"));
   } finally {
     URL.revokeObjectURL(image.src);
   }
-  const [width, height] = [image.naturalWidth || 1600, image.naturalHeight || 1200];
-  return { image, width, height, grows: file.type === "image/svg+xml" };
 }
 
-/** The picture as base64, as large as it may be. */
-async function small({ image, width, height, grows }) {
+async function encoded(canvas, quality) {
+  const as = (type) =>
+    new Promise((done) => {
+      canvas.toBlob(done, type, quality);
+    });
+  // A browser that cannot write WebP answers with PNG, which suits line drawings but not photographs.
+  const blob = await as("image/webp");
+  return blob?.type === "image/png" && blob.size > MAX_BYTES ? as("image/jpeg") : blob;
+}
+
+/** A file as `{blob, width, height}`, with as many of its pixels as the limits allow. Throws `Mistake`. */
+export async function readPicture(file) {
+  const image = await decoded(file);
+  const [width, height] = [image.naturalWidth || 1600, image.naturalHeight || 1200];
+  const largest = Math.min(MAX_SIDE / Math.max(width, height), Math.sqrt(MAX_PIXELS / (width * height)));
   const canvas = document.createElement("canvas");
-  for (const side of SIDES) {
-    const scale = side / Math.max(width, height);
-    const by = grows ? scale : Math.min(1, scale);
-    Object.assign(canvas, {
-      width: Math.max(1, Math.round(width * by)),
-      height: Math.max(1, Math.round(height * by)),
-    });
-    canvas.getContext("2d")?.drawImage(image, 0, 0, canvas.width, canvas.height);
-    const blob = await new Promise((done) => {
-      canvas.toBlob(done, "image/webp", QUALITY);
-    });
-    if (blob && blob.size <= MAX_BYTES) return base64(blob);
+  let scale = file.type === "image/svg+xml" ? largest : Math.min(1, largest);
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1, scale *= SMALLER) {
+    canvas.width = Math.max(1, Math.floor(width * scale));
+    canvas.height = Math.max(1, Math.floor(height * scale));
+    const pen = canvas.getContext("2d");
+    if (!pen) continue;
+    pen.fillStyle = "#fff"; // black lines on a transparent ground would vanish in the dark theme
+    pen.fillRect(0, 0, canvas.width, canvas.height);
+    pen.imageSmoothingQuality = "high";
+    pen.drawImage(image, 0, 0, canvas.width, canvas.height);
+    for (const quality of QUALITIES) {
+      const blob = await encoded(canvas, quality);
+      if (blob && blob.size <= MAX_BYTES) return { blob, width: canvas.width, height: canvas.height };
+    }
   }
-  throw new Mistake(t("notAPicture"));
+  throw new Mistake(t("plan.notAnImage"));
 }
 
 function base64(blob) {
@@ -56,43 +72,17 @@ function base64(blob) {
   });
 }
 
-/** The buttons for the picture of a floor. `cells` is how wide the plan is, `step` what one cell is in its unit. */
-export function pictureTools(held, floor, { cells, step }, redraw) {
-  const path = `/api/v1/admin/spaces/${encodeURIComponent(held.id)}/picture?${new URLSearchParams({ floor })}`;
-  const known = pictureOf(held.space, floor);
-  const choose = async () => {
-    const file = el("input", {
-      type: "file",
-      name: "picture",
-      accept: "image/png,image/jpeg,image/webp,image/svg+xml",
-      required: true,
-    });
-    const wide = el("input", {
-      type: "number",
-      name: "cells",
-      min: 1,
-      max: 60,
-      required: true,
-      value: known ? Math.max(1, Math.round(known.units / step)) : cells,
-    });
-    const sent = await form({
-      title: t("picture"),
-      send: t("save"),
-      content: [field(t("pictureFile"), file, t("pictureHint")), field(t("pictureCells"), wide)],
-      work: async () => {
-        const content = await small(await read(file.files?.[0]));
-        await ask("PUT", path, { body: { content, units: Number(wide.value) * step } });
-        return true;
-      },
-    });
-    if (!sent) return;
-    toast(t("saved"));
-    await redraw();
-  };
-  const remove = async () => {
-    if (!(await confirmDialog(t("removePicture"), { danger: true, confirm: t("removePart") }))) return;
-    await ask("DELETE", path);
-    await redraw();
-  };
-  return [button(t("picture"), choose), known && button(t("removePicture"), remove)].filter(Boolean);
+/** Store the drawing of a floor, or remove it when `picture` is undefined. `progress` is called with 0 to 1. */
+export async function savePicture(spaceId, floor, picture, progress) {
+  const path = `/api/v1/admin/spaces/${encodeURIComponent(spaceId)}/picture?${new URLSearchParams({ floor })}`;
+  if (!picture) return ask("DELETE", path);
+  const { blob, units } = picture;
+  if (blob.size <= PART_BYTES) return ask("PUT", path, { body: { content: await base64(blob), units } });
+  const parts = [];
+  for (let at = 0; at < blob.size; at += PART_BYTES) {
+    progress(at / blob.size);
+    const content = await base64(blob.slice(at, at + PART_BYTES));
+    parts.push((await ask("POST", "/api/v1/admin/picture-parts", { body: { content } })).body.id);
+  }
+  return ask("PUT", path, { body: { parts, units } });
 }

@@ -1,0 +1,146 @@
+// A drawing that fits its container and can be zoomed. Panning is the browser's own scrolling, so it has
+// momentum, keys and scroll bars, and a finger on a fitted plan still scrolls the page.
+
+import { el, icon, svg } from "../dom.js";
+import { say } from "../i18n.js";
+
+const STEP = 1.6;
+const FITTED_PIXELS = 77; // a usual desk's side at most, until somebody zooms
+const ZOOMED_PIXELS = 200; // and then
+const SETTLE_MS = 150;
+const SLACK_PIXELS = 4; // that a mouse may move during a click
+
+export class Viewport {
+  /** `pans(event)`: whether dragging with this mouse button moves the view. */
+  constructor(label, pans = (_event) => true) {
+    this.zoom = 1;
+    this.fitted = "100%"; // the drawing's CSS width at zoom 1
+    this.desks = 1; // usual desks across it
+    this.viewBox = "";
+    this.settling = 0; // the timer that ends a zoom
+    this.drawing = svg("svg");
+    this.lens = el("div", {}, this.drawing);
+    this.sheet = el("div", { class: "plan-sheet" }, this.lens);
+    this.node = el(
+      "div",
+      { class: "plan-view", role: "group", tabindex: 0, "aria-label": label },
+      this.sheet,
+    );
+    const button = (name, words, by) =>
+      el(
+        "button",
+        {
+          type: "button",
+          class: "quiet only",
+          title: words,
+          "aria-label": words,
+          data: { zoom: name },
+          on: { click: () => this.zoomBy(by) },
+        },
+        icon(name),
+      );
+    this.buttons = el(
+      "div",
+      { class: "plan-zoom" },
+      button("minus", say("plan.zoomOut"), 1 / STEP),
+      button("plus", say("plan.zoomIn"), STEP),
+      button("fit", say("plan.fit"), 0),
+    );
+    this.node.addEventListener("keydown", (event) => {
+      const by = { "+": STEP, "=": STEP, "-": 1 / STEP, 0: 0 }[event.key];
+      if (by !== undefined && !event.ctrlKey && !event.metaKey) this.zoomBy(by);
+    });
+    this.node.addEventListener(
+      "wheel",
+      (event) => {
+        if (!event.ctrlKey && !event.metaKey) return; // a pinch on a touchpad comes with Ctrl
+        event.preventDefault();
+        this.zoomBy(Math.exp(Math.max(-30, Math.min(30, -event.deltaY)) / 100), event);
+      },
+      { passive: false },
+    );
+    this.followFingers();
+    this.followMouse(pans);
+  }
+
+  /** Set the part of the plan that there is to see; `usual` is the side of a typical desk. */
+  frame({ x, y, width, height }, usual, largest = FITTED_PIXELS) {
+    this.desks = width / usual;
+    this.fitted = `min(100%, var(--plan-height, 65svh) * ${width / height}, ${this.desks * largest}px)`;
+    const viewBox = `${x} ${y} ${width} ${height}`;
+    if (viewBox !== this.viewBox) this.drawing.setAttribute("viewBox", viewBox); // lays all desks out again
+    this.viewBox = viewBox;
+    this.sheet.style.aspectRatio = `${width} / ${height}`;
+    this.resize();
+  }
+
+  resize() {
+    this.sheet.style.width = `calc(${this.zoom} * ${this.fitted})`;
+    this.node.style.overflow = this.zoom > 1 ? "auto" : "";
+  }
+
+  /** Zoom around a point of the screen, by default the middle of the view. 0 fits the whole plan. */
+  zoomBy(factor, around) {
+    const [view, before] = [this.node, this.sheet].map((each) => each.getBoundingClientRect());
+    if (!before.width) return;
+    const x = around?.clientX ?? view.left + view.width / 2;
+    const y = around?.clientY ?? view.top + view.height / 2;
+    const most = Math.max(2, (this.zoom * this.desks * ZOOMED_PIXELS) / before.width);
+    this.zoom = Math.max(1, Math.min(most, this.zoom * factor));
+    // While the zoom goes on, the painted drawing is only stretched. It is laid out and painted again at the end.
+    const { style } = this.lens;
+    style.width ||= `${before.width}px`;
+    style.willChange = "transform";
+    this.resize();
+    const after = this.sheet.getBoundingClientRect();
+    style.scale = String(after.width / Number.parseFloat(style.width));
+    clearTimeout(this.settling);
+    this.settling = setTimeout(() => this.lens.removeAttribute("style"), SETTLE_MS);
+    const grown = after.width / before.width;
+    this.node.scrollBy(after.left + (x - before.left) * grown - x, after.top + (y - before.top) * grown - y);
+  }
+
+  /** Pan until an element of the drawing is in view, without scrolling the page. */
+  reveal(element) {
+    if (this.zoom === 1) return;
+    const [view, it] = [this.node, element].map((each) => each.getBoundingClientRect());
+    const beyond = (low, high) => Math.min(0, it[low] - view[low]) || Math.max(0, it[high] - view[high]);
+    this.node.scrollBy(beyond("left", "right"), beyond("top", "bottom"));
+  }
+
+  followFingers() {
+    let last = null;
+    const pinch = (event) => {
+      const [a, b] = event.touches;
+      const now = b && {
+        clientX: (a.clientX + b.clientX) / 2,
+        clientY: (a.clientY + b.clientY) / 2,
+        span: Math.hypot(a.clientX - b.clientX, a.clientY - b.clientY) || 1,
+      };
+      if (now && last && event.type === "touchmove") {
+        if (event.cancelable) event.preventDefault();
+        this.zoomBy(now.span / last.span, last);
+        this.node.scrollBy(last.clientX - now.clientX, last.clientY - now.clientY);
+      }
+      last = now;
+    };
+    for (const type of ["touchstart", "touchmove"])
+      this.node.addEventListener(type, pinch, { passive: false });
+  }
+
+  followMouse(pans) {
+    let last = null;
+    this.drawing.addEventListener("pointerdown", (event) => {
+      last = event.pointerType === "mouse" && this.zoom > 1 && pans(event) ? event : null;
+    });
+    this.node.addEventListener("pointermove", (event) => {
+      if (!event.buttons) last = null;
+      if (!last) return;
+      const [x, y] = [last.clientX - event.clientX, last.clientY - event.clientY];
+      if (!this.node.hasPointerCapture(event.pointerId) && Math.hypot(x, y) < SLACK_PIXELS) return;
+      this.node.setPointerCapture(event.pointerId); // so the click at the end reaches no desk
+      this.node.scrollBy(x, y);
+      last = event;
+    });
+  }
+}

@@ -1,0 +1,219 @@
+// The plan editor's buttons, fields and keys. Whatever a pointer can do on the plan can be done here too.
+
+import { el, svg } from "../../../lib/dom.js";
+import { boundsOf, centreOf } from "../../../lib/plan/geometry.js";
+import { field, t } from "../common.js";
+import { aligned, centredOn, distributed, freePlaces, moved, turned } from "./shapes.js";
+
+const ARROWS = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
+const TURN = 45; // degrees, by a key or the button
+const MAX_BLOCK = 30; // desks along one side of a block
+
+const ICONS = {
+  undo: "M9 5L4 10l5 5M4 10h10a5 5 0 0 1 0 10h-3",
+  redo: "M15 5l5 5-5 5M20 10H10a5 5 0 0 0 0 10h3",
+  duplicate: "M9 9h11v11H9zM5 15H4V4h11v1",
+  rotate: "M19 12a7 7 0 1 1-2-5l2 2M19 4v5h-5",
+  takeOff: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
+  alignLeft: "M4 3v18M8 6h12v4H8zM8 14h7v4H8z",
+  alignCentre: "M12 3v3M12 10v4M12 18v3M5 6h14v4H5zM8 14h8v4H8z",
+  alignRight: "M20 3v18M4 6h12v4H4zM9 14h7v4H9z",
+  alignTop: "M3 4h18M6 8h4v12H6zM14 8h4v7h-4z",
+  alignMiddle: "M3 12h3M10 12h4M18 12h3M6 5h4v14H6zM14 8h4v8h-4z",
+  alignBottom: "M3 20h18M6 4h4v12H6zM14 9h4v7h-4z",
+  spreadAcross: "M4 4v16M20 4v16M10 7h4v10h-4z",
+  spreadDown: "M4 4h16M4 20h16M7 10h10v4H7z",
+};
+
+/** The commands by name: `[act, isPossible]`. */
+export function commandsOf(draft, canvas) {
+  const atLeast = (count) => () => draft.selected.size >= count;
+  const shaping = (count, shape) => [() => draft.reshape(shape), atLeast(count)];
+  /** @type {any} */
+  let last = null; // the originals and the copies of the last duplication
+  // Copies go beside their originals. Copies of copies repeat the step that those were moved by.
+  const duplicate = () => {
+    const [boxes, ids] = [draft.boxes(), [...draft.selected].join()];
+    const bounds = boundsOf(boxes);
+    const step =
+      last?.ids === ids
+        ? [bounds.x - last.from.x, bounds.y - last.from.y]
+        : [bounds.width + canvas.usual / 16, 0];
+    draft.duplicate(moved(boxes, step[0], step[1]));
+    last = { ids: [...draft.selected].join(), from: bounds };
+  };
+  return {
+    undo: [draft.undo, () => draft.past.length > 0],
+    redo: [draft.redo, () => draft.future.length > 0],
+    duplicate: [duplicate, atLeast(1)],
+    rotate: shaping(1, (boxes) => turned(boxes, TURN)),
+    takeOff: [() => draft.takeOff(), atLeast(1)],
+    alignLeft: shaping(2, (boxes) => aligned(boxes, "x", 0)),
+    alignCentre: shaping(2, (boxes) => aligned(boxes, "x", 0.5)),
+    alignRight: shaping(2, (boxes) => aligned(boxes, "x", 1)),
+    alignTop: shaping(2, (boxes) => aligned(boxes, "y", 0)),
+    alignMiddle: shaping(2, (boxes) => aligned(boxes, "y", 0.5)),
+    alignBottom: shaping(2, (boxes) => aligned(boxes, "y", 1)),
+    spreadAcross: shaping(3, (boxes) => distributed(boxes, "x")),
+    spreadDown: shaping(3, (boxes) => distributed(boxes, "y")),
+  };
+}
+
+/** A button for each command. One that is not possible now keeps the focus, so it is only marked as disabled. */
+export function toolbar(commands) {
+  const buttons = Object.entries(commands).map(([name, [act, isPossible]]) =>
+    el(
+      "button",
+      {
+        type: "button",
+        class: "quiet only",
+        title: t(`plan.${name}`),
+        "aria-label": t(`plan.${name}`),
+        data: { command: name },
+        on: { click: () => isPossible() && act() },
+      },
+      svg(
+        "svg",
+        { class: "icon", viewBox: "0 0 24 24", "aria-hidden": "true" },
+        svg("path", { d: ICONS[name] }),
+      ),
+    ),
+  );
+  const update = () => {
+    for (const each of buttons)
+      each.setAttribute("aria-disabled", String(!commands[String(each.dataset.command)][1]()));
+  };
+  return { buttons, update };
+}
+
+/** Number fields for the selection. Of several desks, x and y move the whole; the others are set for each. */
+export function selectionFields(draft) {
+  const inputs = ["x", "y", "width", "height", "turn"].map((name) => {
+    const scale = name === "turn" ? 1 : 100;
+    const isPlace = name === "x" || name === "y";
+    const input = el("input", {
+      type: "number",
+      name,
+      step: "any",
+      min: isPlace || name === "turn" ? 0 : 0.01,
+    });
+    const shown = (boxes) => {
+      const values = new Set(boxes.map((box) => box[name]));
+      return values.size === 1 || (isPlace && values.size) ? Math.min(...values) : null;
+    };
+    input.addEventListener("change", () => {
+      const value = input.valueAsNumber * scale;
+      if (!input.reportValidity() || Number.isNaN(value)) return;
+      draft.reshape((boxes) => {
+        const by = isPlace ? value - Number(shown(boxes)) : 0;
+        return boxes.map((box) =>
+          isPlace ? { ...box, [name]: box[name] + by } : centredOn({ ...box, [name]: value }, centreOf(box)),
+        );
+      });
+    });
+    const update = (boxes) => {
+      const value = shown(boxes);
+      input.value = value === null ? "" : String(value / scale);
+      input.disabled = !boxes.length;
+    };
+    return { input, update, node: field(t(`plan.${name}`), input) };
+  });
+  const heading = el("h2");
+  const update = () => {
+    const [first, ...more] = draft.selected;
+    if (more.length) heading.textContent = t("plan.selected", { count: more.length + 1 });
+    else heading.textContent = first ? draft.label(first) : t("plan.noneSelected");
+    for (const each of inputs) each.update(draft.boxes());
+  };
+  const fields = el("div", { class: "plan-fields" }, ...inputs.map((each) => each.node));
+  return { node: el("div", { class: "plan-selection" }, heading, fields), update, first: inputs[0].input };
+}
+
+/** The desks without a place, and how many of them one click or drag places. */
+export function tray(draft, canvas, gestures, tools) {
+  const [heading, list] = [el("h2"), el("div", { class: "plan-chips" })];
+  const arrange = (ids) => {
+    const width = canvas.bounds.width - 3 * canvas.usual;
+    draft.place(freePlaces(draft.nextDesk(), ids.length, draft.boxes(draft.here()), width), ids);
+    canvas.focus(ids[0]);
+  };
+  const chips = new Map();
+  const chip = (id) => {
+    let dragged = false;
+    const pointerdown = (event) => {
+      dragged = false;
+      if (event.button === 0)
+        gestures.fetch(event, id, () => {
+          dragged = true;
+        });
+    };
+    const click = (event) => (dragged && event.detail) || arrange([id]);
+    return el("button", {
+      type: "button",
+      text: draft.label(id),
+      data: { unplaced: id },
+      on: { pointerdown, click },
+    });
+  };
+  const count = (name) => {
+    const input = el("input", { type: "number", name, min: 1, max: MAX_BLOCK, value: 1 });
+    input.addEventListener("input", () => {
+      tools[name] = Math.max(1, Math.min(MAX_BLOCK, Math.floor(input.valueAsNumber) || 1));
+      tools.choose("draw");
+    });
+    return field(t(`plan.${name}`), input);
+  };
+  const node = el(
+    "div",
+    { class: "plan-tray" },
+    heading,
+    el("div", { class: "plan-fields" }, count("columns"), count("rows")),
+    list,
+    el("button", { type: "button", text: t("plan.arrange"), on: { click: () => arrange(draft.unplaced()) } }),
+  );
+  let listed = "";
+  const update = () => {
+    const ids = draft.unplaced();
+    node.classList.toggle("empty", !ids.length);
+    heading.textContent = ids.length ? t("plan.unplaced", { count: ids.length }) : t("plan.allPlaced");
+    if (ids.join() === listed) return;
+    listed = ids.join();
+    for (const id of ids) if (!chips.has(id)) chips.set(id, chip(id));
+    list.replaceChildren(...ids.map((id) => chips.get(id)));
+  };
+  return { node, update };
+}
+
+/** What a key does on the plan; letters count by their place on the keyboard, so that any layout works. */
+export function onKey(event, draft, canvas, commands, fields) {
+  const id = event.target.dataset.seat;
+  const control = event.ctrlKey || event.metaKey;
+  const onSelection = (act) => () => {
+    if (id && !draft.selected.has(id)) draft.select([id]);
+    if (!draft.selected.size) return;
+    act();
+    if (!draft.selected.has(id) || draft.selected.size === 1) canvas.focus([...draft.selected][0]);
+  };
+  const step = Math.max(1, Math.round(canvas.usual / (event.shiftKey ? 1 : 10)));
+  const nudge = () =>
+    draft.reshape((boxes) => moved(boxes, ARROWS[event.key][0] * step, ARROWS[event.key][1] * step));
+  const plain = {
+    Space: id && (() => draft.toggle(id)),
+    Enter: onSelection(() => setTimeout(() => fields.first.focus())),
+    Escape: draft.selected.size > 0 && (() => draft.select([])),
+    Delete: onSelection(commands.takeOff[0]),
+    Backspace: onSelection(commands.takeOff[0]),
+    KeyR: onSelection(() => draft.reshape((boxes) => turned(boxes, event.shiftKey ? -TURN : TURN))),
+  };
+  const withControl = {
+    KeyA: () => draft.select(draft.here()),
+    KeyD: onSelection(commands.duplicate[0]),
+    KeyY: draft.redo,
+    KeyZ: event.shiftKey ? draft.redo : draft.undo,
+  };
+  const isNudge = event.key in ARROWS && !control && (id || draft.selected.size);
+  const act = isNudge ? onSelection(nudge) : (control ? withControl : plain)[event.code];
+  if (!act || event.altKey) return;
+  event.preventDefault();
+  act();
+}
