@@ -58,7 +58,7 @@ async def test_a_passkey_is_added_logs_in_and_steps_up(node: Node, open_page: Op
 
     node.replica.advance(300)
     await page.evaluate("location.hash = '#/admin/factors'")
-    await page.get_by_label("Who needs a second factor").select_option("admins")
+    await page.locator("[name=required_of]").select_option("admins")
     await press(page, "Save")
     await expect(page.get_by_role("dialog")).to_match_aria_snapshot("""
         - dialog "Confirm it’s you":

@@ -85,6 +85,11 @@ async def test_closing_a_changed_dialog_asks_first(page: Page) -> None:
     await assert_accessible(page)
     await dialog(page).get_by_role("button", name="Discard changes").click()
     await expect(page.locator("dialog")).to_have_count(0)
+    await page.get_by_role("button", name="New group").click()
+    await name.fill("Founders")
+    await page.evaluate("history.back()")
+    await send(page, "Discard changes")
+    await expect(page.locator("dialog")).to_have_count(0)
 
 
 async def test_every_page_keeps_its_address_within_one_of_five_groups(page: Page) -> None:

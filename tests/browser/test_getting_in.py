@@ -6,6 +6,7 @@ import pytest
 from playwright.async_api import expect
 
 from tests.api.conftest import Node, expect_problem
+from tests.api.test_invitations import sends_mail
 from tests.api.test_password_recovery import NEW, mailed, reached
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
@@ -84,6 +85,7 @@ async def test_a_program_gets_a_token_and_loses_it(node: Node, open_page: OpenPa
 
 
 async def test_a_forgotten_password(node: Node, open_page: OpenPage) -> None:
+    await sends_mail(node)
     await reached(node)
     page = await open_page("about:blank", language="en", device="phone")
     await set_clock(page, node)

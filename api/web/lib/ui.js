@@ -10,6 +10,7 @@ import { guardFields, unsavedIn } from "./unsaved.js";
 const TOAST_MS = 6_000;
 const ACTING_MS = 12_000; // there is something to decide, or an error to read
 const MAX_TOASTS = 3;
+const SENDING = ":is(form button:not([type=button]), footer button)[aria-busy=true]"; // may itself lead on
 
 /**
  * Show a short message. `kind`: "ok" or "bad"; `undo`: what the button "Undo" does, and then `text` must name
@@ -219,6 +220,7 @@ export function dialog({ title, content, actions = [], guarded = false, sticky =
     buttons.length ? el("footer", {}, buttons) : null,
   );
   if (guarded) guardFields(content);
+  if (guarded && !sticky) box.dataset.openedAt = location.hash; // a form goes with its screen
   box.addEventListener("close", () => {
     // Results are still to be read; earlier errors go with the dialog.
     byId("toasts").append(...findAll(tray, ".toast.ok, .toast:not([data-shown-at])"));
@@ -262,14 +264,14 @@ export function onNavigation(show) {
   let asking = false;
   addEventListener("hashchange", async ({ oldURL }) => {
     if (asking) return;
-    // A form that is being sent may itself lead on.
-    if (unsavedIn().some((each) => !find(each, "[aria-busy=true]"))) {
+    if (unsavedIn().some((each) => !find(each, SENDING))) {
       asking = true;
       const leaves = await mayLeave();
       asking = false;
       if (!leaves) return history.pushState(null, "", oldURL);
-      for (const each of unsavedIn()) each.closest("dialog")?.close();
     }
+    for (const each of findAll(document, "dialog[data-opened-at]"))
+      if (each.dataset.openedAt !== location.hash && !find(each, SENDING)) each.close();
     show();
   });
 }

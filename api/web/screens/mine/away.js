@@ -13,6 +13,7 @@ export function openAway(done) {
   const notice = el("p", { class: "problem", role: "alert" });
   const opened = dialog({
     title: say("mine.awayTitle"),
+    guarded: true,
     content: el(
       "div",
       { class: "stack" },
