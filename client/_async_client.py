@@ -69,7 +69,13 @@ class Client(
     """
 
     async def register(
-        self, login: str, password: str, *, invitation: str = "", key: str | None = None
+        self,
+        login: str,
+        password: str,
+        *,
+        invitation: str = "",
+        display_name: str = "",
+        key: str | None = None,
     ) -> User:
         """Make a user; `invitation` is the code of one. Raises Refused: "login-taken", what is wrong with login or password, or who may
         not: "registration-closed", "invitation-needed", "invitation-ended", "too-many-registrations". A proof of work is solved when asked for.
@@ -77,6 +83,8 @@ class Client(
         body = {"login": login, "password": password}
         if invitation:
             body["invitation"] = invitation
+        if display_name:
+            body["display_name"] = display_name
         return await proven(
             lambda it: self._write("/api/v1/auth/register", it, User, key=key, signed=False), body
         )

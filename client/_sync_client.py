@@ -172,6 +172,7 @@ class Client(Blocking):
     requests = call(_async_client.Client.requests)
     who_is_in = call(_async_client.Client.who_is_in)
     person = call(_async_client.Client.person)
+    find_people = call(_async_client.Client.find_people)
     occupancy = call(_async_client.Client.occupancy)
     occupancy_csv = call(_async_client.Client.occupancy_csv)
     booking_report = call(_async_client.Client.booking_report)

@@ -174,6 +174,15 @@ class People:
         """Set who sees where the caller sits. Raises Refused: "not-yet" while the cluster is being upgraded."""
         await self._client.send_no_content("PUT", f"{_ME}/visibility", {"shown_to": shown_to}, key=key)
 
+    async def set_display_name(self, name: str, *, key: str | None = None) -> None:
+        """Set the caller's display name. An empty name removes it."""
+        await self._client.send_no_content("PUT", f"{_ME}/display-name", {"display_name": name}, key=key)
+
+    async def rename(self, user_id: str, name: str, *, key: str | None = None) -> None:
+        """Set a user's display name; for administrators. Raises Refused: "user-not-found"."""
+        path = f"{_USERS}/{quote(user_id, safe='')}/display-name"
+        await self._client.send_no_content("PUT", path, {"display_name": name}, key=key)
+
     async def export(self) -> Export:
         """The complete export of the user's data."""
         whole = await self._client.send("GET", f"{_ME}/export", None, Export)
@@ -289,6 +298,8 @@ class People:
         expires_in_days: int = 7,
         address: str = "",
         language: str = "en",
+        display_name: str = "",
+        staff_of: Sequence[str] = (),
         key: str | None = None,
     ) -> Invitation:
         """Create an invitation: pass on its `url`, or have it mailed to an address.
@@ -299,6 +310,10 @@ class People:
             "role": role, "groups": list(groups), "uses": uses, "expires_in_days": expires_in_days, "address": address or None,
             "language": language,
         }  # fmt: skip
+        if display_name:
+            body["display_name"] = display_name
+        if staff_of:
+            body["staff_of"] = list(staff_of)
         return await self._client.send("POST", _INVITATIONS, body, Invitation, key=key)
 
     async def withdraw_invitation(self, invitation_id: str, *, key: str | None = None) -> None:
@@ -347,6 +362,8 @@ class BlockingPeople(Blocking):
     set_deputies = call(People.set_deputies)
     colleagues = call(People.colleagues)
     set_colleagues = call(People.set_colleagues)
+    set_display_name = call(People.set_display_name)
+    rename = call(People.rename)
     visibility = call(People.visibility)
     set_visibility = call(People.set_visibility)
     export = call(People.export)

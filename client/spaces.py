@@ -24,6 +24,7 @@ from deskraft.client.models import (
     Who,
     WhoIsIn,
 )
+from deskraft.wire.bookings import PeopleView
 
 _REPORT = "/api/v1/admin/reports/occupancy"
 _BOOKINGS = "/api/v1/admin/reports/bookings"
@@ -138,6 +139,10 @@ class Browsing(BaseClient):
     async def person(self, login: str) -> Person:
         """Find a user by login; for staff and administrators. Raises Refused: "user-not-found", "forbidden"."""
         return await self._read(f"/api/v1/people/{quote(login, safe='')}", Person, signed=True)
+
+    async def find_people(self, search: str) -> list[Person]:
+        """Up to ten members whose login or name matches; for staff and administrators. Raises Refused: "forbidden"."""
+        return (await self._read("/api/v1/people", PeopleView, {"search": search}, signed=True)).items
 
     async def occupancy(self, space_id: str | None, first: str, last: str, by: str = "day") -> Occupancy:
         """Seat utilisation over an inclusive range of local days; for administrators.

@@ -121,6 +121,7 @@ MAX_STEPS_PER_BOOKING = 100
 MAX_IMPORTED = 1_000  # rows of one import: invalid-body
 MAX_REASON_CHARS = 200  # invalid-body
 MAX_NOTE_CHARS = 200  # on a booking: invalid-body
+MAX_DISPLAY_NAME_CHARS = 100  # of a user's display name: invalid-body
 MAX_GUEST_CHARS = 100  # of a guest's name: invalid-body
 GUEST_KEPT_MS = 30 * 24 * 3600 * 1000  # after the booking: then the name is forgotten with that day
 # After its end or cancellation a booking leaves the state. As long as the longest booking, so that nothing which can still be booked or moved

@@ -22,6 +22,7 @@ from msgspec import Meta
 from deskraft.statemachine.accounts.audit.model import AuditCommand, AuditEvent
 from deskraft.statemachine.accounts.choices.model import ChoiceCommand, ChoiceEvent
 from deskraft.statemachine.accounts.deletion.model import DeletionCommand, DeletionEvent
+from deskraft.statemachine.accounts.display_names.model import DisplayNameCommand
 from deskraft.statemachine.accounts.factors.model import FactorCommand, FactorEvent
 from deskraft.statemachine.accounts.groups.model import GroupCommand, GroupEvent
 from deskraft.statemachine.accounts.login_throttle.model import LoginThrottleCommand, LoginThrottleEvent
@@ -75,6 +76,7 @@ Command = (
     AuditCommand
     | ChoiceCommand
     | DeletionCommand
+    | DisplayNameCommand
     | FactorCommand
     | GroupCommand
     | LoginThrottleCommand

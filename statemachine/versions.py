@@ -262,6 +262,14 @@ SINCE: dict[str, int] = {
     "OpenRequest.approved": 3,
     "WaitlistEntry.slots_digest": 3,
     "WaitlistEntry.declined_seats": 3,
+    "SetDisplayName": 3,
+    "User.display_name": 3,
+    "RegisterUser.display_name": 3,
+    "Claims.display_name": 3,
+    "Invite.display_name": 3,
+    "Invite.staff_of": 3,
+    "Invitation.display_name": 3,
+    "Invitation.staff_of": 3,
 }
 
 _encoder = msgpack.Encoder()

@@ -80,9 +80,16 @@ def _record_view(record: AuditRecord, state: State) -> AuditRecordView:
         detail=record.detail,
         token=record.token or None,
         token_name=token.name if (token := state.accounts.tokens.get(record.token)) else None,
+        actor_display_name=_display_name(state, record.actor),
+        subject_display_name=_display_name(state, record.subject),
     )
 
 
 def _login(state: State, user_id: str) -> str | None:
     user = state.accounts.users.get(user_id)
     return user.login if user is not None and not is_erased(user) else None
+
+
+def _display_name(state: State, user_id: str) -> str | None:
+    user = state.accounts.users.get(user_id)
+    return None if user is None else user.display_name or None

@@ -14,6 +14,7 @@ from deskraft.api.core.bodies import Body, Name
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
+from deskraft.api.core.people import person_view
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
@@ -126,7 +127,7 @@ def deputies_of(state: State, user_id: str) -> list[PersonView]:
 
 
 def _person(state: State, user_id: str) -> PersonView:
-    return PersonView(user_id, state.accounts.users[user_id].login)
+    return person_view(state.accounts.users[user_id])
 
 
 @CALLS.put(

@@ -11,6 +11,7 @@ from deskraft.api.auth.handlers import path_id, refusal_of, require_admin, submi
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.people import person_view
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
@@ -18,7 +19,6 @@ from deskraft.api.spaces.spaces.schemas import GroupId, Title
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.limits import MAX_GROUP_CHANGES
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.wire.bookings import PersonView
 from deskraft.wire.groups import GroupsView, GroupView, MembersView
 
 Users = Annotated[tuple[Name, ...], Meta(max_length=MAX_GROUP_CHANGES, description="Ids of users.")]
@@ -72,7 +72,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     if group is None:
         raise _not_there()
     users = [state.accounts.users[each] for each in state.accounts.members.get(group.id, ())]
-    people = [PersonView(user.id, user.login) for user in sorted(users, key=lambda user: user.login_key)]
+    people = [person_view(user) for user in sorted(users, key=lambda user: user.login_key)]
     return json_answer(MembersView(group.id, group.name, people), context.index)
 
 

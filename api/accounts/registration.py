@@ -17,10 +17,11 @@ from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.proof_of_work import ProvenBody, require_proof
 from deskraft.api.auth.read_back import is_stepped_up
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
+from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.pacing import paced
+from deskraft.api.core.people import DisplayName, display_name_of
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
@@ -46,6 +47,7 @@ from deskraft.statemachine.limits import (
     MAX_ID_CHARS,
     MAX_INVITATION_MS,
     MAX_INVITATION_USES,
+    MAX_SPACES,
 )
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import AuthOptionsView, InvitationsView, InvitationView
@@ -68,6 +70,11 @@ class InviteBody(Body, frozen=True, omit_defaults=True):
         Address | None, Meta(description="Where to mail it; null: you pass it on yourself.")
     ] = None
     language: Annotated[Language, Meta(description="Of the mail.")] = "en"
+    display_name: DisplayName | None = None
+    staff_of: Annotated[
+        tuple[Name, ...],
+        Meta(max_length=MAX_SPACES, description="Ids of the spaces where they become staff."),
+    ] = ()
 
 
 class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
@@ -151,6 +158,7 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
     problems=(
         "forbidden",
         "unknown-group",
+        "unknown-space",
         "no-mail",
         "registration-closed",
         "too-many-invitations",
@@ -166,6 +174,9 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     state, _user = await require_admin(context)
     if body.uses > 1 and (body.role == "admin" or body.address is not None):
         raise Refusal("invalid-body", errors=[("/uses", "must be 1 for an administrator, and for a mail")])
+    name = display_name_of(body.display_name)
+    if body.uses > 1 and (body.staff_of or name):
+        raise Refusal("invalid-body", errors=[("/uses", "must be 1 for staff, and with a name")])
     if body.address is not None:
         _refuse_odd(body.address)
         if not sends_mail(state):
@@ -181,6 +192,8 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
         body.expires_in_days * DAY_MS,
         body.address or "",
         body.language,
+        name,
+        body.staff_of,
     )
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Invitation)
@@ -239,4 +252,6 @@ def _view(
         by=state.accounts.users[invitation.by_user_id].login,
         created_at=instant_of_ms(invitation.created_at_ms),
         expires_at=instant_of_ms(invitation.expires_at_ms),
+        display_name=invitation.display_name or None,
+        staff_of=invitation.staff_of,
     )

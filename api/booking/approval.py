@@ -14,6 +14,7 @@ from deskraft.api.booking.front_desk import staffed_space
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
+from deskraft.api.core.people import person_view
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import approved_place_view, booking_view
@@ -22,7 +23,7 @@ from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.series.model import AnswerSeries
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
-from deskraft.wire.bookings import BookingView, PersonView, RequestsView, RequestView, SeriesAnsweredView
+from deskraft.wire.bookings import BookingView, RequestsView, RequestView, SeriesAnsweredView
 
 MAX_REQUESTS_SHOWN = 500  # the first ones; the others come when these are answered
 SCANNED_A_TURN = 5_000
@@ -65,7 +66,7 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
         seat_id=booking.seat_id,
         starts_at=instant_of_cell(booking.start_cell, zone),
         ends_at=instant_of_cell(booking.end_cell, zone),
-        user=None if user is None else PersonView(user.id, user.login),
+        user=None if user is None else person_view(user),
         note=details.note or None if details is not None else None,
         created_at=instant_of_ms(booking.created_at_ms, zone),
         lapses_at=instant_of_ms(request.due_ms, zone),

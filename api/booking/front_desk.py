@@ -1,4 +1,4 @@
-"""The front desk: a day's seating for the staff of a space, and user lookup by login for booking on someone's behalf.
+"""The front desk: a day's seating for the staff of a space.
 
 Staff acts for others through the ordinary endpoints: `bookings/routes.py`, `moves.py`, `checkin.py`. There the staff role is checked on apply;
 here, against the state that is read.
@@ -10,17 +10,17 @@ from datetime import date, tzinfo
 
 from aiohttp import web
 
-from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, open_cells, zone_of
 from deskraft.api.core.pacing import paced
+from deskraft.api.core.people import person_view
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_seat_unavailable, staff_of, status_at
+from deskraft.api.core.serializers import is_seat_unavailable, status_at
 from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import was_used
@@ -31,10 +31,21 @@ from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Hours, Space, seat_name
 from deskraft.statemachine.state import State
-from deskraft.wire.bookings import DeskDayView, DeskItemView, GuestView, PersonView
+from deskraft.wire.bookings import DeskDayView, DeskItemView, GuestView
 
 _WHOLE_DAY = Hours(0, 24 * 60)
-_COLUMNS = ("seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "id")
+_COLUMNS = (
+    "seat_id",
+    "starts_at",
+    "ends_at",
+    "status",
+    "checked_in",
+    "login",
+    "guest",
+    "note",
+    "id",
+    "display_name",
+)
 
 
 CALLS = Routes()
@@ -114,7 +125,7 @@ def _item(state: State, booking: Booking, zone: tzinfo, now_ms: int) -> DeskItem
         ends_at=instant_of_cell(booking.end_cell, zone),
         status=status,
         checked_in=is_checked_in(state, booking),
-        user=None if user is None else PersonView(user.id, user.login),
+        user=None if user is None else person_view(user),
         guest=GuestView(details.guest) if details is not None and details.guest else None,
         note=details.note or None if details is not None else None,
         seat_unavailable=status == "confirmed" and is_seat_unavailable(state, booking),
@@ -126,26 +137,5 @@ def _row(item: DeskItemView) -> tuple[str | None, ...]:
     guest = None if item.guest is None else item.guest.name
     here = "yes" if item.checked_in else "no"
     times = item.starts_at.isoformat(), item.ends_at.isoformat()
-    return item.seat_id, *times, item.status, here, login, guest, item.note, item.id
-
-
-@CALLS.get(
-    "/api/v1/people/{login}",
-    "Whom a login belongs to, for staff",
-    {200: PersonView},
-    problems=("forbidden", "user-not-found"),
-)
-async def person(context: RequestContext, _: None) -> web.Response:
-    """Exact logins only."""
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
-    if not staff_of(state, user.id) and user.role != "admin":
-        raise Refusal("forbidden", "Only staff and administrators may ask this.")
-    try:
-        found = state.user_by_login_key(canonical_login(context.request.match_info["login"])[1])
-    except Refusal:  # not a valid login
-        found = None
-    if found is None:
-        raise Refusal("user-not-found")
-    return json_answer(PersonView(found.id, found.login), context.index)
+    name = None if item.user is None else item.user.display_name
+    return item.seat_id, *times, item.status, here, login, guest, item.note, item.id, name

@@ -58,5 +58,7 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
         ):
             continue
         times = instant_of_cell(booking.start_cell, zone), instant_of_cell(booking.end_cell, zone)
-        items.append(pre_encoded(WhoView(who.login, booking.seat_id, *times)))
+        items.append(
+            pre_encoded(WhoView(who.login, booking.seat_id, *times, display_name=who.display_name or None))
+        )
     return json_answer(WhoIsInView(space.id, on.isoformat(), space.timezone, items), context.index)

@@ -46,13 +46,20 @@ _TextKey = tuple[str, str, str, str, bool, int]
 
 def user_view(user: User) -> UserView:
     """A user without anything secret."""
-    return UserView(user.id, user.login, user.role)
+    return UserView(user.id, user.login, user.role, display_name=user.display_name or None)
 
 
 def me_view(state: State, user: User) -> MeView:
     """A user as they see themselves."""
     groups = group_names(state, state.accounts.groups_of(user.id))
-    return MeView(user.id, user.login, user.role, staff_of(state, user.id), groups)
+    return MeView(
+        user.id,
+        user.login,
+        user.role,
+        staff_of(state, user.id),
+        groups,
+        display_name=user.display_name or None,
+    )
 
 
 def group_names(state: State, group_ids: Iterable[str]) -> list[GroupNameView]:

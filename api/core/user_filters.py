@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from deskraft.api.core.endpoint import Parameter, choice
+from deskraft.api.core.people import search_key, searched_text
 from deskraft.api.core.problems import parameter_refusal
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_erased
@@ -12,7 +13,7 @@ MAX_SEARCH_CHARACTERS = 64
 
 
 def _parse_search(text: str) -> str:
-    return _bounded("search", text).casefold()
+    return search_key(_bounded("search", text))
 
 
 def _bounded(name: str, text: str) -> str:
@@ -23,7 +24,7 @@ def _bounded(name: str, text: str) -> str:
 
 SEARCH = Parameter(
     "search",
-    "A part of the login, or the whole id.",
+    "Parts of the login or the display name, or the whole id.",
     {"type": "string", "minLength": 1, "maxLength": MAX_SEARCH_CHARACTERS},
     _parse_search,
 )
@@ -37,11 +38,17 @@ SUBJECT = Parameter(
 )
 
 
+def matches(user: User, search: str) -> bool:
+    """Whether each word of a parsed search occurs in the user's login or name."""
+    text = searched_text(user)
+    return all(word in text for word in search.split())
+
+
 def is_wanted(user: User, state: State, search: str | None, role: str | None, blocked: str | None) -> bool:
     """Whether a filter lets a user through."""
     if is_erased(user) or (role is not None and user.role != role):
         return False
-    if search is not None and search not in user.login.casefold() and search != user.id:
+    if search is not None and search != user.id and not matches(user, search):
         return False
     if blocked is None:
         return True

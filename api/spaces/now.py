@@ -145,5 +145,7 @@ def _ahead(now: _Now, name: str) -> list[Booking]:
 def _initials_of(state: State, booking: Booking) -> str | None:
     """ "V. O." for Vera Orlova; None if the person was erased."""
     user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
-    name = user.login if user is not None else details.guest if details is not None else ""
+    name = (
+        user.display_name or user.login if user is not None else details.guest if details is not None else ""
+    )
     return " ".join(f"{word[0].upper()}." for word in _WORD.findall(name)[:2]) or None

@@ -14,6 +14,7 @@ from deskraft.client.cli.commands.accounts import (
     audit,
     choices,
     deletion,
+    display_names,
     factors,
     groups,
     password_recovery,
@@ -87,6 +88,8 @@ COMMANDS: dict[str, click.Command] = {
     "end": moves.end,
     "steps": bookings.steps,
     "series": series.series,
+    "name": display_names.set_name,
+    "people": display_names.people,
     "favourites": choices.favourites,
     "deputies": choices.deputies,
     "away": series.away,
@@ -117,6 +120,7 @@ SECTIONS: dict[str, tuple[str, ...]] = {
     "Seats and bookings": (
         "seats",
         "who",
+        "people",
         "book",
         "history",
         "cancel",
@@ -129,6 +133,7 @@ SECTIONS: dict[str, tuple[str, ...]] = {
     ),
     "More than one booking": ("basket", "series", "away", "waitlist", "calendar"),
     "Your account": (
+        "name",
         "favourites",
         "deputies",
         "visibility",

@@ -16,7 +16,18 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from deskraft.client.models import Availability, Booking, Cluster, Member, SlotState, Space
+from deskraft.client.models import (
+    Availability,
+    Booking,
+    Cluster,
+    Member,
+    Person,
+    SlotState,
+    Space,
+    User,
+    Who,
+)
+from deskraft.wire.accounts import ProfileView
 
 DIGEST_CHARACTERS = 8
 ID_CHARACTERS = 36  # of a UUID (RFC 9562)
@@ -48,6 +59,11 @@ def table(*columns: str, whole: str | None = None) -> Table:
         else:
             made.add_column(column, overflow="fold")
     return made
+
+
+def person(who: Person | ProfileView | User | Who) -> str:
+    """ "Ada Lovelace (ada)": commands take the login, so it stays visible."""
+    return f"{who.display_name} ({who.login})" if who.display_name else who.login
 
 
 def local(instant: datetime, timezone: str | None) -> datetime:

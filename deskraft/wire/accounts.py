@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, field
 
 from deskraft.wire.bookings import (
     BookingView,
@@ -15,7 +15,7 @@ from deskraft.wire.bookings import (
     WaitingView,
 )
 from deskraft.wire.factors import FactorView
-from deskraft.wire.fields import Instant, known
+from deskraft.wire.fields import Instant, Named, known
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.security_log import SecurityRecordView
 from deskraft.wire.spaces import PolicyView
@@ -28,7 +28,7 @@ MailKind = Annotated[
 ]
 
 
-class UserView(Struct, frozen=True):
+class UserView(Named, frozen=True):
     """A registered person."""
 
     id: str
@@ -40,7 +40,7 @@ class MeView(UserView, frozen=True):
     """The logged-in user. `staff_of`: the ids of the spaces where they are staff."""
 
     staff_of: tuple[str, ...]
-    groups: list[GroupNameView] = []
+    groups: list[GroupNameView] = field(default_factory=list)
 
 
 class TokensView(Struct, frozen=True, omit_defaults=True):
@@ -158,6 +158,8 @@ class InvitationView(Struct, frozen=True):
     by: str
     created_at: Instant
     expires_at: Instant
+    display_name: Annotated[str | None, Meta(description="Of the invited person.")] = None
+    staff_of: Annotated[tuple[str, ...], Meta(description="Ids of the spaces where they become staff.")] = ()
 
 
 class InvitationsView(Struct, frozen=True):
@@ -206,7 +208,7 @@ class LimitsView(Struct, frozen=True):
     barred: BarredView | None = None
 
 
-class ProfileView(Struct, frozen=True):
+class ProfileView(Named, frozen=True):
     """A user as themselves and administrators see them."""
 
     id: str
@@ -217,7 +219,7 @@ class ProfileView(Struct, frozen=True):
     password_change_needed: bool
     sessions: int
     staff_of: Annotated[tuple[str, ...], Meta(description="Ids of the spaces whose front desk they tend.")]
-    groups: list[GroupNameView] = []
+    groups: list[GroupNameView] = field(default_factory=list)
     limits: LimitsView = LimitsView()
     factors: Annotated[int, Meta(description="How many second factors they have.")] = 0
 
@@ -325,6 +327,8 @@ class AuditRecordView(Struct, frozen=True):
     detail: str
     token: str | None = None
     token_name: str | None = None
+    actor_display_name: str | None = None
+    subject_display_name: str | None = None
 
 
 class AuditView(Struct, frozen=True):

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from deskraft.wire.fields import Attribute, Instant, known
+from deskraft.wire.fields import Attribute, Instant, Named, known
 
 Left = Annotated[int | None, Meta(description="How much of `limit` is left, in minutes.")]
 Until = Annotated[Instant | None, Meta(description="From when on it may be tried again.")]
@@ -29,7 +29,7 @@ class GuestView(Struct, frozen=True):
     name: str
 
 
-class PersonView(Struct, frozen=True):
+class PersonView(Named, frozen=True):
     """A registered user."""
 
     id: str
@@ -51,6 +51,12 @@ ApprovedPlace = Annotated[
         description="While a change waits for approval: the place that is held too, and restored if it is declined."
     ),
 ]
+
+
+class PeopleView(Struct, frozen=True):
+    """The best matches of a search."""
+
+    items: list[PersonView]
 
 
 class BookingView(Struct, frozen=True):
@@ -268,7 +274,7 @@ class FavouritesView(Struct, frozen=True):
     items: list[FavouriteView]
 
 
-class WhoView(Struct, frozen=True):
+class WhoView(Named, frozen=True):
     """Somebody who lets me see where they sit."""
 
     login: str

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Annotated
 
-from msgspec import Meta
+from msgspec import Meta, Struct
 
 Instant = Annotated[datetime, Meta(tz=True, description="RFC 3339 with an offset.")]
 
@@ -19,3 +19,9 @@ def known(*words: str) -> Meta:
 
 
 Attribute = Annotated[str, known("monitor", "window", "quiet", "accessible")]  # what a seat has
+
+
+class Named(Struct, frozen=True, kw_only=True):
+    """The base of responses that show a person. The field is keyword-only, so it comes after theirs."""
+
+    display_name: Annotated[str | None, Meta(description="Null: show the login.")] = None

@@ -37,6 +37,8 @@ class SecurityRecordView(Struct, frozen=True):
     previous_hash: str
     previous_at: Instant | None
     hash: str
+    actor_display_name: str = ""
+    subject_display_name: str = ""
 
 
 class SecurityLogView(Struct, frozen=True):

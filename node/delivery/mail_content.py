@@ -289,7 +289,7 @@ def _of_colleague(event: ColleagueBooked, state: State, language: Language) -> M
     if colleague is None or not colleague.login:
         return None
     subject, opening = words.colleague
-    who, what = _shortened(colleague.login), _what(state, language, booking)
+    who, what = _shortened(colleague.display_name or colleague.login), _what(state, language, booking)
     facts = _facts(state, language, booking)[:-1]  # the number is the colleague's
     if event.others:
         facts = (*facts, Fact(words.others, str(event.others)))

@@ -39,7 +39,10 @@ ALICE = Source(known=True, client="alice")
 async def test_register_log_in_and_ask_who_i_am(node: Node) -> None:
     answer = await node.post(REGISTER, {"login": "Alice", "password": PASSWORD})
     user = await answer.json()
-    assert (201, {"id": user["id"], "login": "Alice", "role": "user"}) == (answer.status, user)
+    assert (201, {"id": user["id"], "login": "Alice", "role": "user", "display_name": None}) == (
+        answer.status,
+        user,
+    )
     tokens = await node.tokens("alice")
     assert {"access_token", "token_type", "expires_in", "refresh_token", "device_token"} == set(tokens)
     assert (tokens["token_type"], tokens["expires_in"]) == ("Bearer", 900)

@@ -31,7 +31,7 @@ async def test_a_request_is_seen_and_answered_by_staff(node: Node) -> None:
     assert found == {"space_id": "hq", "timezone": "Europe/Moscow"}
     assert (item["id"], item["user"], item["note"]) == (
         wanted["id"],
-        {"id": await id_of(node, alice), "login": "alice"},
+        {"id": await id_of(node, alice), "login": "alice", "display_name": None},
         "a workshop",
     )
     assert item["created_at"] < item["lapses_at"] <= item["starts_at"]

@@ -218,7 +218,10 @@ async def test_a_deputy_books_and_sees_what_there_is(node: Node) -> None:
     wish = AT_TEN | {"user_id": alice_id}
     await expect_problem(await node.post("/api/v1/bookings", wish, bob), 403, "forbidden")
     assert (await node.put(DEPUTIES, {"logins": ["Bob"]}, alice)).status == 204
-    persons = {"alice": {"id": alice_id, "login": "alice"}, "bob": {"id": bob_id, "login": "bob"}}
+    persons = {
+        "alice": {"id": alice_id, "login": "alice", "display_name": None},
+        "bob": {"id": bob_id, "login": "bob", "display_name": None},
+    }
     assert await good(await node.get(DEPUTIES, alice)) == {"deputies": [persons["bob"]], "represents": []}
     assert await good(await node.get(DEPUTIES, bob)) == {"deputies": [], "represents": [persons["alice"]]}
     assert (await good(await node.get("/api/v1/me/export", alice)))["deputies"] == [persons["bob"]]

@@ -35,7 +35,7 @@ async def test_a_colleague_is_followed_who_can_be_seen(node: Node) -> None:
     await show_to(node, alice, "everybody")
     assert (await node.put(COLLEAGUES, {"logins": ["Alice"]}, bob)).status == 204
     persons = {
-        name: {"id": await id_of(node, token), "login": name}
+        name: {"id": await id_of(node, token), "login": name, "display_name": None}
         for name, token in (("alice", alice), ("bob", bob))
     }
     assert await good(await node.get(COLLEAGUES, bob)) == {"colleagues": [persons["alice"]], "followers": []}

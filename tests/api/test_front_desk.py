@@ -50,7 +50,7 @@ async def test_a_day_is_for_staff_of_the_space(node: Node) -> None:
         "date": "2026-12-01",
         "timezone": "Europe/Moscow",
     }
-    user = {"id": mine["user_id"], "login": "alice"}
+    user = {"id": mine["user_id"], "login": "alice", "display_name": None}
     assert day["items"] == [
         {
             "id": booking["id"],
@@ -111,13 +111,14 @@ async def test_a_day_for_spreadsheets_has_no_formulas(node: Node) -> None:
         "guest": "'=HYPERLINK(1)",
         "note": "'+7 999",
         "id": made["id"],
+        "display_name": "",
     }
 
 
 async def test_staff_books_for_somebody_who_then_has_it(node: Node) -> None:
     alice, clerk = await node.user(), await a_clerk(node)
     found = await (await node.get("/api/v1/people/ALICE", clerk)).json()
-    assert found == {"id": await id_of(node, alice), "login": "alice"}
+    assert found == {"id": await id_of(node, alice), "login": "alice", "display_name": None}
     made = await booked(node, clerk, user_id=found["id"], note="as always")
     assert (made["user_id"], made["guest"], made["note"]) == (found["id"], None, "as always")
     seen = await node.get(f"{BOOKINGS}/{made['id']}", alice)

@@ -39,7 +39,7 @@ async def test_groups_are_made_named_filled_and_removed(node: Node) -> None:
     assert (await node.patch(path, {"name": "Founders of 2019"}, admin)).status == 204
     named = {"id": "founders", "name": "Founders of 2019"}
     assert (await good(await node.get(GROUPS, admin)))["items"] == [{**named, "count": 1}]
-    members = [{"id": alice_id, "login": "alice"}]
+    members = [{"id": alice_id, "login": "alice", "display_name": None}]
     assert await good(await node.get(path, admin)) == {**named, "members": members}
     assert (await good(await node.get("/api/v1/me", alice)))["groups"] == [named]
     assert (await good(await node.get("/api/v1/me/export", alice)))["profile"]["groups"] == [named]

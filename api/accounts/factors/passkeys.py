@@ -97,7 +97,11 @@ def creation_options(context: RequestContext, user: User, own: UserFactors | Non
         raise Refusal("no-passkeys")
     return {
         "rp": {"id": host, "name": f"Deskraft {context.services.config.cluster}"},
-        "user": {"id": _text(user.id.encode()), "name": user.login, "displayName": user.login},
+        "user": {
+            "id": _text(user.id.encode()),
+            "name": user.login,
+            "displayName": user.display_name or user.login,
+        },
         "challenge": _text(challenge),
         "pubKeyCredParams": [{"type": "public-key", "alg": each} for each in ALGORITHMS],
         "excludeCredentials": _descriptors(own),

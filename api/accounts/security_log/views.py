@@ -16,4 +16,7 @@ def security_view(record: SecurityRecord, state: State, reader_id: str = "") -> 
         fields.update(address="", device="", salt="", actor_login="", token="")
     if reader_id and record.subject != reader_id:
         fields.update(subject_login="")
+    for who in ("actor", "subject"):
+        if fields[f"{who}_login"]:
+            fields[f"{who}_display_name"] = state.accounts.users[fields[who]].display_name
     return SecurityRecordView(**fields)

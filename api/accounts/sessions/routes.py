@@ -22,6 +22,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.people import display_name_of
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
@@ -75,6 +76,7 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     """
     services = context.services
     login, login_key = canonical_login(body.login)
+    name = display_name_of(body.display_name)
     scope, key = f"login:{login_key}", context.idempotency_key()
     invitation = b"" if body.invitation is None else hash_of(body.invitation.strip())
     state = await context.read_state()
@@ -97,7 +99,9 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     await services.passwords.refuse_weak(body.password, login, words, context.remaining_seconds(), source)
     password_hash = await services.passwords.hash(body.password, context.remaining_seconds(), source)
     user_id = uuid7(services.replica.now_ms())
-    command = RegisterUser(user_id, login, login_key, password_hash, invitation=invitation, network=network)
+    command = RegisterUser(
+        user_id, login, login_key, password_hash, invitation=invitation, network=network, display_name=name
+    )
     outcome = await context.execute(command, scope=scope, key=key, body=body, session_id="")
     if not outcome.ok:
         raise Refusal(outcome.code)

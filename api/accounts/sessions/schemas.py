@@ -8,6 +8,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.proof_of_work import ProvenBody
 from deskraft.api.core.bodies import MAX_SECRET_CHARACTERS, Body
+from deskraft.api.core.people import DisplayName
 
 
 class RegisterBody(ProvenBody, frozen=True, omit_defaults=True):
@@ -19,6 +20,7 @@ class RegisterBody(ProvenBody, frozen=True, omit_defaults=True):
         Annotated[str, Meta(max_length=MAX_SECRET_CHARACTERS)] | None,
         Meta(description="The code of an invitation, where one is needed."),
     ] = None
+    display_name: DisplayName | None = None
 
 
 class SignInBody(Body, frozen=True):

@@ -7,11 +7,12 @@ import hashlib
 
 from deskraft.api.accounts.sso.relying_party import Json, SsoError
 from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.core.people import tidy_name
 from deskraft.api.core.problems import Refusal
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.statemachine.accounts.sso.model import Claims
 from deskraft.statemachine.accounts.sso_settings.model import Provider
-from deskraft.statemachine.limits import MAX_TEXT_CHARS
+from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS, MAX_TEXT_CHARS
 
 
 def identifier(token: Json, name: str) -> str:
@@ -29,8 +30,8 @@ def needs_userinfo(provider: Provider, token: Json, *, is_known: bool) -> bool:
     return any(_claim(token, name) is None for name in wanted)
 
 
-def claims_of(provider: Provider, token: Json, userinfo: Json) -> Claims:
-    """The ID token counts where both have a claim. Raises SsoError."""
+def claims_of(provider: Provider, token: Json, userinfo: Json, *, with_name: bool = True) -> Claims:
+    """The ID token counts where both have a claim. `with_name`: the cluster's version stores names. Raises SsoError."""
     subject, both = identifier(token, "sub"), userinfo | token
     address = _verified_address(provider, token) or _verified_address(provider, userinfo)
     given = _claim(both, provider.groups_claim)
@@ -48,6 +49,16 @@ def claims_of(provider: Provider, token: Json, userinfo: Json) -> Claims:
         address,
         groups,
         int(token.get("auth_time", 0) * 1000),
+        _display_name(both) if with_name else "",
+    )
+
+
+def _display_name(source: Json) -> str:
+    name = source.get("name")
+    return (
+        tidy_name(name[: 2 * MAX_DISPLAY_NAME_CHARS])[:MAX_DISPLAY_NAME_CHARS]
+        if isinstance(name, str)
+        else ""
     )
 
 

@@ -44,6 +44,7 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.sealing import unseal
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
+from deskraft.statemachine.accounts.display_names.model import DISPLAY_NAMES_VERSION
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.sso.model import Claims, LinkIdentity, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import Provider
@@ -312,6 +313,7 @@ async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> 
         provider,
         said,
         await services.features[RelyingParty].userinfo(provider, grant, subject) if lacks else {},
+        with_name=services.replica.state.version >= DISPLAY_NAMES_VERSION,
     )
 
 

@@ -255,6 +255,7 @@ def profile_view(state: State, user: User) -> ProfileView:
     return ProfileView(
         id=user.id,
         login=user.login,
+        display_name=user.display_name or None,
         role=user.role,
         created_at=instant_of_ms(user.created_at_ms),
         blocked_at=instant_of_ms(blocked_at_ms) if blocked_at_ms else None,

@@ -97,7 +97,9 @@ def _taken(state: State, booking: Booking, cluster: str) -> list[str]:
 def _name_of(state: State, booking: Booking) -> str:
     """The name of a booking's owner; empty if erased."""
     user, details = state.accounts.users.get(booking.user_id), state.bookings.details.get(booking.id)
-    return user.login if user is not None else details.guest if details is not None else ""
+    return (
+        user.display_name or user.login if user is not None else details.guest if details is not None else ""
+    )
 
 
 def _of_place(state: State, feed: CalendarFeed, now_ms: int) -> list[Booking]:

@@ -44,6 +44,8 @@ class Invitation(Record, frozen=True, tag="invitation"):
     created_at_ms: int
     expires_at_ms: int
     revision: str
+    display_name: str = ""  # of the account, unless the person gives another
+    staff_of: tuple[str, ...] = ()
 
 
 class SetRegistration(Record, frozen=True, tag=100):
@@ -69,6 +71,8 @@ class Invite(Record, frozen=True, tag=101):
     lifetime_ms: int
     address: str
     language: Language
+    display_name: str = ""
+    staff_of: tuple[str, ...] = ()
 
 
 class WithdrawInvitation(Record, frozen=True, tag=102):
@@ -97,6 +101,7 @@ class RegisterUser(Record, frozen=True, tag=2):
     role: Role = "user"
     invitation: bytes = b""
     network: str = ""  # a keyed hash, where registrations are counted
+    display_name: str = ""
 
 
 class UserRegistered(Record, frozen=True, tag="user-registered"):

@@ -40,6 +40,7 @@ from deskraft.statemachine.delivery.notifications.model import AddressConfirmed,
 from deskraft.statemachine.limits import (
     ASKED_INVITATION_MS,
     MAX_CODE_ROWS,
+    MAX_DISPLAY_NAME_CHARS,
     MAX_GROUP_MEMBERS,
     MAX_GROUPS_PER_USER,
     MAX_ID_CHARS,
@@ -50,6 +51,7 @@ from deskraft.statemachine.limits import (
     MAX_MAIL_DOMAINS,
     MAX_NOTIFICATIONS,
     MAX_PROOF_BITS,
+    MAX_SPACES,
     MAX_USERS,
     MIN_LAPSE_DAYS,
 )
@@ -67,8 +69,10 @@ def register_user(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RegisterUser
 ) -> Outcome:
     """A new user; nobody becomes an administrator without an administrator."""
-    if not is_user_sound(command.user_id, command.login, command.login_key) or not is_text(
-        command.password_hash
+    if (
+        not is_user_sound(command.user_id, command.login, command.login_key)
+        or not is_text(command.password_hash)
+        or len(command.display_name) > MAX_DISPLAY_NAME_CHARS
     ):
         return context.refuse("malformed")
     if command.role != "user" and not _acts_as_administrator(tables, envelope):
@@ -95,6 +99,7 @@ def register_user(
         command.role if invitation is None else invitation.role,
         context.now_ms,
         context.revision,
+        command.display_name or ("" if invitation is None else invitation.display_name),
     )
     tables.accounts.put_user(user)
     position = context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
@@ -197,11 +202,11 @@ def _set_rule(tables: Tables, context: ApplyContext, actor_id: str, rule: Regist
     return Outcome("ok", context.index, position)
 
 
-def _invites_administrator(_tables: Tables, _user_id: str, command: Invite) -> bool:
-    return command.role == "admin"
+def _grants_rights(_tables: Tables, _user_id: str, command: Invite) -> bool:
+    return command.role == "admin" or bool(command.staff_of)
 
 
-@rule(Invite, admin=True, by_token=True, step_up=_invites_administrator)
+@rule(Invite, admin=True, by_token=True, step_up=_grants_rights)
 def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: Invite) -> Outcome:
     """Create an invitation. Administrators only."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -209,6 +214,9 @@ def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: I
         not _is_new(tables, command.invitation_id, command.secret_hash)
         or not 0 < command.uses <= MAX_INVITATION_USES
         or (command.uses > 1 and (command.role == "admin" or command.address))
+        or (command.uses > 1 and (command.staff_of or command.display_name))
+        or len(command.display_name) > MAX_DISPLAY_NAME_CHARS
+        or len(command.staff_of) > MAX_SPACES
         or not 0 < command.lifetime_ms <= MAX_INVITATION_MS
         or len(command.groups) > MAX_GROUPS_PER_USER
         or (command.address and not address_consent.is_address(command.address))
@@ -218,6 +226,8 @@ def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: I
         return context.refuse("registration-closed")
     if not tables.accounts.groups.keys() >= set(command.groups):
         return context.refuse("unknown-group")
+    if not all(users.can_have_staff(tables, each) for each in command.staff_of):
+        return context.refuse("unknown-space")
     if len(tables.registration.invitations) >= MAX_INVITATIONS:
         return context.refuse("too-many-invitations")
     if command.address:
@@ -237,10 +247,13 @@ def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: I
         context.now_ms,
         context.now_ms + command.lifetime_ms,
         context.revision,
+        command.display_name,
+        tuple(sorted(set(command.staff_of))),
     )
     tables.registration.put(invitation)
     position = context.record(Invited(invitation.id, actor_id, context.now_ms))
-    detail = " ".join((invitation.role, f"×{invitation.uses_left}", *invitation.groups))
+    desks = (f"staff:{each}" for each in invitation.staff_of)
+    detail = " ".join((invitation.role, f"×{invitation.uses_left}", *invitation.groups, *desks))
     audit.record(tables, context.index, position, actor_id, "invited", invitation.id, detail)
     return Outcome("ok", context.index, position, invitation)
 
@@ -301,6 +314,8 @@ def _accept(
     if groups:
         users.put_groups(tables, context, user_id, groups)
         context.record(GroupsChanged(user_id, groups, invitation.by_user_id, context.now_ms))
+    if staff_of := tuple(each for each in invitation.staff_of if users.can_have_staff(tables, each)):
+        users.put_staff(tables, context, invitation.by_user_id, user_id, staff_of)
     if invitation.address and len(tables.notifications.settings) < MAX_NOTIFICATIONS:
         settings = Notifications(
             user_id, invitation.address, invitation.language, (), 0, True, 0, 0, context.revision

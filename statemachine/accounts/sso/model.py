@@ -29,6 +29,7 @@ class Claims(Record, frozen=True):
     address: str
     groups: tuple[str, ...]
     authenticated_at_ms: int = 0  # the claim `auth_time`; 0 without it
+    display_name: str = ""  # the claim `name`; it is used for an account that has none
 
 
 class Applicant(Record, frozen=True):

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import validation
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.accounts.display_names.rules import rename
 from deskraft.statemachine.accounts.factors import checks as factor_checks
 from deskraft.statemachine.accounts.groups.model import GroupsChanged
 from deskraft.statemachine.accounts.registration import rules as registration
@@ -40,6 +41,7 @@ from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, Notifications
 from deskraft.statemachine.limits import (
+    MAX_DISPLAY_NAME_CHARS,
     MAX_GROUP_MEMBERS,
     MAX_GROUPS,
     MAX_GROUPS_PER_USER,
@@ -97,6 +99,8 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         _make_account(tables, context, command.new_id, claims)
         identity = LinkedIdentity(provider.id, claims.subject, command.new_id, context.now_ms)
         sso.put_identity(identity)
+    if claims.display_name and not accounts.users[identity.user_id].display_name:
+        rename(tables, context, accounts.users[identity.user_id], claims.display_name)
     _follow_role(tables, context, accounts.users[identity.user_id], provider, claims)
     _follow_groups(tables, context, identity.user_id, provider, claims)
     longest_ms = provider.session_hours * HOUR_MS
@@ -234,6 +238,7 @@ def _why_not(tables: Tables, flow_id: str, claims: Claims) -> Code | None:
     if (
         not validation.is_user_sound(flow_id, claims.login, claims.login_key)
         or not validation.is_text(claims.subject)
+        or len(claims.display_name) > MAX_DISPLAY_NAME_CHARS
         or len(claims.sid) > MAX_TEXT_CHARS
         or len(claims.groups) > MAX_GROUPS + 2
         or (claims.address and not address_consent.is_address(claims.address))
@@ -268,7 +273,14 @@ def _gets_account(tables: Tables, provider: Provider, claims: Claims) -> bool:
 
 def _make_account(tables: Tables, context: ApplyContext, user_id: str, claims: Claims) -> None:
     user = User(
-        user_id, claims.login, claims.login_key, NO_PASSWORD, "user", context.now_ms, context.revision
+        user_id,
+        claims.login,
+        claims.login_key,
+        NO_PASSWORD,
+        "user",
+        context.now_ms,
+        context.revision,
+        claims.display_name,
     )
     tables.accounts.put_user(user)
     context.record(UserRegistered(user_id, user.login, user.role, context.now_ms))

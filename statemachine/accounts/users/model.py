@@ -26,6 +26,7 @@ class User(Record, frozen=True, tag="user"):
     role: Role
     created_at_ms: int
     revision: str
+    display_name: str = ""
 
 
 class AccountStatus(Record, frozen=True):

@@ -206,7 +206,7 @@ def set_blocked(tables: Tables, context: ApplyContext, envelope: Envelope, comma
 
 
 def _block(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> int:
-    _put_staff(tables, context, actor_id, user_id, ())
+    put_staff(tables, context, actor_id, user_id, ())
     revocation.revoke(tables, context, user_id, Cause.BLOCK, "blocked")
     _stand(tables, context, user_id, blocked_at_ms=context.now_ms)
     position = context.record(UserBlocked(user_id, actor_id, context.now_ms))
@@ -288,18 +288,22 @@ def set_staff(tables: Tables, context: ApplyContext, envelope: Envelope, command
     user, refusal = _subject(tables, context, envelope, command.user_id)
     if user is None:
         return context.refuse(refusal)
-    for space_id in command.space_ids:
-        rules = tables.spaces.rules.get(space_id)
-        if space_id not in tables.spaces.by_id or (rules is not None and rules.retired):
-            return context.refuse("unknown-space")
+    if not all(can_have_staff(tables, each) for each in command.space_ids):
+        return context.refuse("unknown-space")
     if command.space_ids and is_blocked(tables, user.id):
         return context.refuse("person-blocked")
     position = len(context.events)
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    _put_staff(tables, context, actor_id, user.id, tuple(sorted(set(command.space_ids))))
+    put_staff(tables, context, actor_id, user.id, tuple(sorted(set(command.space_ids))))
     if tables.version >= DECISION_VERSION:
         serve_again(tables, context, user.id)  # staff may have any zone, at any notice
     return Outcome("ok", context.index, position)
+
+
+def can_have_staff(tables: Tables, space_id: str) -> bool:
+    """Whether the space exists and is not retired."""
+    rules = tables.spaces.rules.get(space_id)
+    return space_id in tables.spaces.by_id and (rules is None or not rules.retired)
 
 
 def dismiss_staff(tables: Tables, context: ApplyContext, actor_id: str, space_id: str) -> None:
@@ -307,12 +311,13 @@ def dismiss_staff(tables: Tables, context: ApplyContext, actor_id: str, space_id
     staff = [each for each in tables.accounts.standings.values() if space_id in each.staff_of]
     for standing in staff:
         left = tuple(each for each in standing.staff_of if each != space_id)
-        _put_staff(tables, context, actor_id, standing.user_id, left)
+        put_staff(tables, context, actor_id, standing.user_id, left)
 
 
-def _put_staff(
+def put_staff(
     tables: Tables, context: ApplyContext, actor_id: str, user_id: str, staff_of: tuple[str, ...]
 ) -> None:
+    """Set the spaces where a user is staff, and audit the change."""
     standing = tables.accounts.standings.get(user_id)
     if staff_of == (() if standing is None else standing.staff_of):
         return
@@ -379,6 +384,7 @@ def erase(
         user,
         login="",
         login_key="",
+        display_name="",
         password_hash="",
         role="user",
         created_at_ms=context.now_ms,

@@ -84,10 +84,10 @@ def deputies(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
         return await client.people.deputies()
 
     found = context.run(work)
-    mine = ", ".join(each.login for each in found.deputies) or "nobody"
+    mine = ", ".join(render.person(each) for each in found.deputies) or "nobody"
     lines = [f"Can book for you: {mine}"]
     if found.represents:
-        lines.append(f"You can book for: {', '.join(each.login for each in found.represents)}")
+        lines.append(f"You can book for: {', '.join(render.person(each) for each in found.represents)}")
     context.show(found, *lines)
 
 
@@ -116,10 +116,10 @@ def colleagues(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
         return await client.people.colleagues()
 
     found = context.run(work)
-    mine = ", ".join(each.login for each in found.colleagues) or "nobody"
+    mine = ", ".join(render.person(each) for each in found.colleagues) or "nobody"
     lines = [f"You are told when they book: {mine}"]
     if found.followers:
-        lines.append(f"Told when you book: {', '.join(each.login for each in found.followers)}")
+        lines.append(f"Told when you book: {', '.join(render.person(each) for each in found.followers)}")
     context.show(found, *lines)
 
 

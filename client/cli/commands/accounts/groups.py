@@ -56,7 +56,7 @@ def show(group_id: str) -> None:
     found = context.run(lambda client: client.groups.get(group_id), hints.advise)
     table = render.table("Login", "Id", whole="Id")
     for each in found.members:
-        table.add_row(each.login, each.id)
+        table.add_row(render.person(each), each.id)
     context.show(found, f"{found.name} ({found.id})", table if found.members else "Nobody is in it.")
 
 

@@ -104,8 +104,20 @@ def invitation() -> None:
 @click.option(
     "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="Of the mail."
 )
+@click.option("--name", default="", help="The invited person's name.")
+@click.option("--staff", "staff_of", multiple=True, metavar="SPACE", help="A space where they become staff.")
 @context.writing
-def add(days: int, uses: int, groups: tuple[str, ...], admin: bool, address: str, language: str) -> None:
+def add(
+    *,
+    days: int,
+    uses: int,
+    groups: tuple[str, ...],
+    admin: bool,
+    address: str,
+    language: str,
+    name: str,
+    staff_of: tuple[str, ...],
+) -> None:
     """Invite somebody. Pass the printed link on, or have it mailed.
 
     \b
@@ -122,6 +134,8 @@ def add(days: int, uses: int, groups: tuple[str, ...], admin: bool, address: str
             expires_in_days=days,
             address=address,
             language=language,
+            display_name=name,
+            staff_of=staff_of,
         ),
         explain=hints.advise,
     )
@@ -143,7 +157,10 @@ def list_invitations() -> None:
     found = context.run(lambda client: client.people.invitations(), explain=hints.advise)
     table = render.table("Id", "Until (UTC)", "Uses left", "For", "By", "Link or address", whole="Id")
     for each in found:
-        whom = ", ".join([each.role, *(group.name for group in each.groups)])
+        desks = (f"staff of {space_id}" for space_id in each.staff_of)
+        whom = ", ".join(
+            filter(None, [each.display_name, each.role, *desks, *(group.name for group in each.groups)])
+        )
         where = each.address or each.url or "not shown"
         table.add_row(each.id, render.utc(each.expires_at), str(each.uses_left), whom, each.by, where)
     context.show({"items": found}, table if found else "No invitations.")
@@ -191,8 +208,9 @@ def ask(address: str, language: str) -> None:
 @click.option(
     "--invitation", metavar="CODE", default="", help="The code of your invitation, where one is needed."
 )
+@click.option("--name", default="", help="Your name, as others will see it.")
 @context.writing
-def register(login: str, invitation: str) -> None:
+def register(login: str, invitation: str, name: str) -> None:
     """Create an account with this LOGIN.
 
     Asks for a password, or takes it from DESKRAFT_PASSWORD.
@@ -205,7 +223,7 @@ def register(login: str, invitation: str) -> None:
     """
     secret = context.password(confirm=True)
     user = context.run(
-        lambda client: client.register(login, secret, invitation=invitation),
+        lambda client: client.register(login, secret, invitation=invitation, display_name=name),
         explain=lambda refused: hints.advise(refused, login=login),
     )
     context.show(

@@ -66,7 +66,7 @@ def whoami() -> None:
     user: Me = context.run(lambda client: client.me())
     role = "an administrator" if user.role == "admin" else "a user"
     desks = f", staff of {', '.join(user.staff_of)}" if user.staff_of else ""
-    context.show(user, f"{user.login}, {role}{desks}  {user.id}")
+    context.show(user, f"{render.person(user)}, {role}{desks}  {user.id}")
 
 
 @click.command()

@@ -74,7 +74,7 @@ def user() -> None:
 @click.option("--blocked/--not-blocked", default=None, help="Only these.")
 @context.everywhere
 def list_users(search: str, role: str | None, blocked: bool | None) -> None:
-    """List users whose login contains SEARCH, or all of them.
+    """List users whose login or name contains SEARCH, or all of them.
 
     In the order in which they registered.
 
@@ -96,7 +96,7 @@ def list_users(search: str, role: str | None, blocked: bool | None) -> None:
     found, more = context.run(work, explain=hints.advise)
     table = render.table("Login", "Role", "State", "Registered (UTC)", "Id", whole="Id")
     for each in found:
-        table.add_row(each.login, each.role, _state(each), render.utc(each.created_at), each.id)
+        table.add_row(render.person(each), each.role, _state(each), render.utc(each.created_at), each.id)
     hint = f"There are more than {MAX_USERS_SHOWN}: search for a part of the login." if more else ""
     context.show({"items": found, "more": more}, table, hint=hint)
 
@@ -131,7 +131,7 @@ def show_user(who: str) -> None:
     sessions = f"{found.sessions} session{'' if found.sessions == 1 else 's'}"
     context.show(
         found,
-        f"{found.login}  {found.role}{state}  {found.id}",
+        f"{render.person(found)}  {found.role}{state}  {found.id}",
         f"registered {render.utc(found.created_at)} UTC, {sessions}",
     )
 

@@ -26,7 +26,7 @@ def requests(space_id: str) -> None:
     table = render.table("Seat", "When", "Who", "Note", "Lapses", "Booking", whole="Booking")
     for each in found:
         when = render.span(each.starts_at, each.ends_at, None)
-        who = each.user.login if each.user else "–"
+        who = render.person(each.user) if each.user else "–"
         table.add_row(each.seat_id, when, who, each.note or "", f"{each.lapses_at:%Y-%m-%d %H:%M}", each.id)
     counts = Counter(each.series_id for each in found if each.series_id)
     whole = [

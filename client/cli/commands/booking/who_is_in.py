@@ -21,5 +21,5 @@ def who(space_id: str, date: str) -> None:
     found = context.run(lambda client: client.who_is_in(space_id, date), explain=hints.advise)
     table = render.table("Who", "Seat", "When")
     for each in found:
-        table.add_row(each.login, each.seat_id, f"{each.starts_at:%H:%M}–{each.ends_at:%H:%M}")
+        table.add_row(render.person(each), each.seat_id, f"{each.starts_at:%H:%M}–{each.ends_at:%H:%M}")
     context.show({"items": found}, table if found else "Nobody that you can see.")

@@ -201,7 +201,7 @@ def day(space_id: str, date: str, as_csv: bool) -> None:
     found = context.run(lambda client: client.day(space_id, date), explain)
     table = render.table("Seat", "When", "Who", "", "Note", "Booking", whole="Booking")
     for each in found.items:
-        who = each.user.login if each.user else f"{each.guest.name} (guest)" if each.guest else "–"
+        who = render.person(each.user) if each.user else f"{each.guest.name} (guest)" if each.guest else "–"
         state = "is here" if each.checked_in else "" if each.status == "confirmed" else each.status
         times = f"{each.starts_at:%H:%M}–{each.ends_at:%H:%M}"
         table.add_row(each.seat_id, times, who, state, each.note or "", each.id)

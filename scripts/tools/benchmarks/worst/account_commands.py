@@ -16,6 +16,7 @@ from deskraft.statemachine.accounts.choices.model import (
     ShowTo,
 )
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.display_names.model import SetDisplayName
 from deskraft.statemachine.accounts.factors import model as factors
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
@@ -138,6 +139,7 @@ fixed(SetBreakGlass((ADMIN,)))
 fixed(sso.ProviderLogIn("flow", replace(CLAIMS, subject="p2", groups=("admins",)), "new", "new", DAY_MS))
 fixed(sso.ProviderLogOut(PROVIDER.id, REGULAR, "", "token"))
 fixed(sso.LinkIdentity("flow", CLAIMS), by=MEMBER)
+fixed(SetDisplayName(REGULAR, "я" * limits.MAX_DISPLAY_NAME_CHARS))
 fixed(sso.UnlinkIdentity(REGULAR, PROVIDER.id))
 
 

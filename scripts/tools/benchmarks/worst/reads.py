@@ -106,6 +106,7 @@ read(V1 + "/auth/oidc/{provider}/start", statuses=(302, 303, 404))
 read(V1 + "/auth/oidc/{provider}/callback", statuses=(302, 303, 404))
 read(V1 + "/auth/oidc/{provider}/frontchannel-logout", f"?iss={PROVIDER.issuer}&sid=p0", statuses=(200, 404))
 
+read(V1 + "/people", "?search=nobody")
 read("/history", PAGE, by=MEMBER)
 read(V1 + "/bookings", PAGE, by=MEMBER)
 read(V1 + "/series", PAGE, by=MEMBER)

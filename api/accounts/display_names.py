@@ -1,0 +1,53 @@
+"""Display names: one's own, and anybody's for an administrator."""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.people import DisplayName, display_name_of
+from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.routes import Routes
+from deskraft.statemachine.accounts.display_names.model import SetDisplayName
+
+
+class DisplayNameBody(Body, frozen=True):
+    """A display name; null or empty removes it."""
+
+    display_name: DisplayName | None
+
+
+CALLS = Routes()
+
+
+@CALLS.put(
+    "/api/v1/me/display-name",
+    "Set my display name",
+    {204: None},
+    body=DisplayNameBody,
+    problems=("no-room",),
+    example={"display_name": "Ada Lovelace"},
+)
+async def set_own(context: RequestContext, body: DisplayNameBody) -> web.Response:
+    """The name is shown wherever the login is, and to the same people."""
+    return await _rename(context, context.identity().user_id, body)
+
+
+@CALLS.put(
+    "/api/v1/admin/users/{user_id}/display-name",
+    "Set a user's display name",
+    {204: None},
+    body=DisplayNameBody,
+    problems=("forbidden", "user-not-found", "no-room"),
+    example={"display_name": "Ada Lovelace"},
+)
+async def set_for_user(context: RequestContext, body: DisplayNameBody) -> web.Response:
+    await require_admin(context)
+    return await _rename(context, path_id_or_empty(context, "user_id"), body)
+
+
+async def _rename(context: RequestContext, user_id: str, body: DisplayNameBody) -> web.Response:
+    outcome = await submit(context, SetDisplayName(user_id, display_name_of(body.display_name)), body)
+    return empty_answer(outcome.index)

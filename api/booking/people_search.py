@@ -1,0 +1,89 @@
+"""Finding members, for staff who book on their behalf."""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.people import person_view, searched_text
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import staff_of
+from deskraft.api.core.user_filters import SEARCH
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.accounts.users.rules import is_blocked, is_erased
+from deskraft.statemachine.state import State
+from deskraft.wire.bookings import PeopleView, PersonView
+
+MAX_MATCHES = 10
+_USERS_PER_TURN = 2_000
+
+CALLS = Routes()
+
+
+@CALLS.get(
+    "/api/v1/people/{login}",
+    "Whom a login belongs to, for staff",
+    {200: PersonView},
+    problems=("forbidden", "user-not-found"),
+)
+async def person(context: RequestContext, _: None) -> web.Response:
+    """Exact logins only."""
+    found = _by_login(await _state_for_staff(context), context.request.match_info["login"])
+    if found is None:
+        raise Refusal("user-not-found")
+    return json_answer(person_view(found), context.index)
+
+
+@CALLS.get(
+    "/api/v1/people",
+    "Find members by name, for staff",
+    {200: PeopleView},
+    query=(SEARCH,),
+    problems=("forbidden",),
+)
+async def search(context: RequestContext, _: None) -> web.Response:
+    """At most ten: the exact login first, then those whose words begin like the search, then other matches.
+
+    Blocked users and service accounts are left out. Without a search the list is empty.
+    """
+    state = await _state_for_staff(context)
+    words = context.query.get("search", "").split()
+    exact = _by_login(state, context.request.query.get("search", "").strip())
+    first = [exact] if exact is not None and _can_be_offered(state, exact) else []
+    others: list[User] = []
+    user_ids = state.accounts.user_ids
+    async for start in paced(range(0, len(user_ids) if words else 0, _USERS_PER_TURN), per_turn=1):
+        for user_id in user_ids.slice(start, _USERS_PER_TURN):
+            user = state.accounts.users[user_id]
+            text = searched_text(user)
+            if all(word in text for word in words) and user is not exact and _can_be_offered(state, user):
+                (first if all(f" {word}" in text for word in words) else others).append(user)
+        if len(first) >= MAX_MATCHES:
+            break
+    return json_answer(
+        PeopleView([person_view(each) for each in (first + others)[:MAX_MATCHES]]), context.index
+    )
+
+
+async def _state_for_staff(context: RequestContext) -> State:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    if not staff_of(state, user.id) and user.role != "admin":
+        raise Refusal("forbidden", "Only staff and administrators may ask this.")
+    return state
+
+
+def _by_login(state: State, text: str) -> User | None:
+    try:
+        return state.user_by_login_key(canonical_login(text)[1])
+    except Refusal:  # not a valid login
+        return None
+
+
+def _can_be_offered(state: State, user: User) -> bool:
+    return not (is_erased(user) or is_blocked(state, user.id) or user.id in state.accounts.services)

@@ -1,0 +1,56 @@
+"""`deskraft name` and `deskraft people`: display names, and finding members by them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+
+@click.command("name")
+@click.argument("name")
+@click.option("--of", "who", metavar="WHO", type=completion.USER, help="Of this user; for administrators.")
+@context.writing
+def set_name(name: str, who: str | None) -> None:
+    """Set the NAME that others see beside your login.
+
+    An empty NAME removes it.
+
+    \b
+    Examples:
+      deskraft name "Ada Lovelace"
+      deskraft name "Ann Lee" --of annie
+    """
+
+    async def work(client: Client) -> str | None:
+        if not who:
+            await client.people.set_display_name(name)
+            return (await client.me()).display_name
+        user_id = await client.people.find(who)
+        await client.people.rename(user_id, name)
+        return (await client.people.user(user_id)).display_name
+
+    stored = context.run(work, explain=hints.advise)
+    context.show({"display_name": stored}, f"Name: {stored}" if stored else "The name is removed.")
+
+
+@click.command()
+@click.argument("search")
+@context.everywhere
+def people(search: str) -> None:
+    """Find members by name or login; for staff.
+
+    \b
+    Example:
+      deskraft people lovelace
+    """
+    found = context.run(lambda client: client.find_people(search), explain=hints.advise)
+    table = render.table("Login", "Name", "Id", whole="Id")
+    for each in found:
+        table.add_row(each.login, each.display_name or "", each.id)
+    context.show({"items": found}, table if found else "Nobody matches.")
