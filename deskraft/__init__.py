@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client as AsyncClient
     from deskraft.client._sync_client import Client
     from deskraft.client.admin.admin_spaces import Agreed
+    from deskraft.client.admin.table_files import ReadOptions
     from deskraft.client.errors import (
         BadAnswer,
         DeskraftError,
@@ -32,6 +33,7 @@ __all__ = [
     "DeskraftError",
     "NoNodeAnswers",
     "OutcomeUnknown",
+    "ReadOptions",
     "Refused",
     "Reset",
     "Session",
@@ -41,6 +43,7 @@ __all__ = [
 
 _ELSEWHERE = {
     "Agreed": ("deskraft.client.admin.admin_spaces", "Agreed"),
+    "ReadOptions": ("deskraft.client.admin.table_files", "ReadOptions"),
     "Reset": ("deskraft.client.events", "Reset"),
     "Session": ("deskraft.client.models", "Session"),
     "AsyncClient": ("deskraft.client._async_client", "Client"),

@@ -270,6 +270,8 @@ SINCE: dict[str, int] = {
     "Invite.staff_of": 3,
     "Invitation.display_name": 3,
     "Invitation.staff_of": 3,
+    "NewPerson.blocked": 3,
+    "NewPerson.display_name": 3,
 }
 
 _encoder = msgpack.Encoder()

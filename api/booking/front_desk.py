@@ -21,7 +21,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_seat_unavailable, status_at
-from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import was_used
 from deskraft.statemachine.booking.bookings.history import is_checked_in
@@ -68,9 +68,9 @@ async def staffed_space(context: RequestContext) -> tuple[State, Space]:
     "/api/v1/spaces/{space_id}/day",
     "Who sits where on a day, for staff",
     {200: DeskDayView},
-    query=(DATE, FORMAT),
+    query=(DATE, FORMAT, DELIMITER),
     problems=("forbidden", "not-found"),
-    other_media_types=(CSV_TYPE,),
+    other_media_types=TABLE_TYPES,
     compressed=True,
 )
 async def day(context: RequestContext, _: None) -> web.Response:
@@ -79,9 +79,9 @@ async def day(context: RequestContext, _: None) -> web.Response:
     on: date = context.query["date"]
     zone, now_ms = zone_of(space.timezone), context.services.replica.now_ms()
     bookings = await bookings_on(context.services.replica, space, on)
-    if context.query.get("format") == "csv":
+    if wants_table(context):
         rows = (_row(_item(state, each, zone, now_ms)) for each in bookings)
-        return csv_answer(await csv_of(_COLUMNS, rows), f"{space.id}-{on}", context.index)
+        return await table_answer(context, f"{space.id}-{on}", _COLUMNS, rows)
     items = [pre_encoded(_item(state, each, zone, now_ms)) async for each in paced(bookings)]
     return json_answer(DeskDayView(space.id, on.isoformat(), space.timezone, items), context.index)
 

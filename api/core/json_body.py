@@ -48,7 +48,7 @@ def decode_body(data: bytes, kind: type[B]) -> B:
 
 
 INVISIBLE = re.compile("[\\x00-\\x1f\\x7f-\\x9f\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\\u2069]")
-# `logins`; passwords are never shown; tables have lines, and `foreign_tables` looks at each cell
+# `logins`; passwords are never shown; tables have lines, and their reader looks at each cell
 _JUDGED_ELSEWHERE = frozenset({"login", "password", "old_password", "new_password", "csv"})
 
 

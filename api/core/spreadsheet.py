@@ -1,42 +1,105 @@
-"""CSV output (RFC 4180) for spreadsheets."""
+"""Tables for spreadsheets: CSV (RFC 4180) and .xlsx. No cell is ever a formula.
+
+A spreadsheet splits CSV at the separator of its own locale, and then takes a quote in the middle of its cell for a plain character. So
+quoting is no protection: an apostrophe goes wherever a cell could begin with a formula, after a comma, semicolon, tab or line break too.
+`api/web/lib/csv.js` does the same for the tables that the page writes.
+"""
 
 from __future__ import annotations
 
+import asyncio
 import csv
 import io
+import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
 from aiohttp import web
 
+from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import choice
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.responses import content_answer
 
 CSV_TYPE = "text/csv"
-FORMAT = choice("format", ("json", "csv"), "`json` when left out.")
-DANGEROUS = ("=", "+", "-", "@", "\t", "\r")  # a spreadsheet takes a cell that begins so for a formula
+XLSX_TYPE = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+TABLE_TYPES = (CSV_TYPE, XLSX_TYPE)
+FORMAT = choice("format", ("json", "csv", "xlsx"), "`json` when left out.")
+DELIMITER = choice(
+    "delimiter",
+    ("comma", "semicolon"),
+    "Of CSV; `comma` when left out. Russian and German Excel expect `semicolon`.",
+)
+
+_CELL_START = r"(^|[,;\t\r\n])"
+# Apostrophes count as padding, so that one which a text has of its own survives `without_guards`.
+_FORMULA = r"""(?=[\s"']*+[=+\-@＝＋－＠])"""
+_UNGUARDED = re.compile(_CELL_START + _FORMULA)
+_GUARDED = re.compile(f"{_CELL_START}'{_FORMULA}")
+_WIDEST_COLUMN = 40  # characters
+_MEASURED_ROWS = 100
 
 
-async def csv_of(names: Sequence[str], rows: Iterable[Iterable[Any]]) -> bytes:
-    """The rows below a header; a text that a spreadsheet would run gets an apostrophe in front. Pauses as `paced` does."""
-    out = io.StringIO()
-    writer = csv.writer(out)
-    writer.writerow(names)
-    async for row in paced(rows):
-        writer.writerow([_cell(value) for value in row])
-    return out.getvalue().encode()
+def with_guards(text: str) -> str:
+    """A text that stays text in CSV under any separator."""
+    return _UNGUARDED.sub(r"\1'", text)
 
 
-def csv_answer(table: bytes, name: str, index: int) -> web.Response:
-    """The table as a file to save."""
-    disposition = (("Content-Disposition", f'attachment; filename="{name}.csv"'),)
-    answer = content_answer(table, CSV_TYPE + "; charset=utf-8", index, extra=disposition)
+def without_guards(text: str) -> str:
+    """The inverse of `with_guards`."""
+    return _GUARDED.sub(r"\1", text) if "'" in text else text
+
+
+def wants_table(context: RequestContext) -> bool:
+    """Whether `FORMAT` asks for a file."""
+    return context.query.get("format") in ("csv", "xlsx")
+
+
+async def table_answer(
+    context: RequestContext, name: str, columns: Sequence[str], rows: Iterable[Iterable[Any]]
+) -> web.Response:
+    """The rows below a header, as a file to save, by the parameters `format` and `delimiter`. Pauses as `paced` does."""
+    if context.query.get("format") == "xlsx":
+        table = [list(columns), *[list(row) async for row in paced(rows)]]
+        body, media_type, name = await asyncio.to_thread(_workbook, table), XLSX_TYPE, f"{name}.xlsx"
+    else:
+        out = io.StringIO()
+        writer = csv.writer(out, delimiter=";" if context.query.get("delimiter") == "semicolon" else ",")
+        writer.writerow(columns)
+        async for row in paced(rows):
+            writer.writerow([with_guards(value) if isinstance(value, str) else value for value in row])
+        body, media_type, name = out.getvalue().encode(), f"{CSV_TYPE}; charset=utf-8", f"{name}.csv"
+    disposition = (("Content-Disposition", f'attachment; filename="{name}"'),)
+    answer = content_answer(body, media_type, context.index, extra=disposition)
     answer.headers["Cache-Control"] = "no-store"
     return answer
 
 
-def _cell(value: Any) -> Any:
-    if isinstance(value, str) and value.startswith(DANGEROUS):
-        return "'" + value
-    return "" if value is None else value
+def _workbook(table: list[list[Any]]) -> bytes:
+    """Texts are text cells, which Excel neither runs nor turns into dates; numbers are numbers."""
+    from openpyxl import Workbook
+    from openpyxl.cell.cell import ILLEGAL_CHARACTERS_RE, WriteOnlyCell
+    from openpyxl.utils import get_column_letter
+
+    book = Workbook(write_only=True)
+    sheet = book.create_sheet("Deskraft")
+    sheet.freeze_panes = "A2"
+    for number, values in enumerate(zip(*table[:_MEASURED_ROWS], strict=True), 1):
+        widest = max(len(str(each)) for each in values)
+        sheet.column_dimensions[get_column_letter(number)].width = min(widest, _WIDEST_COLUMN) + 2
+
+    def cell(value: Any) -> Any:
+        if not isinstance(value, str):
+            return value
+        if not value:
+            return None
+        made = WriteOnlyCell(sheet, ILLEGAL_CHARACTERS_RE.sub(" ", str(value)))
+        made.data_type = "s"
+        made.number_format = "@"  # so that it stays text when it is edited
+        return made
+
+    for row in table:
+        sheet.append([cell(value) for value in row])
+    out = io.BytesIO()
+    book.save(out)
+    return out.getvalue()

@@ -19,6 +19,7 @@ from urllib.parse import quote
 from msgspec import Struct
 
 from deskraft.client._blocking import Blocking, call
+from deskraft.client.admin.table_files import ReadOptions, table_body
 from deskraft.client.models import DayPart, GroupPolicy, Hours, Outage, Policy, SeatField, ZoneRules
 from deskraft.wire import spaces
 
@@ -159,7 +160,7 @@ class Premises:
         self,
         space_id: str,
         *,
-        csv: str | None = None,
+        csv: str | bytes | None = None,
         country: str | None = None,
         year: int | None = None,
         region: str = "",
@@ -169,11 +170,12 @@ class Premises:
         dry_run: bool = False,
         if_match: str = "",
         key: str | None = None,
+        options: ReadOptions | None = None,
     ) -> SpaceChange:
-        """Close a space on the days of a table, or on the public holidays of a country that are still to come. Raises Refused: "import-refused"
-        with `problem.lines`.
+        """Close a space on the days of a table (text, or the bytes of a CSV or .xlsx file), or on the public holidays of a country that are
+        still to come. Raises Refused: "import-refused" with `problem.lines`.
         """
-        body = _given(csv=csv, country=country, year=year)
+        body = _given(country=country, year=year) | ({} if csv is None else table_body(csv, options))
         if country is not None:
             body |= {"region": region, "language": language}
         path = _path(space_id) + "/closures"

@@ -1,10 +1,11 @@
-"""Import and export, for administrators: people, seats, bookings and closures as CSV, and public holidays. Calls of `AsyncClient`."""
+"""Import and export, for administrators: people, seats, bookings and closures as CSV or .xlsx, and public holidays. Calls of `AsyncClient`."""
 
 from __future__ import annotations
 
 from typing import Any, Literal
 
 from deskraft.client._session import BaseClient
+from deskraft.client.admin.table_files import ReadOptions, table_body
 from deskraft.client.models import Holidays, Imported
 
 _IMPORT = "/api/v1/admin/import"
@@ -17,17 +18,19 @@ class Tables(BaseClient):
     async def import_table(
         self,
         what: Literal["people", "seats", "bookings"],
-        csv: str,
+        csv: str | bytes,
         *,
         space_id: str | None = None,
         dry_run: bool = False,
         key: str | None = None,
+        options: ReadOptions | None = None,
     ) -> Imported:
-        """Import all rows of a table, or none. `space_id`: whose seats and bookings they are, whatever the table says.
+        """Import all rows of a table, or none. `csv` is text, or the bytes of a CSV or .xlsx file.
+        `space_id`: whose seats and bookings they are, whatever the table says.
 
-        Raises Refused: "import-refused" with `problem.lines`. A dry run answers with the same lines.
+        Raises Refused: "import-refused" with `problem.lines`. A dry run answers with the same lines, and a `preview` of the rows.
         """
-        body: dict[str, Any] = {"what": what, "csv": csv}
+        body: dict[str, Any] = {"what": what, **table_body(csv, options)}
         if space_id is not None:
             body["space_id"] = space_id
         query = {"dry_run": "true"} if dry_run else None
@@ -42,9 +45,11 @@ class Tables(BaseClient):
         last: str = "",
         status: str = "",
         search: str = "",
+        file_format: Literal["csv", "xlsx"] = "csv",
+        delimiter: Literal["comma", "semicolon"] = "comma",
     ) -> bytes:
-        """A table as CSV (RFC 4180) in UTF-8. Bookings can be those of one `status` that begin on the local days `first` to `last`, people those
-        with `search` in their login. Raises Refused: "report-too-large".
+        """A table as CSV (RFC 4180) in UTF-8, or as a workbook. Bookings can be those of one `status` that begin on the local days `first`
+        to `last`, people those with `search` in their login. Raises Refused: "report-too-large".
         """
         given = {
             "what": what,
@@ -53,6 +58,8 @@ class Tables(BaseClient):
             "to": last,
             "status": status,
             "search": search,
+            "format": "" if file_format == "csv" else file_format,
+            "delimiter": "" if delimiter == "comma" else delimiter,
         }
         return await self.fetch(_EXPORT, {name: value for name, value in given.items() if value})
 

@@ -7,6 +7,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from deskraft.wire.bookings import AlternativeView, BookingView, Left, NextStart, Until
+from deskraft.wire.fields import known
 from deskraft.wire.groups import GroupNameView
 
 
@@ -46,6 +47,31 @@ class LineView(Struct, frozen=True):
     code: str
     detail: str
     value: Annotated[str, Meta(description="What stands there, or is missing.")] = ""
+    column: Annotated[
+        str, Meta(description="Its heading in the file; `#3` for the third column if it has none.")
+    ] = ""
+
+
+class ColumnView(Struct, frozen=True):
+    """A column of a file, counted from 1, and the field that it fills; `field` is empty if it is ignored."""
+
+    number: int
+    heading: str
+    field: str
+
+
+class ReadingView(Struct, frozen=True):
+    """How a file was read. What does not apply to it is empty."""
+
+    format: Annotated[str, known("csv", "xlsx")]
+    encoding: str
+    delimiter: str
+    sheet: str
+    sheets: list[str]
+    header_line: int
+    date_order: Annotated[str, Meta(description="`dmy`, `mdy` or `ymd`.")]
+    columns: list[ColumnView]
+    fields: Annotated[list[str], Meta(description="All that a column of this table can be mapped to.")]
 
 
 class ProblemView(Struct, frozen=True, omit_defaults=True):
@@ -76,3 +102,4 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     challenge: Annotated[str, Meta(description="Of the proof of work that is needed.")] = ""
     bits: Annotated[int, Meta(description="With how many zero bits its hash has to begin.")] = 0
     ticket: Annotated[str, Meta(description="With which a log-in goes on to its second factor.")] = ""
+    reading: Annotated[ReadingView | None, Meta(description="How a refused table was read.")] = None

@@ -10,6 +10,7 @@ from msgspec import Meta, Struct
 from deskraft.wire.bookings import BookingView, Left, NextStart, Until
 from deskraft.wire.fields import Attribute, Instant, known
 from deskraft.wire.groups import GroupNameView
+from deskraft.wire.tables import ImportView
 
 Clock = Annotated[str, Meta(description="Local time of day; the end may be 24:00.", examples=["08:00"])]
 Date = Annotated[str, Meta(description="Local date.", examples=["2026-12-01"])]
@@ -341,6 +342,7 @@ class SpaceChangeView(Struct, frozen=True):
     cancelled: int
     token: str = ""
     bookings: list[BookingView] = []
+    table: Annotated[ImportView | None, Meta(description="Of an import of closed days.")] = None
 
 
 class OccupancyRowView(Struct, frozen=True):

@@ -6,7 +6,23 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from deskraft.wire.problems import LineView
+from deskraft.wire.fields import known
+from deskraft.wire.problems import LineView, ReadingView
+
+
+class RowView(Struct, frozen=True):
+    """One row, by field: as it would be stored, or as the file has it if it is skipped."""
+
+    line: int
+    action: Annotated[str, known("added", "changed", "unchanged", "skipped")]
+    values: dict[str, str]
+    reason: Annotated[
+        str,
+        Meta(
+            description="Why it has no effect: `past`, `total`, `repeated`, `other-space`, or a booking's status."
+        ),
+    ] = ""
+    before: Annotated[dict[str, str], Meta(description="The present values of the fields that change.")] = {}
 
 
 class ImportView(Struct, frozen=True):
@@ -17,12 +33,22 @@ class ImportView(Struct, frozen=True):
     added: int
     changed: int
     unchanged: Annotated[int, Meta(description="There already, exactly so.")]
-    skipped: Annotated[int, Meta(description="Bookings that have begun, or were given back.")]
+    skipped: Annotated[
+        int, Meta(description="Such as totals, and bookings that have begun or were cancelled.")
+    ]
     as_guests: Annotated[int, Meta(description="Bookings of people without an account, under their name.")]
     lines: Annotated[
         list[LineView],
         Meta(description="Why nothing would be done: what is wrong on which line, the first of it."),
     ]
+    reading: ReadingView | None = None
+    preview: Annotated[
+        list[RowView],
+        Meta(
+            description="The first rows of each action, and the last row; after an import, only skipped ones."
+        ),
+    ] = []
+    warnings: Annotated[list[LineView], Meta(description="What is in the file and is not imported.")] = []
 
 
 class CountryView(Struct, frozen=True):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import csv
 import io
 import random
@@ -13,7 +12,6 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from deskraft.api.booking.reports import utilisation, utilisation_tally
-from deskraft.api.core.spreadsheet import csv_of
 from deskraft.statemachine.record import CELL_SECONDS
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import Node, expect_problem
@@ -142,11 +140,6 @@ async def test_all_spaces_and_csv(node: Node) -> None:
     rows = list(csv.DictReader(io.StringIO(await answer.text())))
     assert [row["key"] for row in rows] == ["hq", "berlin", "kolkata", "howe", "york"]
     assert rows[0]["label"] == "Коворкинг" and rows[2]["taken_minutes"] == "90"
-
-
-def test_a_name_never_becomes_a_formula() -> None:
-    text = asyncio.run(csv_of(["a"], [["=1+1", '@x, "y"', None, None, 1, 2, 0.5]])).decode()
-    assert list(csv.reader(io.StringIO(text)))[1] == ["'=1+1", '\'@x, "y"', "", "", "1", "2", "0.5"]
 
 
 # --- bookings and people ------------------------------------------------------------------------------------------

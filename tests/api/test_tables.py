@@ -5,12 +5,10 @@ from __future__ import annotations
 
 import csv
 import io
-from datetime import datetime
 from typing import Any
 
 import pytest
 
-from deskraft.api.spaces.imports.foreign_tables import LineError, moment_of, read_table
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_seat_fields import described
 
@@ -72,7 +70,7 @@ async def test_only_administrators_may(node: Node) -> None:
 
 
 async def test_what_librebooking_exports(node: Node) -> None:
-    """People with their groups, seats with ids made of their names, and bookings without a year, of whom only full names are known."""
+    """People with their groups, seats with ids made of their names, and bookings without a year, of people who are found by their full names."""
     admin = await node.admin()
     await node.post("/api/v1/admin/groups", {"id": "founders", "name": "Founders"}, admin)
     assert counts(await imported(node, "people", LIBRE_USERS, dry=True)) == (2, 0, 0, 0, 0)
@@ -86,11 +84,11 @@ async def test_what_librebooking_exports(node: Node) -> None:
     seats = {row["seat_id"]: row for row in await exported(node, "what=seats&space_id=hq")}
     assert (seats["Desk-12"]["label"], seats["Desk-12"]["zone"]) == ("Desk 12", "Attic")
 
-    assert counts(await imported(node, "bookings", LIBRE_RESERVATIONS, space_id="hq")) == (2, 0, 0, 1, 2)
+    assert counts(await imported(node, "bookings", LIBRE_RESERVATIONS, space_id="hq")) == (2, 0, 0, 1, 0)
     rows = await exported(node, "what=bookings&space_id=hq")
-    assert [(row["seat_id"], row["starts_at"], row["ends_at"], row["guest"], row["note"]) for row in rows] == [
-        ("A1", "2026-12-01T10:00:00+03:00", "2026-12-01T12:00:00+03:00", "Ada Lovelace", "Workshop – bring a projector"),
-        ("A2", "2027-01-04T09:00:00+03:00", "2027-01-04T10:00:00+03:00", "Bob Miller", ""),
+    assert [(row["seat_id"], row["starts_at"], row["ends_at"], row["login"], row["note"]) for row in rows] == [
+        ("A1", "2026-12-01T10:00:00+03:00", "2026-12-01T12:00:00+03:00", "ada", "Workshop – bring a projector"),
+        ("A2", "2027-01-04T09:00:00+03:00", "2027-01-04T10:00:00+03:00", "bob", ""),
     ]  # fmt: skip
 
 
@@ -244,71 +242,12 @@ async def test_the_holidays_that_are_known(node: Node) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "created", "moment"),
-    [
-        ("2026-12-01T10:00:00+03:00", "", "2026-12-01T10:00:00+03:00"),
-        ("2026-12-01 10:00", "", "2026-12-01T10:00:00"),
-        ("Tue, 12/1 10:00 AM", "11/2/2026 9:15", "2026-12-01T10:00:00"),
-        ("Tue, 12/1 12:00 AM", "11/20/2026 9:15:00 AM", "2026-12-01T00:00:00"),
-        ("Mon, 1/4 12:30 PM", "11/20/2026 9:15:00 AM", "2027-01-04T12:30:00"),
-        ("Tue, 12/1 10:00 AM", "", None),
-        ("Tue, 13/1 10:00 AM", "11/20/2026 9:15:00 AM", None),
-        ("09:00:00 - Monday 14 December 2026", "", "2026-12-14T09:00:00"),
-        ("1 December", "", None),
-        ("tomorrow", "", None),
-    ],
-)
-def test_how_times_are_written(text: str, created: str, moment: str | None) -> None:
-    """Nothing is guessed: without a year there has to be something that it follows from."""
-    assert moment_of(text, created) == (None if moment is None else datetime.fromisoformat(moment))
-
-
-@pytest.mark.parametrize(
-    ("text", "line", "code"),
-    [
-        ("name\nada\n", 1, "column-missing"),
-        ("", 1, "column-missing"),
-        ('login\n"ada\n', 2, "broken-csv"),
-        ("login\nada\n\nb\u202eb\n", 4, "invisible"),
-        ("login\n" + "ada\n" * 1_001, 1_002, "too-many-rows"),
-    ],
-)
-def test_what_is_no_table(text: str, line: int, code: str) -> None:
-    with pytest.raises(LineError) as caught:
-        read_table(text, "people")
-    assert (caught.value.line, caught.value.code) == (line, code)
-
-
-@pytest.mark.parametrize(
-    ("text", "line"),
-    [
-        ("seat;starts_at;ends_at\r\nA1;01.12.2026 9:00;01.12.2026 13:00\r\n;;\r\n ; ;\r\n", 2),
-        ("sep=;\nseat;starts_at;ends_at\nA1;2026-12-01 9:00;2026/12/01 13:00:00\n", 3),
-        ("Bookings, December\r\rSeat ID\tStarts at\tEnds at\rA1\t1.12.26 09:00\t1.12.26 1:00 PM\r", 4),
-        ("seat,starts_at,ends_at\nA1,12/1/2026 9:00,12/1/2026 13:00\nA1,12/14/2026 9:00,\n", 2),
-        ("seat,starts_at,ends_at\nA1,01/12/2026 9:00,01/12/2026 13:00\nA1,14/12/2026 9:00,\n", 2),
-        ("Resource,Begin,End,Reference Number\nA1,01/12/2026 09:00,01/12/2026 13:00,5f1\n", 2),
-    ],
-)
-def test_tables_as_spreadsheets_save_them(text: str, line: int) -> None:
-    rows = read_table(text, "bookings")
-    assert all(row.get("seat") for row in rows) and rows[0].line == line
-    times = [moment_of(rows[0].get(name)) for name in ("starts", "ends")]
-    assert times == [datetime(2026, 12, 1, 9), datetime(2026, 12, 1, 13)]
-
-
-def test_closures_as_spreadsheets_save_them() -> None:
-    (row,) = read_table("first;last;opens;closes\n02.01.2027;2027-01-03 00:00:00;9:00;24:00:00\n", "closures")
-    assert list(row.cells.values()) == ["2027-01-02", "2027-01-03", "09:00", "24:00"]
-
-
-@pytest.mark.parametrize(
     ("cells", "code"),
     [
         ("12/11/2026 10:00,12/11/2026 11:00,", "ambiguous-date"),
         ("0001-01-01 00:00,0001-01-01 01:00,", "invalid-time"),
         ("9999-12-31 10:00,9999-12-31 11:00,", "invalid-time"),
-        ("2026-12-01 10:00,2026-12-01 11:00,booked", "unknown-status"),
+        ("2026-12-01 10:00,2026-12-01 11:00,perhaps", "unknown-status"),
         ("2026-12-01 10:00,2026-12-01 11:00,Confirmed", None),
     ],
 )

@@ -290,7 +290,7 @@ async def test_a_file_is_checked_and_imported_and_saved_again(
     row = f"{day} 10:00,{day} 11:00,Vera\n"
     await choose(f"seat,begin,end,user\nA1,{row}Z9,{row}")
     await expect(form.get_by_role("alert")).to_contain_text("1 line needs a change")
-    await expect(form).to_contain_text("Line 3There’s no seat “Z9”.")
+    await expect(form).to_contain_text("Line 3, “seat”There’s no desk “Z9”.")
     await expect(form.get_by_role("button", name="Import")).to_have_count(0)
     await assert_accessible(page)
     await choose(f"seat,begin,end,user\nA1,{row}")
@@ -298,7 +298,7 @@ async def test_a_file_is_checked_and_imported_and_saved_again(
     await expect(form).to_contain_text("Imported.")
     await page.get_by_label("Space").last.select_option("files")  # that of the form comes first
     async with page.expect_download() as download:
-        await page.get_by_role("button", name="Save as CSV").click()
+        await page.get_by_role("button", name="Download CSV").click()
     text = (await (await download.value).path()).read_text(encoding="utf-8")
     assert text.splitlines()[1].startswith(f"files,A1,{day}T10:00:00+03:00,") and "Vera" in text
     assert text.startswith("\ufeffspace_id,"), "or Excel takes it for another encoding"
@@ -336,15 +336,15 @@ async def test_a_space_closes_on_public_holidays(cluster: ProcessCluster, open_p
     await send(page, "Apply")
     await expect(page.locator("main")).to_contain_text("Epiphany")
     await page.get_by_role("button", name="Import…").click()
-    for day, told in (("02/03/2099", "Line 2"), ("02.03.2099", "Apply")):
+    for day, told in (("02/03/2099", "Line 2"), ("02.03.2099", "2099-03-02")):
         table = f"first;reason\n{day};Painting\n".encode()
         await (
             dialog(page)
             .locator("[name=file]")
             .set_input_files({"name": "days.csv", "mimeType": "text/csv", "buffer": table})
         )
-        await dialog(page).get_by_role("button", name="Check the file").click()
         await expect(dialog(page)).to_contain_text(told)
+    await send(page, "Import")
     await send(page, "Apply")
     await expect(page.locator("main")).to_contain_text("Painting")
 

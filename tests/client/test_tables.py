@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from pathlib import Path
 
@@ -17,23 +18,57 @@ IMPORT = "POST /api/v1/admin/import"
 NOTHING = {
     "dry_run": False, "rows": 0, "added": 0, "changed": 0, "unchanged": 0, "skipped": 0, "as_guests": 0, "lines": [],
 }  # fmt: skip
-WRONG = [{"line": 3, "code": "unknown-seat", "detail": "hq has no seat A9", "value": "A9"}]
+WRONG = [{"line": 3, "code": "unknown-seat", "detail": "hq has no seat A9", "value": "A9", "column": ""}]
 
 
-def test_a_file_is_sent_as_text_whatever_its_form(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:
+def test_a_file_is_sent_as_it_is_with_the_corrections(
+    deskraft: Shell, node: FakeNode, tmp_path: Path
+) -> None:
     node.on(IMPORT, ok(NOTHING | {"rows": 2, "added": 2, "as_guests": 1}))
-    for encoding in ("utf-8", "utf-8-sig", "utf-16"):
-        file = tmp_path / f"{encoding}.csv"
-        file.write_text("user,seat\nВера,A1\n", encoding=encoding)
-        told = good(deskraft("import", "bookings", str(file), "--space", "hq"))
-        assert "2 added" in told and "as guests" in told
-        assert node.asked(IMPORT)[-1].body == {
-            "what": "bookings",
-            "csv": "user,seat\nВера,A1\n",
-            "space_id": "hq",
-        }
-    file.write_bytes("Вера".encode("cp1251"))
-    assert deskraft("import", "people", str(file)).exit_code == 2
+    file = tmp_path / "a.csv"
+    file.write_text("Кто;Стол\nВера;A1\n", encoding="cp1251")
+    flags = ("--column", "Кто=guest", "--column", "#3=", "--date-order", "MDY", "--encoding", "cp1251")
+    told = good(deskraft("import", "bookings", str(file), "--space", "hq", *flags))
+    assert "2 added" in told and "as guests" in told
+    assert node.asked(IMPORT)[-1].body == {
+        "what": "bookings",
+        "file": base64.b64encode(file.read_bytes()).decode(),
+        "space_id": "hq",
+        "columns": {"Кто": "guest", "#3": ""},
+        "date_order": "mdy",
+        "encoding": "cp1251",
+    }
+    assert deskraft("import", "people", str(file), "--column", "login").exit_code == 2
+
+
+def test_a_dry_run_shows_what_was_understood(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:
+    columns = [
+        {"number": 1, "heading": "Стол", "field": "seat"},
+        {"number": 2, "heading": "Цена", "field": ""},
+    ]
+    reading = {
+        "format": "csv", "encoding": "windows-1251", "delimiter": ";", "sheet": "", "sheets": [], "header_line": 2,
+        "date_order": "", "columns": columns, "fields": [],
+    }  # fmt: skip
+    preview = [
+        {"line": 3, "action": "changed", "values": {"seat": "A1", "zone": "North"}, "before": {"zone": ""}},
+        {"line": 4, "action": "skipped", "values": {"seat": "Итого"}, "reason": "total"},
+    ]
+    warnings = [{"line": 3, "code": "seat-not-retired", "detail": "A1 stays in use", "column": "Статус"}]
+    counts = {"dry_run": True, "rows": 2, "changed": 1, "skipped": 1}
+    node.on(IMPORT, ok(NOTHING | counts | {"reading": reading, "preview": preview, "warnings": warnings}))
+    (tmp_path / "a.csv").touch()
+    result = deskraft("import", "seats", str(tmp_path / "a.csv"), "--dry-run")
+    assert good(result).splitlines() == [
+        "Read as CSV in windows-1251 with semicolons; the header is on line 2.",
+        "Columns used: Стол as seat.",
+        "Columns ignored: Цена.",
+        "  line 3: change  seat: A1; zone: – → North",
+        "  line 4: skip (total)  seat: Итого",
+        "0 would be added, 1 would be changed, 0 there already.",
+        "1 would be skipped.",
+    ]
+    assert "warning, line 3, column Статус: A1 stays in use" in result.stderr
 
 
 def test_lines_that_are_wrong_are_told(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:
@@ -63,6 +98,9 @@ def test_a_table_is_exported(deskraft: Shell, node: FakeNode, tmp_path: Path) ->
     }
     assert file.stat().st_mode & 0o777 == 0o600 and b"thing" in file.read_bytes()
     assert file.read_text(encoding="utf-8").startswith("\ufeff"), "or Excel takes it for another encoding"
+    good(deskraft("export", str(tmp_path / "b.xlsx"), "--table", "people"))
+    assert node.asked("GET /api/v1/admin/export")[1].query == {"what": "people", "format": "xlsx"}
+    assert (tmp_path / "b.xlsx").read_bytes().startswith(b"{"), "a workbook gets no byte-order mark"
     assert deskraft("export", "--space", "hq").exit_code == 2
 
 

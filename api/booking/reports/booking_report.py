@@ -14,7 +14,7 @@ from deskraft.api.core.endpoint import SPACE, choice, day_parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
 from deskraft.node.booking_figures import LATER, LEADS, Figures, figures_of
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -36,9 +36,10 @@ CALLS = Routes()
         day_parameter("to", "The last day, included.", required=True),
         choice("by", BY, "What a row is; `day` when left out."),
         FORMAT,
+        DELIMITER,
     ),
     problems=("forbidden", "unknown-space"),
-    other_media_types=(CSV_TYPE,),
+    other_media_types=TABLE_TYPES,
 )
 async def booking_report(context: RequestContext, _: None) -> web.Response:
     """`cancelled` and `no_shows` are not part of `bookings`; one that was cancelled after it began is, with the time that it ran.
@@ -68,10 +69,10 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
     if by == "group" and total.people_incomplete:  # an anonymised booking may have been of any group
         rows = [replace(row, people_incomplete=True) for row in rows]
     view = BookingReportView(space_id, first.isoformat(), last.isoformat(), by, _row("", "", total), rows)
-    if query.get("format") == "csv":
+    if wants_table(context):
         columns = BookingFiguresView.__struct_fields__
-        table = await csv_of(columns, ([getattr(row, name) for name in columns] for row in rows))
-        return csv_answer(table, f"bookings-{by}-{first}-{last}", context.index)
+        cells = ([getattr(row, name) for name in columns] for row in rows)
+        return await table_answer(context, f"bookings-{by}-{first}-{last}", columns, cells)
     return json_answer(view, context.index)
 
 

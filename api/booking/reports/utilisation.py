@@ -19,7 +19,7 @@ from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.spreadsheet import CSV_TYPE, FORMAT, csv_answer, csv_of
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_figures import Span, minutes_by_group
 from deskraft.statemachine.record import CELL_SECONDS
@@ -56,9 +56,10 @@ def _parse_space(text: str) -> str:
             "What a row is; `day` when left out.",
         ),
         FORMAT,
+        DELIMITER,
     ),
     problems=("forbidden", "unknown-space", "report-too-large"),
-    other_media_types=(CSV_TYPE,),
+    other_media_types=TABLE_TYPES,
 )
 async def occupancy(context: RequestContext, _: None) -> web.Response:
     """How seats were used.
@@ -105,10 +106,10 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
         total.open_minutes,
         rows,
     )
-    if query.get("format") == "csv":
+    if wants_table(context):
         names = OccupancyRowView.__struct_fields__
-        table = await csv_of(names, ([getattr(row, name) for name in names] for row in view.rows))
-        return csv_answer(table, f"occupancy-{by}-{view.first_date}-{view.last_date}", context.index)
+        cells = ([getattr(row, name) for name in names] for row in view.rows)
+        return await table_answer(context, f"occupancy-{by}-{view.first_date}-{view.last_date}", names, cells)
     return json_answer(view, context.index)
 
 

@@ -4,7 +4,6 @@ the same list of affected bookings (`api/spaces/spaces/admin.py`).
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from typing import Any
 
@@ -24,18 +23,17 @@ from deskraft.api.spaces.closing_days.public_holidays import (
     holidays_of,
     rules_with_holidays,
 )
-from deskraft.api.spaces.imports.foreign_tables import LineError, Row, read_table
-from deskraft.api.spaces.imports.routes import MAX_IMPORT_BYTES
-from deskraft.api.spaces.imports.schemas import ClosuresBody
+from deskraft.api.spaces.imports.closures import plan_closures
+from deskraft.api.spaces.imports.plans import Ledger
+from deskraft.api.spaces.imports.routes import TableRefusedError, read_table
+from deskraft.api.spaces.imports.schemas import MAX_IMPORT_BYTES, ClosuresBody
 from deskraft.api.spaces.spaces.admin import CHANGE_PROBLEMS, DRY_RUN, shape
-from deskraft.api.spaces.spaces.patch import rules_with_days
-from deskraft.api.spaces.spaces.schemas import DaysBody
-from deskraft.statemachine.limits import MAX_REASON_CHARS, MAX_SPECIAL_DAYS
+from deskraft.statemachine.limits import MAX_SPECIAL_DAYS
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.imports.rules import summary
 from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
-from deskraft.wire.problems import LineView
 from deskraft.wire.spaces import SpaceChangeView
-from deskraft.wire.tables import HolidaysView, HolidayView
+from deskraft.wire.tables import HolidaysView, HolidayView, ImportView
 
 _UNKNOWN = "or its region has no holidays that are known here"
 _COUNTRY_CHARACTERS = 2
@@ -77,19 +75,15 @@ def _parse_year(text: str) -> int:
     example={"country": "RU", "year": 2027, "language": "ru"},
 )
 async def close_days(context: RequestContext, body: ClosuresBody) -> web.Response:
-    """Takes CSV with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
+    """Takes a table with the columns `first,last,opens,closes,reason` (a day without hours is closed), or a country and year for its
     remaining public holidays. Holidays do not replace special hours. Weekend days that are worked in exchange are opened.
     """
     await require_admin(context)
-    if (body.csv is None) == (body.country is None):
-        raise Refusal("invalid-body", errors=[("/csv", "or a country is needed, and not both")])
-    if body.csv is not None:
-        try:
-            rows = await asyncio.to_thread(read_table, body.csv, "closures")
-        except LineError as error:
-            raise _refused(error.line, error.code, error.detail, error.value) from None
-        return await shape(context, body, lambda space, rules: ({}, _with_rows(rows, space, rules)))
-    if body.country is None or body.year is None:
+    if (body.csv is None and body.file is None) == (body.country is None):
+        raise Refusal("invalid-body", errors=[("/csv", "or a file, or a country is needed, and only one")])
+    if body.country is None:
+        return await _close_by_table(context, body)
+    if body.year is None:
         raise Refusal("invalid-body", errors=[("/year", "is missing")])
     days = await holidays_of(body.country, body.region, body.year, body.language)
     if days is None:
@@ -110,32 +104,24 @@ def _with_holidays(days: HolidayYear, now_cell: int) -> Change:
     return change
 
 
-def _with_rows(rows: list[Row], space: Space, rules: SpaceRules) -> SpaceRules:
-    for row in rows:
-        named = row.get("space")
-        if named and named.casefold() not in (space.id, space.name.casefold()):
-            raise _refused(
-                row.line, "unknown-space", f"it is of {named}, and these are the days of {space.id}"
-            )
-        if len(row.get("reason")) > MAX_REASON_CHARS:
-            raise _refused(row.line, "invalid-body", f"a reason may have {MAX_REASON_CHARS} characters")
-        days_body = DaysBody(
-            first=row.get("first"),
-            last=row.get("last") or None,
-            opens=row.get("opens") or None,
-            closes=row.get("closes") or None,
-            reason=row.get("reason"),
-        )
-        try:
-            rules = rules_with_days(days_body, rules)
-        except Refusal as refusal:
-            detail = "; ".join(f"{pointer[1:]} {reason}" for pointer, reason in refusal.errors)
-            raise _refused(row.line, refusal.code, detail or refusal.detail) from None
-    return rules
+async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Response:
+    table, rows = await read_table(body, "closures")
+    ledger = Ledger()
 
+    def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:
+        nonlocal ledger
+        after, ledger = plan_closures(context.services.replica.state, rows, space, rules)
+        if ledger.errors:
+            raise TableRefusedError(ledger.errors, table.reading())
+        return {}, after
 
-def _refused(line: int, code: str, detail: str, value: str = "") -> Refusal:
-    return Refusal("import-refused", members={"lines": [LineView(line, code, detail, value)]})
+    def account() -> ImportView:
+        actions = [row.action for row in ledger.sent]
+        if context.query.get("dry_run") == "true":
+            return ledger.preview(table, summary(actions), actions)
+        return ledger.report(table, summary(actions))
+
+    return await shape(context, body, change, account)
 
 
 @CALLS.get(

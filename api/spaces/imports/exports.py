@@ -1,4 +1,4 @@
-"""Tables of people, seats, bookings and closures as CSV, for administrators. An import reads them again (`foreign_tables.py`)."""
+"""Tables of people, seats, bookings and closures as CSV or .xlsx, for administrators. Importing one again changes nothing."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import status_at
-from deskraft.api.core.spreadsheet import CSV_TYPE, csv_answer, csv_of
+from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, XLSX_TYPE, table_answer
 from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
-from deskraft.api.spaces.spaces.seat_fields import text_of
+from deskraft.api.spaces.imports.directory import seats_of
+from deskraft.api.spaces.imports.seats import cells_of
 from deskraft.node.archive.reader import scan
 from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.record import CELL_SECONDS
-from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
-from deskraft.statemachine.spaces.spaces.seat_fields import Condition
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import Clock
 
@@ -35,8 +35,11 @@ MAX_EXPORTED = 20_000  # rows: some tenths of a second of work
 SCANNED_A_TURN = 2_000  # users scanned before yielding to the event loop
 
 COLUMNS: dict[str, tuple[str, ...]] = {
-    "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id"),
-    "seats": ("space_id", "seat_id", "label", "zone", "attributes", "x", "y", "retired", "floor", "turn", "fields"),
+    "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id", "display_name"),
+    "seats": (
+        "space_id", "seat_id", "label", "zone", "attributes", "x", "y", "retired", "floor", "turn", "fields",
+        "width", "height", "offset_x", "offset_y",
+    ),
     "bookings": (
         "space_id", "seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "created_at", "id",
     ),
@@ -47,6 +50,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {
 Cells = tuple[Any, ...]
 
 WHAT = replace(choice("what", tuple(COLUMNS), "Which table."), required=True)
+FORMAT = choice("format", ("csv", "xlsx"), "`csv` when left out.")
 
 
 CALLS = Routes()
@@ -54,11 +58,12 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/admin/export",
-    "Export people, seats, bookings or closures as CSV",
+    "Export people, seats, bookings or closures as CSV or .xlsx",
     {200: str},
-    query=(WHAT, SPACE, FROM, TO, STATUS, SEARCH, ROLE, BLOCKED),
+    query=(WHAT, SPACE, FROM, TO, STATUS, SEARCH, ROLE, BLOCKED, FORMAT, DELIMITER),
     problems=("forbidden", "unknown-space", "report-too-large"),
     media_type=CSV_TYPE,
+    other_media_types=(XLSX_TYPE,),
     compressed=True,
     step_up="node",
 )
@@ -75,7 +80,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
             if len(rows) > MAX_EXPORTED:
                 detail = f"More than {MAX_EXPORTED} rows. Ask for fewer: one space, or some days."
                 raise Refusal("report-too-large", detail, members={"limit": MAX_EXPORTED})
-    return csv_answer(await csv_of(COLUMNS[what], rows), what, context.index)
+        return await table_answer(context, what, COLUMNS[what], rows)
 
 
 async def _people(context: RequestContext, state: State, _: list[Space]) -> AsyncIterator[Cells]:
@@ -91,23 +96,16 @@ async def _people(context: RequestContext, state: State, _: list[Space]) -> Asyn
                 standing.groups, standing.staff_of, standing.blocked_at_ms > 0
             )  # fmt: skip
             made = instant_of_ms(user.created_at_ms).isoformat()
-            yield user.login, user.role, ",".join(groups), ",".join(staff_of), _yes(blocked), made, user.id
+            rights = user.role, ",".join(groups), ",".join(staff_of), _yes(blocked)
+            yield user.login, *rights, made, user.id, user.display_name
         position += len(ids)
         await asyncio.sleep(0)
 
 
 async def _seats(_: RequestContext, state: State, spaces: list[Space]) -> AsyncIterator[Cells]:
     for space in spaces:
-        labels = {seat.id: seat.label for seat in space.seats}
-        gone = sorted(set(state.occupancy.seat_ids(space.id)) - labels.keys())
-        for seat_id in (*labels, *gone):
-            seat = state.spaces.details_of(space.id, seat_id) or SeatDetails(
-                space.id, seat_id, labels[seat_id]
-            )
-            words = " ".join(seat.attributes)
-            fields = ",".join(text_of(Condition(each.field_id, "is", each.value)) for each in seat.values)
-            more = _yes(seat.retired), seat.floor, seat.turn, fields
-            yield space.id, seat_id, seat.label, seat.zone, words, seat.x, seat.y, *more
+        for seat in seats_of(state, space):
+            yield itemgetter(*COLUMNS["seats"])(cells_of(seat))
         await asyncio.sleep(0)
 
 

@@ -4,22 +4,40 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from msgspec import Meta
+from msgspec import Meta, field
 
 from deskraft.api.core.bodies import Body, Name
+from deskraft.api.core.problems import Refusal
+from deskraft.api.spaces.imports.reader.decoding import is_encoding
+from deskraft.api.spaces.imports.reader.table import Options
+from deskraft.api.spaces.imports.reader.times import Order
 from deskraft.api.spaces.spaces.schemas import ConsentBody
 
-MAX_TABLE_CHARACTERS = 200_000
+MAX_FILE_BYTES = 1024 * 1024  # of a file that is imported in one request
+MAX_IMPORT_BYTES = 1536 * 1024  # of the body that has it in base64
+MAX_MAPPED_COLUMNS = 200  # in `columns` of an import
 
-Table = Annotated[
+Text = Annotated[
     str,
+    Meta(description="CSV that is decoded already; instead of `file`.", examples=["login\nada\n"]),
+]
+File = Annotated[
+    bytes, Meta(description="A CSV file in any common encoding, or an .xlsx workbook, in base64.")
+]
+Columns = Annotated[
+    dict[Annotated[str, Meta(max_length=200)], Annotated[str, Meta(max_length=50)]],
     Meta(
-        min_length=1,
-        max_length=MAX_TABLE_CHARACTERS,
-        description="CSV (RFC 4180) with the names of the columns on the first line.",
-        examples=["login\nada\n"],
+        max_length=MAX_MAPPED_COLUMNS,
+        description="The field for a heading, or for a column number such as `#3`. An empty field leaves the column out.",
     ),
 ]
+DateOrder = Annotated[
+    Order | None, Meta(description="For dates such as 03/02/2031, if the file does not show it.")
+]
+GivenEncoding = Annotated[
+    str, Meta(max_length=30, description="Such as `windows-1251`; detected when left out.")
+]
+Sheet = Annotated[str, Meta(max_length=100, description="Of a workbook; by default the one that fits best.")]
 Country = Annotated[str, Meta(pattern="^[A-Z]{2}$", description="ISO 3166-1.", examples=["RU"])]
 Region = Annotated[str, Meta(max_length=50, description="ISO 3166-2 without the country.", examples=["BY"])]
 Year = Annotated[int, Meta(ge=2000, le=2100)]
@@ -27,20 +45,45 @@ Language = Literal["en", "ru"]
 
 
 class ImportBody(Body, frozen=True, omit_defaults=True):
-    """A table of people, seats or bookings."""
+    """A table of people, seats or bookings, as `file` or as `csv`."""
 
     what: Literal["people", "seats", "bookings"]
-    csv: Table
+    csv: Text | None = None
     space_id: Annotated[
         Name | None, Meta(description="Whose seats and bookings they are, whatever the table says.")
     ] = None
+    file: File | None = None
+    columns: Columns = field(default_factory=dict)
+    date_order: DateOrder = None
+    encoding: GivenEncoding = ""
+    sheet: Sheet = ""
 
 
 class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
     """Many dates on which a space is closed or has other hours: a table, or the public holidays of a year that are still to come."""
 
-    csv: Table | None = None
+    csv: Text | None = None
     country: Country | None = None
     region: Region = ""
     year: Year | None = None
     language: Annotated[Language, Meta(description="Of the names of holidays.")] = "en"
+    file: File | None = None
+    columns: Columns = field(default_factory=dict)
+    date_order: DateOrder = None
+    encoding: GivenEncoding = ""
+    sheet: Sheet = ""
+
+
+def source_of(body: ImportBody | ClosuresBody) -> bytes | str:
+    """The table that a body has. Raises `Refusal` unless it has exactly one."""
+    sources = [each for each in (body.file, body.csv) if each is not None]
+    if len(sources) != 1:
+        raise Refusal("invalid-body", errors=[("/csv", "or a file is needed, and not both")])
+    return sources[0]
+
+
+def options_of(body: ImportBody | ClosuresBody) -> Options:
+    """How a body wants its table read. Raises `Refusal`."""
+    if body.encoding and not is_encoding(body.encoding):
+        raise Refusal("invalid-body", errors=[("/encoding", "is not a known encoding, such as windows-1251")])
+    return Options(body.columns, body.date_order, body.encoding, body.sheet)

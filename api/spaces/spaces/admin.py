@@ -77,12 +77,14 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from deskraft.wire.problems import AffectedView
 from deskraft.wire.spaces import ManagedSpacesView, ManagedSpaceView, SpaceChangeView
+from deskraft.wire.tables import ImportView
 
 MAX_LISTED = 200  # affected bookings per response; `count` is the total
 MAX_SCANNED_SEAT_DAYS = (
     50_000  # that one log entry looks through for a change of hours; more are left to later entries
 )
 
+Account = Callable[[], ImportView | None]
 Make = Callable[[State], Command | None]
 
 DRY_RUN = choice("dry_run", ("true", "false"), "`true` only reports what the change would touch.")
@@ -259,8 +261,9 @@ async def shape(
     context: RequestContext,
     body: ConsentBody,
     change: Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]],
+    table: Account = lambda: None,
 ) -> web.Response:
-    """Carry out a change of a space, or look what it would touch."""
+    """Carry out a change of a space, or look what it would touch. `table` describes the file that the change comes from."""
     space_id = _space_id(context)
     now_ms = context.services.replica.now_ms()
     base_of = await base_revision(context)
@@ -285,21 +288,21 @@ async def shape(
             space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, consent_of(body), windows, offsets
         )  # fmt: skip
 
-    return await change_or_preview(context, body, make)
+    return await change_or_preview(context, body, make, table=table)
 
 
 async def change_or_preview(
-    context: RequestContext, body: Body, make: Make, status: int = 200
+    context: RequestContext, body: Body, make: Make, status: int = 200, table: Account = lambda: None
 ) -> web.Response:
     """Execute the command that `make` builds; with `?dry_run=true`, report what it would affect."""
     if context.query.get("dry_run") == "true":
-        return await _dry_run(context, make)
+        return await _dry_run(context, make, table)
     outcome = await execute_resolved(
         context, body, lambda state: _reviewed(context, state, make(state)), "not-found"
     )
     if outcome.code == "affected-changed":
         raise _affected(context, make)
-    return _answer(context, outcome, status=status)
+    return _answer(context, outcome, status=status, table=table())
 
 
 def _reviewed(context: RequestContext, state: State, command: Command | None) -> Command | None:
@@ -323,7 +326,7 @@ def _scans_much(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> b
     return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_JUDGED_DAYS
 
 
-async def _dry_run(context: RequestContext, make: Make) -> web.Response:
+async def _dry_run(context: RequestContext, make: Make, table: Account) -> web.Response:
     state, _user = await require_admin(context)
     command = make(state)
     if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats):
@@ -337,7 +340,8 @@ async def _dry_run(context: RequestContext, make: Make) -> web.Response:
         raise Refusal(code)
     touched = _touched(state, command)
     view = SpaceChangeView(
-        True, context.index, space_id, seat_id, revision, len(touched), 0, token_of(touched), _listed(touched, state)
+        True, context.index, space_id, seat_id, revision, len(touched), 0, token_of(touched), _listed(touched, state),
+        table(),
     )  # fmt: skip
     return json_answer(view, context.index)
 
@@ -350,11 +354,14 @@ def _touched(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> list
     return affected_by_revision(state, command, state.now_ms) or []
 
 
-def _answer(context: RequestContext, outcome: Outcome, status: int = 200) -> web.Response:
+def _answer(
+    context: RequestContext, outcome: Outcome, status: int = 200, table: ImportView | None = None
+) -> web.Response:
     change = outcome.result
     if isinstance(change, SpaceChange):
         view = SpaceChangeView(
-            False, outcome.index, change.space_id, change.seat_id or None, change.revision, change.affected, change.cancelled
+            False, outcome.index, change.space_id, change.seat_id or None, change.revision, change.affected, change.cancelled,
+            table=table,
         )  # fmt: skip
         extra = [etag(change.revision)]
         if status == 201:

@@ -27,6 +27,7 @@ const PENDING = "pending:";
  * @property {string | null} [etag] go on only while that is the revision
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
+ * @property {boolean} [slow] a file goes up or comes down, so an attempt may take long
  * @property {boolean} [signed]
  * @property {RequestCredentials} [credentials]
  * @property {() => string[]} [members] who may be asked
@@ -147,7 +148,17 @@ export async function ask(method, path, options = {}) {
 async function askUntilAnswered(
   method,
   path,
-  { body, key, etag, headers = {}, signal, signed = true, credentials = "same-origin", members = origins },
+  {
+    body,
+    key,
+    etag,
+    headers = {},
+    signal,
+    slow,
+    signed = true,
+    credentials = "same-origin",
+    members = origins,
+  },
 ) {
   const repeatKey = method === "GET" ? null : key || newKey();
   const text = body === undefined ? undefined : JSON.stringify(body);
@@ -178,6 +189,7 @@ async function askUntilAnswered(
         stale ? `${path}${path.includes("?") ? "&" : "?"}consistency=stale` : path,
         { method, headers: named, body: text, credentials },
         signal,
+        slow ? SLOW_FILE_MS : ATTEMPT_MS,
       ));
     if (answer?.status === 401 && token && !renewed) {
       // The token has run out, or the session has ended.
@@ -234,8 +246,8 @@ async function once(base, path, options, signal, ms = ATTEMPT_MS) {
       signal: signal ? AbortSignal.any([signal, limit]) : limit,
     });
     const type = answer.headers.get("Content-Type") || "";
-    const body =
-      answer.status === 204 ? null : type.includes("json") ? await answer.json() : await answer.text();
+    const as = type.includes("json") ? "json" : type.includes("spreadsheet") ? "blob" : "text";
+    const body = answer.status === 204 ? null : await answer[as]();
     return {
       status: answer.status,
       body,

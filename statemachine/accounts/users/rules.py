@@ -214,6 +214,12 @@ def _block(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -
     return position
 
 
+def block_new_account(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
+    """Block an account that this entry has created, and that has nothing to revoke."""
+    _stand(tables, context, user_id, blocked_at_ms=context.now_ms)
+    context.record(UserBlocked(user_id, actor_id, context.now_ms))
+
+
 def drop_link(tables: Tables, context: ApplyContext, identity: LinkedIdentity) -> None:
     """Delete a link to a provider. A user whom it has deactivated is blocked instead, until an administrator unblocks them."""
     tables.sso.drop_identity(identity)

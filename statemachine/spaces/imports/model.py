@@ -31,6 +31,8 @@ class NewPerson(Record, frozen=True):
     login: str
     login_key: str
     groups: tuple[str, ...] = ()
+    blocked: bool = False
+    display_name: str = ""
 
 
 class ImportSeats(Record, frozen=True, tag=81):

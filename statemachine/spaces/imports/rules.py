@@ -26,6 +26,7 @@ from deskraft.statemachine.booking.bookings.model import BookingDetails
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.limits import (
+    MAX_DISPLAY_NAME_CHARS,
     MAX_GROUP_MEMBERS,
     MAX_GROUPS_PER_USER,
     MAX_GUEST_CHARS,
@@ -67,6 +68,7 @@ def import_people(
     people = command.people
     if len(people) > MAX_IMPORTED or not all(
         is_user_sound(each.user_id, each.login, each.login_key)
+        and len(each.display_name) <= MAX_DISPLAY_NAME_CHARS
         and list(each.groups) == sorted(set(each.groups))
         for each in people
     ):
@@ -81,13 +83,16 @@ def import_people(
         if word != ADDED:
             continue
         user = User(
-            person.user_id, person.login, person.login_key, NO_PASSWORD, "user", context.now_ms, context.revision
+            person.user_id, person.login, person.login_key, NO_PASSWORD, "user", context.now_ms, context.revision,
+            person.display_name,
         )  # fmt: skip
         tables.accounts.put_user(user)
         context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
         if person.groups:
             users.put_groups(tables, context, user.id, person.groups)
             context.record(GroupsChanged(user.id, person.groups, actor_id, context.now_ms))
+        if person.blocked:
+            users.block_new_account(tables, context, actor_id, user.id)
     return _record_import(tables, context, actor_id, "people-imported", position, words)
 
 

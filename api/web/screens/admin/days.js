@@ -14,11 +14,11 @@ import {
   fill,
   form,
   hoursText,
-  Mistake,
+  load,
   save,
   t,
 } from "./common.js";
-import { lineText, textOf } from "./tables.js";
+import { TableFile } from "./table_file.js";
 
 const HOLIDAYS = "/api/v1/admin/holidays";
 
@@ -79,30 +79,35 @@ async function closeOnHolidays(send) {
   await send(found.wish, says, "/closures");
 }
 
-/** Ask for a file of dates. The form stays open while a line of it is wrong. */
+/** Ask for a file of dates. It is previewed at once, and the form stays open while a line is wrong. */
 async function closeByFile(space, send) {
-  const file = el("input", { type: "file", name: "file", accept: ".csv,text/csv", required: true });
-  const wish = await form({
-    title: t("import"),
-    send: t("checkFile"),
-    content: [field(t("file"), file, t("closuresHint"))],
-    work: async () => {
-      const body = { csv: await textOf(file.files?.[0]) };
+  const shown = el("div", {});
+  const path = `/api/v1/admin/spaces/${encodeURIComponent(space.id)}/closures?dry_run=true`;
+  let checked = null;
+  const look = () =>
+    load(shown, async () => {
+      checked = null;
+      const body = await file.body();
       try {
-        await ask("POST", `/api/v1/admin/spaces/${encodeURIComponent(space.id)}/closures?dry_run=true`, {
-          body,
-        });
+        fill(shown, file.report((await ask("POST", path, { body, slow: true })).body.table));
+        checked = body;
       } catch (problem) {
         if (problem.code !== "import-refused") throw problem;
-        const [wrong] = problem.body.lines;
-        throw new Mistake(
-          `${t("lineNumber", { number: wrong.line })}: ${wrong.value ? lineText(wrong) : wrong.detail}`,
-        );
+        fill(shown, file.report(problem.body));
       }
-      return body;
-    },
+    });
+  const file = new TableFile(look);
+  let looking = Promise.resolve();
+  file.input.addEventListener("change", () => {
+    if (file.input.files?.length) looking = look();
   });
-  if (wish) await send(wish, file.files?.[0].name, "/closures");
+  const wish = await form({
+    title: t("import"),
+    send: t("importNow"),
+    content: [field(t("file"), file.input, t("closuresHint")), shown],
+    work: () => looking.then(() => checked),
+  });
+  if (wish) await send(wish, file.input.files?.[0].name, "/closures");
 }
 
 /** Ask for dates that are closed or have other hours. */

@@ -3,6 +3,7 @@
 // and came, and how far ahead.
 
 import { ask } from "../../lib/api.js";
+import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { dayName, localText } from "../../lib/time.js";
@@ -196,7 +197,7 @@ export default {
         "CSV",
         async () =>
           saveFile(
-            (await ask("GET", `${address()}&format=csv`)).body,
+            (await ask("GET", `${address()}&format=csv&delimiter=${delimiter()}`)).body,
             "text/csv",
             `${what.value}-${by.value}-${from.value}-${to.value}.csv`,
           ),

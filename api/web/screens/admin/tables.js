@@ -1,62 +1,16 @@
-// Tables in and out: a file is checked first, with what is wrong on which line, and then imported whole or not at all.
+// Import and export. A file is checked and previewed first, and then imported whole or not at all.
 
 import { ask } from "../../lib/api.js";
+import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
-import { knows, say } from "../../lib/i18n.js";
-import { button, choice, field, fill, frame, load, Mistake, settings, t } from "./common.js";
+import { say } from "../../lib/i18n.js";
+import { busy } from "../../lib/ui.js";
+import { button, choice, field, fill, frame, load, t } from "./common.js";
+import { TableFile } from "./table_file.js";
 
 const IMPORT = "/api/v1/admin/import";
 const STATUSES = ["confirmed", "completed", "cancelled", "released", "requested", "declined"];
-
-/** What a file says: UTF-8, or UTF-16 with its mark, as MRBS writes. */
-export async function textOf(file) {
-  const bytes = new Uint8Array(await file.arrayBuffer());
-  const mark = `${bytes[0]} ${bytes[1]}`;
-  const kind = { "255 254": "utf-16le", "254 255": "utf-16be" }[mark] || "utf-8";
-  try {
-    return new TextDecoder(kind, { fatal: true }).decode(bytes);
-  } catch {
-    throw new Mistake(t("noText"));
-  }
-}
-
-export const lineText = ({ code, value, detail }) =>
-  knows(`admin.line.${code}`) ? t(`line.${code}`, { value }) : detail;
-
-/** What would become of a table, or became of it. */
-function told(found) {
-  const counts = ["added", "changed", "unchanged", "skipped", "as_guests"].filter((each) => found[each]);
-  return [
-    found.lines.length > 0 &&
-      el("p", { class: "bad", role: "alert", text: t("linesWrong", { count: found.lines.length }) }),
-    found.lines.length > 0 &&
-      el(
-        "ul",
-        { class: "admin-list", tabindex: 0, "aria-label": t("linesWrong", { count: found.lines.length }) },
-        ...found.lines.map((each) =>
-          el(
-            "li",
-            {},
-            el("b", { text: t("lineNumber", { number: each.line }) }),
-            el("span", { text: lineText(each) }),
-          ),
-        ),
-      ),
-    el(
-      "div",
-      { role: "status" },
-      el(
-        "ul",
-        {},
-        ...counts.map((each) =>
-          el("li", { data: { count: each }, text: t(`rows.${each}`, { count: found[each] }) }),
-        ),
-        !counts.length && !found.lines.length && el("li", { text: t("rows.none") }),
-      ),
-    ),
-  ];
-}
 
 function importing(spaces) {
   const what = choice(
@@ -66,51 +20,58 @@ function importing(spaces) {
   );
   const space = choice([["", t("asTableSays")], ...spaces], "", { name: "space" });
   const spaceField = field(t("space"), space);
-  const file = el("input", { type: "file", name: "file", accept: ".csv,text/csv", required: true });
-  const shown = el("div", {});
-  const ask_ = async (query) =>
-    (
-      await ask("POST", `${IMPORT}${query}`, {
-        body: {
-          what: what.value,
-          csv: await textOf(file.files?.[0]),
-          ...(space.value && what.value !== "people" ? { space_id: space.value } : {}),
-        },
-      })
-    ).body;
-  const carryOut = () =>
+  const hint = el("p", { class: "note" });
+  const shown = el("div", { class: "table-report", tabindex: -1 });
+  let latest = 0; // an answer about an earlier choice is dropped
+  const carryOut = (body) =>
     load(shown, async () => {
       try {
-        fill(shown, el("p", { class: "good", text: t("imported") }), told(await ask_("")));
+        const done = (await ask("POST", IMPORT, { body, slow: true })).body;
+        fill(shown, el("p", { class: "good", text: t("imported") }), file.report(done));
       } catch (problem) {
         if (problem.code !== "import-refused") throw problem;
-        fill(shown, told(problem.body)); // somebody was quicker
+        fill(shown, file.report(problem.body)); // somebody was quicker
       }
     });
   const look = () =>
     load(shown, async () => {
-      const found = await ask_("?dry_run=true");
+      const mine = ++latest;
+      const body = {
+        what: what.value,
+        ...(await file.body()),
+        ...(space.value && what.value !== "people" ? { space_id: space.value } : {}),
+      };
+      const found = (await ask("POST", `${IMPORT}?dry_run=true`, { body, slow: true })).body;
+      if (mine !== latest) return;
       const work = !found.lines.length && found.added + found.changed > 0;
-      fill(shown, told(found), work && button(t("importNow"), carryOut, "main"));
+      const go = button(t("importNow"), () => carryOut(body), "main");
+      fill(shown, file.report(found), work && el("div", { class: "row" }, go));
     });
+  const file = new TableFile(look);
   const begin = () => {
+    latest += 1;
     spaceField.hidden = what.value === "people";
+    hint.textContent = t(`importHint.${what.value}`);
     fill(shown);
   };
-  for (const each of [what, space, file]) each.addEventListener("change", begin);
+  what.addEventListener("change", () => file.reset());
+  for (const each of [what, space, file.input]) each.addEventListener("change", begin);
   begin();
-  return settings(
-    [
-      el("h2", { text: t("import") }),
-      el("p", { class: "note", text: t("importHint") }),
-      field(t("table"), what),
-      spaceField,
-      field(t("file"), file),
-      shown,
-    ],
-    look,
-    [],
-    t("checkFile"),
+  const check = el("button", { text: t("checkFile") });
+  const submit = (event) => {
+    event.preventDefault();
+    busy(check, look);
+  };
+  return el(
+    "form",
+    { class: "admin-form card table-import", on: { submit } },
+    el("h2", { text: t("import") }),
+    el("p", { class: "note", text: t("importHint") }),
+    el("div", { class: "table-fields" }, field(t("table"), what), spaceField),
+    hint,
+    field(t("file"), file.input),
+    el("div", { class: "row" }, check),
+    shown,
   );
 }
 
@@ -130,21 +91,29 @@ function exporting(spaces) {
   };
   what.addEventListener("change", show);
   show();
-  const save = async () => {
+  const save = async (format) => {
     const given = {
       what: what.value,
+      format,
+      delimiter: delimiter(),
       ...(what.value === "people" ? {} : { space_id: space.value }),
       ...(what.value === "bookings" ? { from: from.value, to: to.value, status: status.value } : {}),
     };
     const query = new URLSearchParams(Object.entries(given).filter(([, value]) => value));
-    saveFile((await ask("GET", `/api/v1/admin/export?${query}`)).body, "text/csv", `${what.value}.csv`);
+    const { body } = await ask("GET", `/api/v1/admin/export?${query}`, { slow: true });
+    saveFile(body, format === "csv" ? "text/csv" : body.type, `${what.value}.${format}`);
   };
   return el(
     "section",
     { class: "card" },
     el("h2", { text: t("export") }),
     el("div", { class: "row admin-filters" }, field(t("table"), what), spaceField, ...ofBookings),
-    el("div", { class: "row" }, button(t("saveFile"), save, "main")),
+    el(
+      "div",
+      { class: "row" },
+      button(t("saveWorkbook"), () => save("xlsx"), "main"),
+      button(t("saveFile"), () => save("csv"), ""),
+    ),
   );
 }
 

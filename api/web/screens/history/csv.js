@@ -1,19 +1,15 @@
 // The history as a file for spreadsheets: RFC 4180 in UTF-8, one row for a booking, with the filters that
 // stand above the list.
-//
-// A spreadsheet set to Russian takes the semicolon for its separator and opens a file with commas as one
-// column, so the separator goes by the language of the page. The mark at the beginning says that it is UTF-8.
-// A text that a spreadsheet would run as a formula gets an apostrophe in front (OWASP, CSV injection).
 
 import { ask } from "../../lib/api.js";
+import { csvOf } from "../../lib/csv.js";
 import { saveFile } from "../../lib/download.js";
-import { language, say } from "../../lib/i18n.js";
+import { say } from "../../lib/i18n.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 
 const PAGE = 200;
 const MAX_ROWS = 20_000; // a file that is cut says so
-const DANGEROUS = /^[=+\-@\t\r]/;
 const COLUMNS = {
   space: (each) => spaceOf(each.space_id)?.name || each.space_id,
   seat: (each) => each.seat_label,
@@ -49,19 +45,7 @@ export async function saveCsv(query) {
 
 /** Hand items over as a table; `columns` are functions by the keys of their names. */
 export function saveTable(columns, items, name) {
-  saveFile(csvOf(columns, items), "text/csv", name);
+  const rows = items.map((each) => Object.values(columns).map((of) => of(each)));
+  saveFile(csvOf([Object.keys(columns).map((key) => say(key)), ...rows]), "text/csv", name);
   toast(say("history.csvSaved", { count: items.length }));
-}
-
-function csvOf(columns, items) {
-  const separator = language() === "en" ? "," : ";";
-  const cell = (text) => {
-    const safe = DANGEROUS.test(text) ? `'${text}` : text;
-    return /[",;\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
-  };
-  const rows = [
-    Object.keys(columns).map((key) => say(key)),
-    ...items.map((each) => Object.values(columns).map((of) => of(each))),
-  ];
-  return `${rows.map((row) => row.map(cell).join(separator)).join("\r\n")}\r\n`;
 }

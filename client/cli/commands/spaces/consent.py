@@ -13,6 +13,7 @@ import click
 
 from deskraft.client.admin.admin_spaces import Agreed, Premises, SpaceChange
 from deskraft.client.cli import context, render, terminal
+from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.errors import Refused
 from deskraft.client.models import Booking
 
@@ -50,7 +51,9 @@ def changing(command: AnyCommand) -> AnyCommand:
     return context.writing(command)
 
 
-def carry_out(change: Change, terms: dict[str, Any], done: str) -> None:
+def carry_out(
+    change: Change, terms: dict[str, Any], done: str, explainer: Callable[[Refused], None] | None = None
+) -> None:
     """Make a change as the terms of `changing` say."""
     fate: Literal["keep", "cancel"] | None = terms["if_affected"]
     dry_run: bool = terms["dry_run"]
@@ -64,7 +67,9 @@ def carry_out(change: Change, terms: dict[str, Any], done: str) -> None:
             _list_bookings(seen.bookings, seen.affected)
         return await change(premises, {**how, "agreed": Agreed(seen.token, fate)})
 
-    made = context.run(work, explain)
+    made = context.run(work, explainer or explain)
+    if made.table is not None:
+        table_reading.report(made.table)
     if dry_run:
         summary = f"{made.affected} bookings would be affected; nothing was done."
         context.show(made, lambda: _list_bookings(made.bookings, made.affected), summary)

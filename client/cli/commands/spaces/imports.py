@@ -11,6 +11,7 @@ import click
 import msgspec
 
 from deskraft.client.cli import completion, context, terminal
+from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing
 from deskraft.client.cli.commands.spaces.consent import explain as explain_change
 from deskraft.client.errors import Refused
@@ -35,42 +36,36 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     metavar="ID",
     help="Into this space, whatever the table says.",
 )
-@click.option("--dry-run", is_flag=True, help="Only say what would be done, and what is wrong on which line.")
+@click.option("--dry-run", is_flag=True, help="Only show how the file is read, and what would be done.")
+@table_reading.reading_options
 @context.writing
 def import_(
-    what: Literal["people", "seats", "bookings"], file: Path, space_id: str | None, dry_run: bool
+    what: Literal["people", "seats", "bookings"],
+    file: Path,
+    space_id: str | None,
+    dry_run: bool,
+    **given: Any,
 ) -> None:
-    """Import people, seats or bookings from a CSV file.
+    """Import people, seats or bookings from a CSV or .xlsx file.
 
-    All of it, or nothing. For administrators. It takes what `deskraft export --table` writes, and what LibreBooking and MRBS export.
-    To import a file again is harmless.
-    People get no password: `deskraft user reset LOGIN` makes one.
+    All of it, or nothing. For administrators. It takes what `deskraft export --table` writes, what LibreBooking and MRBS export, and
+    your own tables with headings in English, Russian or German. To import a file again is harmless.
+    People get no password: `deskraft user reset LOGIN` makes one. An import never makes an administrator or staff.
 
     \b
     Examples:
-      deskraft import people members.csv --dry-run
-      deskraft import seats resources.csv --space hq
-      deskraft import bookings reservations.csv --space hq
+      deskraft import people members.xlsx --dry-run
+      deskraft import seats resources.csv --space hq --column Wing=zone
+      deskraft import bookings reservations.csv --space hq --date-order dmy
     """
-    csv = read_text(file)
+    data, options = table_reading.read_file(file), table_reading.read_options(given)
 
     async def work(client: Client) -> Imported:
-        return await client.import_table(what, csv, space_id=space_id, dry_run=dry_run)
+        return await client.import_table(what, data, space_id=space_id, dry_run=dry_run, options=options)
 
     found = context.run(work, explain)
-    for each in found.lines if not context.wants_json() else ():
-        terminal.echo(f"  line {each.line}: {each.detail}", err=True)
-    would = "would be " if dry_run else ""
-    messages = [
-        f"{found.added} {would}added, {found.changed} {would}changed, {found.unchanged} there already."
-    ]
-    if found.skipped:
-        messages.append(f"{found.skipped} left out: they have begun, or were cancelled.")
-    if found.as_guests:
-        messages.append(f"{found.as_guests} for people without an account: as guests, under their name.")
-    if found.lines:
-        messages = ["Nothing would be imported before these lines are right."]
-    context.show(found, *messages)
+    table_reading.report(found)
+    context.show(found, *table_reading.summary(found))
     if found.lines:
         sys.exit(context.EXIT_REFUSED)
 
@@ -78,7 +73,10 @@ def import_(
 @click.command()
 @click.argument("file", required=False, type=click.Path(dir_okay=False, path_type=Path))
 @click.option(
-    "--table", "what", type=click.Choice(TABLES), help="A table of the cluster, as CSV. For administrators."
+    "--table",
+    "what",
+    type=click.Choice(TABLES),
+    help="A table of the cluster: CSV, or a workbook if FILE ends in .xlsx. For administrators.",
 )
 @click.option("--space", "space_id", type=completion.SPACE, metavar="ID", help="Only of this space.")
 @click.option(
@@ -95,8 +93,13 @@ def import_(
     help="Only such bookings.",
 )
 @click.option("--search", metavar="TEXT", help="Only people with this in their login.")
+@click.option(
+    "--delimiter",
+    type=click.Choice(["comma", "semicolon"]),
+    help="Russian and German Excel expect a semicolon.",
+)
 @context.everywhere
-def export(file: Path | None, what: Any, **given: str | None) -> None:
+def export(file: Path | None, what: Any, **given: Any) -> None:
     """Export your data as JSON, or a table of the cluster.
 
     Everything that Deskraft keeps about you, in FILE, which only you can read, or on standard output.
@@ -104,11 +107,15 @@ def export(file: Path | None, what: Any, **given: str | None) -> None:
     \b
     Examples:
       deskraft export me.json
+      deskraft export people.xlsx --table people
       deskraft export bookings.csv --table bookings --space hq --from 2026-12-01
     """
     filters = {name: value for name, value in given.items() if value}
     if what is None and filters:
         raise click.UsageError("these options go with --table")
+    is_workbook = what is not None and file is not None and file.suffix.lower() == ".xlsx"
+    if is_workbook:
+        filters["file_format"] = "xlsx"
 
     async def work(client: Client) -> bytes:
         if what is not None:
@@ -120,7 +127,9 @@ def export(file: Path | None, what: Any, **given: str | None) -> None:
         terminal.echo(text.decode().rstrip("\n"))
         return
     try:
-        write_private(file, text if what is None else codecs.BOM_UTF8 + text)  # Excel needs the mark
+        write_private(
+            file, text if what is None or is_workbook else codecs.BOM_UTF8 + text
+        )  # Excel needs the mark
     except OSError as error:
         context.fail(f"{file}: cannot be written: {error.strerror}")
     context.show({"file": str(file)}, f"Written to {file}.")
@@ -129,9 +138,10 @@ def export(file: Path | None, what: Any, **given: str | None) -> None:
 @click.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("file", type=_FILE)
+@table_reading.reading_options
 @changing
 def closures(space_id: str, file: Path, **terms: Any) -> None:
-    """Close SPACE on the days of a CSV file.
+    """Close SPACE on the days of a CSV or .xlsx file.
 
     A day may also get other hours. The columns are first, last, opens, closes and reason; only the first is needed. A day without hours is closed.
 
@@ -139,11 +149,12 @@ def closures(space_id: str, file: Path, **terms: Any) -> None:
     Example:
       deskraft space closures hq 2027.csv --if-affected keep
     """
-    csv = read_text(file)
+    data, options = table_reading.read_file(file), table_reading.read_options(terms)
     carry_out(
-        lambda premises, how: premises.close_days(space_id, csv=csv, **how),
+        lambda premises, how: premises.close_days(space_id, csv=data, options=options, **how),
         terms,
         f"The days of {space_id} are set.",
+        explain,
     )
 
 
@@ -194,18 +205,7 @@ def holidays(
     )
 
 
-def read_text(file: Path) -> str:
-    """Decode a file: UTF-8, or UTF-16 with its mark, as MRBS writes. Ends the process when it is neither."""
-    data = file.read_bytes()
-    utf_16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    try:
-        return data.decode("utf-16" if utf_16 else "utf-8-sig")
-    except UnicodeDecodeError:
-        context.fail(f"{file}: is no text in UTF-8; save it as CSV in UTF-8")
-
-
 def explain(refused: Refused) -> None:
     """Which lines are wrong."""
-    for each in refused.problem.lines:
-        terminal.echo(f"  line {each.line}: {each.detail}", err=True)
+    table_reading.report_errors(refused.problem.lines, refused.problem.reading)
     explain_change(refused)

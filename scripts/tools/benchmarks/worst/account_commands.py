@@ -173,7 +173,7 @@ def _follow(office: Office) -> Command:
 def _import_people(office: Office) -> Command:
     names = (f"new{number}" for number in range(office.size.request(limits.MAX_IMPORTED)))
     groups = tuple(sorted(office.groups[2 : 2 + limits.MAX_GROUPS_PER_USER]))
-    return ImportPeople(tuple(NewPerson(name, name, name, groups) for name in names))
+    return ImportPeople(tuple(NewPerson(name, name, name, groups, True, name) for name in names))
 
 
 @command(FinishReset)

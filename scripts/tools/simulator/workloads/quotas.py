@@ -116,7 +116,10 @@ def _import(name: str, state: State, regulars: tuple[str, ...], dice: random.Ran
     rows = [f"{name}.{row}" for row in range(dice.randint(1, 3))]
     if roll < 0.2:
         groups = ((), (PART_TIME,), ("unknown",))
-        people = tuple(NewPerson(row, row, row, dice.choice(groups)) for row in rows)
+        people = tuple(
+            NewPerson(row, row, row, dice.choice(groups), blocked=roll < 0.04 and state.version >= 3)
+            for row in rows
+        )
         return "import-people", ImportPeople(people)
     if roll < 0.4:
         known = (state.spaces.details_of(ANNEX, seat) or SeatDetails(ANNEX, seat, seat) for seat in SEATS)

@@ -1,0 +1,221 @@
+"""Rows of bookings as an `ImportBookings` command. Rows are independent of each other, so a table may be planned in parts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import UTC, date, datetime, timedelta
+from typing import get_args
+
+from deskraft.api.core.local_time import (
+    FIRST_YEAR,
+    LAST_YEAR,
+    cell_of_instant,
+    cell_of_local,
+    grid_for,
+    zone_of,
+)
+from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.core.serializers import Status
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.imports.directory import Directory, user_by_login
+from deskraft.api.spaces.imports.plans import Ledger, Plan
+from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.table import Row, tidy
+from deskraft.api.spaces.imports.reader.times import Clock, split_range
+from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.limits import MAX_BOOKING_SLOTS, MAX_GUEST_CHARS, MAX_NOTE_CHARS
+from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import ImportBookings
+from deskraft.statemachine.spaces.imports.rules import UNCHANGED
+from deskraft.statemachine.spaces.spaces.model import Space, seat_name
+from deskraft.statemachine.state import State
+from deskraft.wire.tables import RowView
+
+_MIDNIGHT = Clock(timedelta())
+_DAY = timedelta(days=1)
+
+
+def plan_bookings(state: State, rows: Iterable[Row], directory: Directory, now_ms: int) -> Plan:
+    """Rows that are not confirmed or have begun are skipped, whatever else is wrong with them."""
+    ledger = Ledger()
+    items: list[BookFor] = []
+
+    def take(row: Row) -> None:
+        status = status_of(row)
+        if status not in (None, "confirmed"):
+            ledger.skip(row, "past" if status == "completed" else status or "")
+            return
+        starts = start_of(row)
+        if _has_begun(state, row, directory, starts, now_ms):
+            ledger.skip(row, "past")
+            return
+        if status is None:
+            column = "status" if _word(row, "status") is None else "approval"
+            raise row.error(
+                column, "unknown-status", "a status is empty or one of " + ", ".join(get_args(Status))
+            )
+        if (item := _booking(state, row, directory, starts, ledger, now_ms)) is not None:
+            items.append(item)
+
+    ledger.read(rows, take)
+    return Plan(ImportBookings(tuple(items)), ledger)
+
+
+def status_of(row: Row) -> str | None:
+    """The status of a row by all its columns; None if one has an unknown word. Raises `LineError`."""
+    if row.flag("cancelled"):
+        return "cancelled"
+    words = [_word(row, "status"), _word(row, "approval")]
+    return next(
+        (each for each in words if each not in (None, "confirmed")), None if None in words else "confirmed"
+    )
+
+
+def start_of(row: Row) -> datetime:
+    """When a booking begins: local time, unless the row gives an offset. Raises `LineError`."""
+    day, clock = row.when("starts")
+    if day is None:
+        day, clock_of_date = row.when("date")
+        if clock is None and row.get("time"):
+            times = split_range(row.get("time"))
+            clock = row.when("time", times[0] if times else None)[1]
+        clock = clock or clock_of_date
+        if clock is None and "starts" in row.table.header.fields:
+            raise row.invalid_time("starts")
+    return _moment(row, "starts" if row.get("starts") or not row.get("date") else "date", day, clock)
+
+
+def end_of(row: Row, starts: datetime) -> datetime:
+    """When it ends. A time without a date is on the day of the start. Raises `LineError`."""
+    day, clock = row.when("ends")
+    column = next((each for each in ("ends", "end_date", "time") if row.get(each)), "ends")
+    if day is None:
+        day, clock_of_date = row.when("end_date")
+        if clock is None and (times := split_range(row.get("time"))):
+            clock = row.when("time", times[1])[1]
+        clock = clock or clock_of_date
+        if clock is None and "ends" in row.table.header.fields:
+            raise row.invalid_time("ends")
+    if day is None and clock is not None:
+        day = starts.date() + _DAY * (not clock.elapsed)  # "until 00:00" is the end of that day
+    ends = _moment(row, column, day, clock)
+    return ends if ends.tzinfo or row.when("ends")[0] else ends.replace(tzinfo=starts.tzinfo)
+
+
+def cell_of(space: Space, row: Row, column: str, moment: datetime) -> int:
+    """The cell that begins then. Raises `LineError`."""
+    try:
+        if moment.tzinfo is not None:
+            return cell_of_instant(moment)
+        return cell_of_local(space, moment.date(), moment.time())
+    except Refusal as refusal:
+        raise row.error(column, refusal.code, refusal.detail or KINDS[refusal.code].title, "") from None
+
+
+def owner_of(state: State, row: Row, directory: Directory) -> tuple[User | None, str]:
+    """The account, or else the guest's name. Somebody from another system who has no account becomes a guest. Raises `LineError`."""
+    if login := row.get("login"):
+        user = user_by_login(state, login)
+        if user is None:
+            raise row.error("login", "user-not-found", f"nobody has the login {login[:100]}")
+        return user, ""
+    who = row.get("who") or ("" if row.get("guest") else row.get("creator"))
+    user = directory.user(state, who)
+    guest = row.get("guest") or who
+    if user is None and not guest:
+        raise row.error("login", "nobody-named", "the row names neither a login nor a guest")
+    return user, "" if user else guest[:MAX_GUEST_CHARS].rstrip()
+
+
+def note_of(row: Row, ledger: Ledger) -> str:
+    """The title and the description, cut to the length of a note."""
+    note = " – ".join(filter(None, (row.get("note"), row.get("description"))))
+    if len(note) <= MAX_NOTE_CHARS:
+        return note
+    ledger.warn(
+        row, "note", "note-shortened", f"the note is cut to {MAX_NOTE_CHARS} characters", str(MAX_NOTE_CHARS)
+    )
+    return note[: MAX_NOTE_CHARS - 1] + "…"
+
+
+def _word(row: Row, name: str) -> str | None:
+    return meaning("booking", row.get(name)) if row.get(name) else "confirmed"
+
+
+def _moment(row: Row, column: str, day: date | None, clock: Clock | None) -> datetime:
+    if day is None or not FIRST_YEAR <= day.year <= LAST_YEAR:
+        raise row.invalid_time(column)
+    return (clock or _MIDNIGHT).on(day)
+
+
+def _has_begun(state: State, row: Row, directory: Directory, starts: datetime, now_ms: int) -> bool:
+    if starts.tzinfo is None:
+        if (starts.replace(tzinfo=UTC) + _DAY).timestamp() * 1000 <= now_ms:
+            return True  # in any time zone, so its space need not exist
+        starts = starts.replace(tzinfo=zone_of(directory.space(state, row).timezone))
+    return starts.timestamp() * 1000 <= now_ms
+
+
+def _booking(
+    state: State, row: Row, directory: Directory, starts: datetime, ledger: Ledger, now_ms: int
+) -> BookFor | None:
+    """None if the booking is there already. It may then be off today's grid, or on a retired seat."""
+    space = directory.space(state, row)
+    start_cell, end_cell = (
+        cell_of(space, row, "starts", starts),
+        cell_of(space, row, "ends", end_of(row, starts)),
+    )
+    seat_id = directory.seat_id(state, space, row, row.get("seat"))
+    if seat_id is None:
+        raise row.error("seat", "unknown-seat", f"{space.id} has no seat {row.get('seat')[:100]}")
+    user, guest = owner_of(state, row, directory)
+    note = note_of(row, ledger)
+    values = {
+        "space": space.id, "seat": seat_id, "starts": _local(space, start_cell), "ends": _local(space, end_cell),
+        "login": user.login if user else "", "guest": guest, "note": note,
+    }  # fmt: skip
+    values = {name: text for name, text in values.items() if text}
+    if _is_there(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
+        ledger.settled.append(RowView(row.line, UNCHANGED, values))
+        ledger.as_guests += bool(guest)
+        return None
+    slots = _slots(space, row, start_cell, end_cell)
+    ledger.sent.append(RowView(row.line, "", values))
+    ledger.as_guests += bool(guest)
+    grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
+    want = BookSeat(uuid7(now_ms), space.id, seat_id, start_cell, slots, grid)
+    return BookFor(user.id if user else "", guest, note, want)
+
+
+def _slots(space: Space, row: Row, start_cell: int, end_cell: int) -> int:
+    if end_cell <= start_cell:
+        raise row.error("ends", "ends-before-start", "it does not end after it starts")
+    slots, rest = divmod(end_cell - start_cell, space.slot_cells)
+    if rest or slots > MAX_BOOKING_SLOTS:
+        detail = f"it must last 1 to {MAX_BOOKING_SLOTS} whole slots of {space.slot_minutes} minutes"
+        raise LineError(row.line, "off-grid", detail, "", row.table.heading("ends"))
+    return slots
+
+
+def _is_there(state: State, seat: str, start_cell: int, end_cell: int, user: User | None, row: Row) -> bool:
+    """Whether that person has exactly that place: under their account, or under the name in the row."""
+    for booking_id in state.bookings.live_by_seat.get(seat, {}).get(start_cell // CELLS_PER_DAY, ()):
+        booking = state.bookings.by_id[booking_id]
+        if (booking.start_cell, booking.end_cell) != (start_cell, end_cell):
+            continue
+        if user is not None and booking.user_id == user.id:
+            return True
+        details, owner = state.bookings.details_of(booking), state.accounts.users.get(booking.user_id)
+        known_as = (
+            (details and details.guest) or (owner and not row.get("guest") and owner.display_name) or ""
+        )
+        name = row.get("guest") or row.get("who") or row.get("creator")
+        return not row.get("login") and tidy(known_as).split() == name[:MAX_GUEST_CHARS].split()
+    return False
+
+
+def _local(space: Space, cell: int) -> str:
+    return f"{datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(space.timezone)):%Y-%m-%d %H:%M}"

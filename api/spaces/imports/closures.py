@@ -1,0 +1,108 @@
+"""Rows of closed days and special hours, as a change of a space's rules. Where rows overlap, the later one counts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import date
+
+from deskraft.api.core.problems import Refusal
+from deskraft.api.spaces.imports.directory import Directory
+from deskraft.api.spaces.imports.plans import Ledger
+from deskraft.api.spaces.imports.reader.table import Row, tidy
+from deskraft.api.spaces.imports.reader.times import parse, split_range
+from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.spaces.spaces.patch import rules_with_days
+from deskraft.api.spaces.spaces.schemas import DaysBody
+from deskraft.statemachine.limits import MAX_REASON_CHARS
+from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED
+from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
+from deskraft.statemachine.state import State
+from deskraft.wire.tables import RowView
+
+
+def plan_closures(
+    state: State, rows: Iterable[Row], space: Space, rules: SpaceRules
+) -> tuple[SpaceRules, Ledger]:
+    """The new rules; the rows of `Ledger.sent` have their action. Rows of other spaces are skipped, unless there are no others."""
+    ledger, directory = Ledger(), Directory()
+    elsewhere: list[Row] = []
+
+    def take(row: Row) -> None:
+        nonlocal rules
+        if row.get("space") and directory.space(state, row).id != space.id:
+            elsewhere.append(row)
+            return
+        days = _days(row, rules)
+        try:
+            after = rules_with_days(days, rules)
+        except Refusal as refusal:
+            detail = "; ".join(f"{pointer[1:]} {reason}" for pointer, reason in refusal.errors)
+            name = refusal.errors[0][0][1:] if refusal.errors else "first"
+            raise row.error(name, refusal.code, detail or refusal.detail, "") from None
+        first, last = (date.fromisoformat(each or "").toordinal() for each in (days.first, days.last))
+        overlaps = any(each.first_day <= last and first <= each.last_day for each in rules.special_days)
+        action = UNCHANGED if after == rules else CHANGED if overlaps else ADDED
+        values = {name: getattr(days, name) for name in ("first", "last", "opens", "closes", "reason")}
+        ledger.sent.append(RowView(row.line, action, {name: text for name, text in values.items() if text}))
+        rules = after
+
+    ledger.read(rows, take)
+    for row in elsewhere:
+        ledger.skip(row, "other-space")
+    if elsewhere and not ledger.sent:
+        detail = f"the rows are for {elsewhere[0].get('space')}, and these are the days of {space.id}"
+        ledger.errors.append(elsewhere[0].error("space", "other-space", detail).view())
+    return rules, ledger
+
+
+def _days(row: Row, rules: SpaceRules) -> DaysBody:
+    if len(row.get("reason")) > MAX_REASON_CHARS:
+        detail = f"a reason may have {MAX_REASON_CHARS} characters"
+        raise row.error("reason", "too-long-text", detail, str(MAX_REASON_CHARS))
+    both = None if parse(row.get("first")) or row.get("last") else split_range(row.get("first"))
+    if both:
+        first, last = (_date(row, "first", each) for each in both)
+    else:
+        first = _date(row, "first", row.get("first"))
+        last = _date(row, "last", row.get("last")) if row.get("last") else first
+    # A cell loses the spaces around it; the stored reason need not.
+    stored = (each.reason for each in rules.special_days if each.first_day == first.toordinal())
+    reason = next((each for each in stored if tidy(each) == row.get("reason")), row.get("reason"))
+    opens, closes = _hours(row)
+    return DaysBody(first=first.isoformat(), last=last.isoformat(), opens=opens, closes=closes, reason=reason)
+
+
+def _date(row: Row, name: str, text: str) -> date:
+    day, clock = row.when(name, text)
+    if day is None or (clock is not None and clock.elapsed):
+        raise row.error(
+            name, "invalid-date", f"{text[:100]!r} is not a date without a time, such as 2026-12-01"
+        )
+    return day
+
+
+def _hours(row: Row) -> tuple[str | None, str | None]:
+    """The opening and closing time; neither on a closed day."""
+    given = {
+        name: text
+        for name in ("opens", "closes", "hours")
+        if (text := row.get(name)) and not meaning("hours", text)
+    }
+    if list(given) == ["hours"]:
+        both = split_range(given["hours"])
+        if both is None:
+            raise row.invalid_time("hours")
+        opens, closes = (_clock(row, "hours", each) for each in both)
+    else:
+        opens, closes = (_clock(row, name, given.get(name, "")) for name in ("opens", "closes"))
+    return opens, "24:00" if closes == "00:00" and opens != closes else closes
+
+
+def _clock(row: Row, name: str, text: str) -> str | None:
+    day, clock = row.when(name, text)
+    if day is not None or (clock is not None and (clock.zone is not None or clock.elapsed.seconds % 60)):
+        raise row.invalid_time(name)
+    if clock is None:
+        return None
+    hours, minutes = divmod(int(clock.elapsed.total_seconds()) // 60, 60)
+    return f"{hours:02}:{minutes:02}"

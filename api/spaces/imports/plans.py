@@ -1,0 +1,145 @@
+"""What the rows of a table come to: one command, and an account of every row."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from operator import attrgetter
+
+from msgspec.structs import replace
+
+from deskraft.api.core.problems import KINDS
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.table import Row, Table
+from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.statemachine.spaces.imports.model import ImportCommand, Imported
+from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED
+from deskraft.wire.problems import LineView
+from deskraft.wire.tables import ImportView, RowView
+
+MAX_LINES_SHOWN = 100  # errors, and warnings, in the answer to an import
+MAX_ROWS_SHOWN = 20  # of each action in the preview of an import
+SKIPPED = "skipped"
+
+
+@dataclass
+class Ledger:
+    """Where each row of a table went.
+
+    `sent` are the rows in the command, in its order; the state machine decides their action. `settled` are those that it need not see:
+    skipped, or known to be unchanged.
+    """
+
+    sent: list[RowView] = field(default_factory=list)
+    settled: list[RowView] = field(default_factory=list)
+    errors: list[LineView] = field(default_factory=list)
+    warnings: list[LineView] = field(default_factory=list)
+    as_guests: int = 0
+
+    def read(self, rows: Iterable[Row], take: Callable[[Row], None]) -> None:
+        """Pass each well-formed row of data to `take`, and record the `LineError` that it may raise."""
+        for row in rows:
+            if row.is_total:
+                self.skip(row, "total")
+                continue
+            with self.catching():
+                row.check()
+                take(row)
+
+    @contextmanager
+    def catching(self) -> Iterator[None]:
+        """Record a `LineError` and go on."""
+        try:
+            yield
+        except LineError as error:
+            self.errors.append(error.view())
+
+    def skip(self, row: Row, reason: str) -> None:
+        """Leave a row out. It is shown as the file has it."""
+        values = {name: shortened(text) for name, text in row.cells.items() if text}
+        self.settled.append(RowView(row.line, SKIPPED, values, reason))
+
+    def warn(self, row: Row, name: str, code: str, detail: str, value: str | None = None) -> None:
+        """Report that the cell of a field is not imported."""
+        self.warnings.append(row.error(name, code, detail, value).view())
+
+    def is_switched_off(self, row: Row, name: str) -> bool | None:
+        """Whether an account is blocked or a seat retired, by the flag `name`, "active" or "status"; None if the row does not say."""
+        active = row.flag("active")
+        said = [row.flag(name), None if active is None else not active]
+        if status := row.get("status"):
+            usable = meaning("usable", status)
+            if usable is None:
+                self.warn(
+                    row,
+                    "status",
+                    "status-ignored",
+                    f"the status {shortened(status)!r} is not known, and has no effect",
+                )
+            said.append(None if usable is None else usable == "no")
+        return None if all(each is None for each in said) else any(said)
+
+    def extend(self, later: Ledger) -> None:
+        """Add the account of further rows."""
+        self.sent += later.sent
+        self.settled += later.settled
+        self.errors += later.errors
+        self.warnings += later.warnings
+        self.as_guests += later.as_guests
+
+    def refusals(self, result: Imported) -> list[LineView]:
+        """The rows that the state machine refuses."""
+        return [LineView(self.sent[number].line, code, KINDS[code].title) for number, code in result.refused]
+
+    def preview(self, table: Table, result: Imported, actions: list[str]) -> ImportView:
+        """The answer to a dry run. `actions` are the state machine's verdicts on `sent`."""
+        judged = [
+            replace(row, action=action)
+            for row, action in zip(self.sent, actions, strict=True)
+            if action in (ADDED, CHANGED, UNCHANGED)
+        ]
+        unchanged = result.unchanged + sum(row.action == UNCHANGED for row in self.settled)
+        return ImportView(
+            True, table.row_count, result.added, result.changed, unchanged, len(self._skipped()), self.as_guests,
+            first_lines([*self.errors, *self.refusals(result)]), table.reading(), _first_rows([*judged, *self.settled]),
+            first_lines(self.warnings),
+        )  # fmt: skip
+
+    def report(self, table: Table, result: Imported) -> ImportView:
+        """The answer to an import. A repeated request gets the first `result`, so the unchanged rows follow from that."""
+        skipped = self._skipped()
+        unchanged = max(0, table.row_count - result.added - result.changed - len(skipped))
+        return ImportView(
+            False, table.row_count, result.added, result.changed, unchanged, len(skipped), self.as_guests, [],
+            table.reading(), _first_rows(skipped), first_lines(self.warnings),
+        )  # fmt: skip
+
+    def _skipped(self) -> list[RowView]:
+        return [row for row in self.settled if row.action == SKIPPED]
+
+
+@dataclass
+class Plan:
+    """The command for some rows. It must not be proposed if the ledger has errors."""
+
+    command: ImportCommand
+    ledger: Ledger
+
+
+def first_lines(lines: Iterable[LineView]) -> list[LineView]:
+    """As many as an answer holds, in the order of the file."""
+    return sorted(lines, key=attrgetter("line"))[:MAX_LINES_SHOWN]
+
+
+def _first_rows(rows: Iterable[RowView]) -> list[RowView]:
+    """The first of each action and of each reason for skipping; and the last row, where a footnote would be taken for data."""
+    counts: Counter[tuple[str, str]] = Counter()
+    ordered = sorted(rows, key=attrgetter("line"))
+    shown = []
+    for row in ordered:
+        counts[row.action, row.reason] += 1
+        if counts[row.action, row.reason] <= MAX_ROWS_SHOWN or row is ordered[-1]:
+            shown.append(row)
+    return shown

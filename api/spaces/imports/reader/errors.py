@@ -1,0 +1,31 @@
+"""The error that every step of an import raises."""
+
+from __future__ import annotations
+
+from deskraft.wire.problems import LineView
+
+MAX_VALUE_CHARACTERS = 100  # of a cell quoted in an error
+
+
+class LineError(ValueError):
+    """An error in one line, or in the whole file (line 1).
+
+    `code` is for programs, `value` is the invalid or missing value, and `column` its heading in the file.
+    """
+
+    def __init__(self, line: int, code: str, detail: str, value: str = "", column: str = "") -> None:
+        super().__init__(detail)
+        self.line = line
+        self.code = code
+        self.detail = detail
+        self.value = shortened(value)
+        self.column = column
+
+    def view(self) -> LineView:
+        """The error as the API reports it."""
+        return LineView(self.line, self.code, self.detail, self.value, self.column)
+
+
+def shortened(text: str) -> str:
+    """A text from a file as it may be quoted: short, and without control characters."""
+    return "".join(each if each.isprintable() else " " for each in text[:MAX_VALUE_CHARACTERS])

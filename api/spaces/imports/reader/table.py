@@ -1,0 +1,288 @@
+"""A file as a table: `open_table` finds its format, header and date order, and `Table.rows` streams its rows.
+
+Both take time linear in the size of the file and may run in a thread. An error in one row does not end the stream: `Row.check` raises it.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date
+from functools import partial
+from itertools import islice
+
+from deskraft.api.core.json_body import INVISIBLE
+from deskraft.api.core.spreadsheet import without_guards
+from deskraft.api.spaces.imports.reader import delimited, times
+from deskraft.api.spaces.imports.reader.columns import Header, check_header, find_header, is_from_librebooking
+from deskraft.api.spaces.imports.reader.decoding import decode
+from deskraft.api.spaces.imports.reader.delimited import HEADER_SEARCH_LINES, Candidate, Record
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS, What, meaning
+from deskraft.api.spaces.imports.reader.workbook import MAX_UNPACKED_BYTES, DateCell, Workbook, is_workbook
+from deskraft.statemachine.limits import MAX_IMPORTED
+from deskraft.wire.problems import ColumnView, ReadingView
+
+_DATE_FIELDS = ("starts", "ends", "date", "end_date", "first", "last")
+_FREE_TEXT = ("note", "description", "reason")
+_BREAK = re.compile(r"[\t-\r\x85\u2028\u2029]")
+_PADDING = " \xa0\u2007\u2009\u202f\u3000\u200b\u200e\u200f\u202a\u202c\u2060\ufeff\x1a"
+_RULING = "\t\r\n`=–—-"
+_SPREADSHEET_ERROR = re.compile(r"#(?:N/A|NV|Н/Д|DIV/0!|ДЕЛ/0!|[A-ZА-Я]{3,7}[!?]|#{3,})")
+_TOTAL_WORD = "(?:(?:grand |sub)?totals?|sum|всего|(?:общий )?итог[ои]?|(?:gesamt|zwischen)?summe|(?:ins)?gesamt|gesamtergebnis)"
+_TOTAL = re.compile(rf"{_TOTAL_WORD}(?:[^:]{{0,30}}:.*| \(?\d+(?: \w+)?\)?)?|итого .*", re.IGNORECASE)
+_SERIAL = re.compile(r"\d{5}(?:[.,]\d{1,20})?")
+_FIGURE = re.compile(r"[\d\s.,:%-]*(?:(?<=\d )\w+\.?)?")
+
+
+@dataclass(frozen=True)
+class Options:
+    """What a person may correct in the reading of a file. `columns` maps headings, or numbers such as "#3", to fields."""
+
+    columns: Mapping[str, str] = field(default_factory=dict)
+    date_order: times.Order | None = None
+    encoding: str = ""
+    sheet: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """One row: the line on which it begins, and its cells by field. `is_total`: it sums up the others, and is no data."""
+
+    line: int
+    cells: dict[str, str]
+    table: Table
+    is_total: bool = False
+    fault: LineError | None = None
+
+    def check(self) -> None:
+        """Raises `LineError` if the row is malformed."""
+        if self.fault is not None:
+            raise self.fault
+
+    def get(self, name: str) -> str:
+        """A cell; empty if the table has no such column."""
+        return self.cells.get(name, "")
+
+    def error(self, name: str, code: str, detail: str, value: str | None = None) -> LineError:
+        """An error in the cell of a field."""
+        return LineError(
+            self.line, code, detail, self.get(name) if value is None else value, self.table.heading(name)
+        )
+
+    def flag(self, name: str) -> bool | None:
+        """A cell that says yes or no; None if it is empty. Raises `LineError`."""
+        if not self.get(name):
+            return None
+        word = meaning("flag", self.get(name))
+        if word is None:
+            raise self.error(name, "invalid-flag", f"{shortened(self.get(name))!r} is neither yes nor no")
+        return word == "yes"
+
+    def when(self, name: str, text: str | None = None) -> tuple[date | None, times.Clock | None]:
+        """The date and the time in a cell, or in `text`, a part of it. An empty cell has neither. Raises `LineError`."""
+        text = self.get(name) if text is None else text
+        if not text:
+            return None, None
+        written = times.parse(text, self.get("created"))
+        if written is None:
+            raise self.invalid_time(name)
+        if written.usual is None and written.dates and name in self.table.mixed_fields:
+            detail = "the column has both date cells and dates as text, so Excel may have swapped day and month in some"
+            raise self.error(name, "mixed-dates", detail)
+        try:
+            day = self.table.date_order.date_of(written)
+        except times.AmbiguousDateError:
+            detail = f"{text} can be read with the day or the month first: state the date order, or write 2026-12-01"
+            raise self.error(name, "ambiguous-date", detail) from None
+        if written.dates and day is None:
+            raise self.invalid_time(name)
+        return day, written.clock
+
+    def invalid_time(self, name: str) -> LineError:
+        """The error for a cell that lacks the expected date or time."""
+        detail = (
+            f"{shortened(self.get(name))!r} is not a valid date or time here: write it as 2026-12-01 10:00"
+        )
+        if not self.get(name):
+            detail = "a date or time is missing"
+        elif _SERIAL.fullmatch(self.get(name)):
+            detail = f"{self.get(name)} is a spreadsheet's day number: format the column as dates"
+        return self.error(name, "invalid-time", detail)
+
+
+@dataclass(repr=False)
+class Table:
+    """A file whose header has been found. Call `scan` before `rows`."""
+
+    what: What
+    options: Options
+    header: Header
+    records: Callable[[], Iterator[Record]]
+    encoding: str = ""
+    sheet: str = ""
+    sheets: Sequence[str] = ()
+    row_count: int = 0
+    date_order: times.DateOrder = field(default_factory=times.DateOrder)
+    mixed_fields: frozenset[str] = frozenset()
+
+    def scan(self, max_rows: int = MAX_IMPORTED) -> None:
+        """Check the header, count the rows and learn the date order. Raises `LineError` if the file cannot be read as a whole."""
+        check_header(self.header, self.what, self.options.columns)
+        self.date_order = times.DateOrder(self.options.date_order)
+        dated = [each for each in _DATE_FIELDS if each in self.header.fields]
+        as_dates: set[str] = set()
+        kept: list[Record] = []
+        self.row_count, twelve_hours = 0, False
+        for line, cells in self._data():
+            self.row_count += 1
+            if self.row_count > max_rows:
+                raise LineError(line, "too-many-rows", f"a table may have {max_rows} rows", str(max_rows))
+            if self.sheet:
+                kept.append((line, tuple(cells)))
+            for name in dated:
+                at = self.header.fields[name]
+                text = cells[at] if at < len(cells) else ""
+                if isinstance(text, DateCell):
+                    as_dates.add(name)
+                twelve_hours = twelve_hours or text.endswith(("AM", "PM"))
+                self._learn(text.strip(_PADDING))
+        if self.sheet:  # parsing a sheet takes far longer than all the rest
+            self.records = partial(iter, kept)
+        if self.options.date_order is None:
+            self.mixed_fields = frozenset(as_dates)
+        if is_from_librebooking(self.header) and not twelve_hours:  # British, Russian and German alike
+            self.date_order.assume("dmy")
+
+    def rows(self) -> Iterator[Row]:
+        """The rows, from the first. May be called again."""
+        return (self._row(line, cells) for line, cells in self._data())
+
+    def heading(self, name: str) -> str:
+        """What the file calls the column of a field; empty if it has none."""
+        at = self.header.fields.get(name)
+        return "" if at is None else shortened(tidy(self.header.record.cells[at])) or f"#{at + 1}"
+
+    def reading(self) -> ReadingView:
+        """How the file was understood. Available even if `scan` has failed."""
+        record = self.header.record
+        fields = {at: name for name, at in self.header.fields.items()}
+        columns = [
+            ColumnView(at + 1, shortened(tidy(heading)), fields.get(at, ""))
+            for at, heading in enumerate(record.cells)
+            if heading.strip() or at in fields or at in self._filled
+        ]
+        return ReadingView(
+            "xlsx" if self.sheet else "csv", self.encoding, record.delimiter, self.sheet, list(self.sheets), record.line,
+            self.date_order.name, columns, list(HEADINGS[self.what]),
+        )  # fmt: skip
+
+    def __post_init__(self) -> None:
+        self._unnamed = [at for at, each in enumerate(self.header.record.cells) if not each.strip()]
+        self._filled: set[int] = set()  # the columns without a heading that have something in them
+
+    def _data(self) -> Iterator[Record]:
+        """The records that are neither empty, nor a ruled line, nor the header again."""
+        heading = list(self.header.record.cells)
+        for line, cells in self.records():
+            if "".join(cells).strip(_PADDING + _RULING) and (len(heading) == 1 or list(cells) != heading):
+                self._filled.update(at for at in self._unnamed if at < len(cells) and cells[at].strip())
+                yield line, cells
+
+    def _learn(self, text: str) -> None:
+        whole = times.parse(text)
+        for written in [whole] if whole else map(times.parse, times.split_range(text) or ()):
+            if written is not None:
+                self.date_order.learn(written)
+
+    def _row(self, line: int, record: Sequence[str]) -> Row:
+        cells = {name: tidy(record[at]) for name, at in self.header.fields.items() if at < len(record)}
+        if not self.sheet:
+            cells = {name: without_guards(text).strip(_PADDING) for name, text in cells.items()}
+        if _is_total(record):
+            return Row(line, cells, self, is_total=True)
+        return Row(line, cells, self, fault=self._fault(line, record, cells))
+
+    def _fault(self, line: int, record: Sequence[str], cells: dict[str, str]) -> LineError | None:
+        width = len(self.header.record.cells)
+        for at, text in enumerate(record[width:], width + 1):
+            if text.strip():
+                detail = f"{shortened(text)!r} is beyond the last heading: add a heading, or quote the cell that it belongs to"
+                return LineError(line, "extra-cell", detail, text, f"#{at}")
+        for name, text in cells.items():
+            if INVISIBLE.search(text):
+                detail = "there are control characters or bidirectional overrides"
+                return LineError(line, "invisible", detail, "", self.heading(name))
+            if text.startswith("#") and name not in _FREE_TEXT and _SPREADSHEET_ERROR.fullmatch(text):
+                detail = f"the cell has the spreadsheet error {shortened(text)} instead of a value"
+                return LineError(line, "cell-error", detail, text, self.heading(name))
+        return None
+
+
+def open_table(
+    source: bytes | str,
+    what: What,
+    options: Options | None = None,
+    max_unpacked_bytes: int = MAX_UNPACKED_BYTES,
+) -> Table:
+    """The table in a file, or in a text that is decoded already. Raises `LineError` if there is none."""
+    options = options or Options()
+    if isinstance(source, bytes) and is_workbook(source):
+        return _of_workbook(Workbook(source, max_unpacked_bytes), what, options)
+    text, encoding = (source, "") if isinstance(source, str) else decode(source, options.encoding)
+    text = text.lstrip("\ufeff")
+    header = find_header(delimited.header_candidates(text), what, options.columns)
+    if header is None:
+        raise _empty()
+    return Table(what, options, header, partial(delimited.records, text, header.record), encoding)
+
+
+def tidy(text: str) -> str:
+    """A text as a cell yields it: on one line, composed (NFC), and without padding. Spaces inside are kept."""
+    if _BREAK.search(text):
+        text = " ".join(filter(None, (part.strip() for part in _BREAK.split(text))))
+    return unicodedata.normalize("NFC", str(text)).strip(_PADDING)
+
+
+def _of_workbook(book: Workbook, what: What, options: Options) -> Table:
+    """The sheet that is asked for, or the one that has most of the table's columns."""
+    if options.sheet and options.sheet not in book.sheets:
+        detail = f"there is no sheet {options.sheet}; the sheets are {shortened(', '.join(book.sheets))}"
+        raise LineError(1, "unknown-sheet", detail, options.sheet)
+    found: list[tuple[Header, str]] = []
+    for name in [options.sheet] if options.sheet else book.sheets:
+        first = islice(book.records(name), HEADER_SEARCH_LINES)
+        header = find_header((Candidate(line, line, cells) for line, cells in first), what, options.columns)
+        if header is not None:
+            found.append((header, name))
+    if not found:
+        raise _empty()
+    best, sheet = max(found, key=lambda each: _fit(each[0], what))
+    return Table(
+        what,
+        options,
+        best,
+        lambda: islice(book.records(sheet), best.record.line, None),
+        "",
+        sheet,
+        book.sheets,
+    )
+
+
+def _fit(header: Header, what: What) -> tuple[bool, int]:
+    """How well a sheet fits. One of bookings also has a seat and a login, but many columns besides."""
+    ignored = sum(bool(each.strip()) for each in header.record.cells) - len(header.fields)
+    return not header.missing(what), 2 * len(header.fields) - ignored
+
+
+def _is_total(record: Sequence[str]) -> bool:
+    """Whether a row has a word such as "Total", and nothing else but figures."""
+    texts = filter(None, (each[:100].strip() for each in record))
+    first = next(texts, "")
+    return bool(_TOTAL.fullmatch(first)) and all(_FIGURE.fullmatch(each) for each in texts)
+
+
+def _empty() -> LineError:
+    return LineError(1, "empty-file", "the file is empty")

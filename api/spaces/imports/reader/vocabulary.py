@@ -1,0 +1,203 @@
+"""The words of tables in English, Russian and German: headings, statuses, yes and no.
+
+Besides what offices write, these are the words of:
+
+- Deskraft's own downloads, taken from the page's translations;
+- MRBS: the report of `web/report.php`, with `web/lang/lang.{en,ru,de}`;
+- LibreBooking: `tpl/Admin/*/*_csv.tpl`, with `lang/{en_us,en_gb,ru_ru,de_de}.php`.
+
+Alternatives are separated by commas, and compared by `key_of`.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import unicodedata
+from collections.abc import Mapping
+from functools import cache, lru_cache
+from importlib.resources import files
+from typing import Literal
+
+What = Literal["people", "seats", "bookings", "closures"]
+
+_SPACE = (
+    "space_id, space, coworking, schedule, area, коворкинг, пространство, площадка, планировщик, корпус, "
+    "terminplan, bereich, @history.column.space"
+)
+_SEAT = (
+    "seat_id, desk id, seat, desk, seat number, desk number, seat no, desk no, workplace, id места, код места, место, "
+    "рабочее место, номер места, стол, номер стола, platz id, platz, arbeitsplatz, sitzplatz, platznummer, platz nr, "
+    "schreibtisch, tisch, @history.column.seat"
+)
+_NAME = "name, seat name, desk name, название, наименование, название места, имя, bezeichnung"
+_ROOM = "room, resource, room name, помещение, переговорная, комната, ресурс, raum, ressource"
+_LOGIN = "login, username, логин, имя пользователя, учётная запись, benutzername, anmeldename, benutzerkonto"
+_STATUS = "status, статус, состояние, zustand"
+DATE = "date, day, дата, день, число, datum, tag"
+_FIRST_DATE = (
+    "start date, begin date, date from, from date, дата начала, дата с, anfangsdatum, startdatum, datum von"
+)
+_LAST_DATE = (
+    "end date, date to, to date, дата окончания, дата завершения, дата конца, дата по, enddatum, datum bis"
+)
+FROM = "begin, start, starts, from, начало, с, от, beginn, anfang, von, ab"
+UNTIL = "end, ends, until, to, till, through, конец, окончание, завершение, до, по, ende, bis"
+_START_TIME = "start time, begin time, time from, время начала, время с, startzeit, anfangszeit, uhrzeit von"
+_END_TIME = (
+    "end time, time to, время окончания, время завершения, время конца, время до, endzeit, uhrzeit bis"
+)
+_TIME = "time, slot, время, zeit, uhrzeit, zeitraum"
+_NOTE = (
+    "note, notes, comment, comments, заметка, примечание, комментарий, notiz, bemerkung, kommentar, anmerkung"
+)
+
+# For each table: its fields, and their headings in order of preference. Earlier fields choose first, and a column serves one field.
+HEADINGS: Mapping[What, Mapping[str, str]] = {
+    "people": {
+        "login": f"{_LOGIN}, user, account, пользователь, benutzer",
+        "display_name": "display_name, full name, name, отображаемое имя, фио, полное имя, имя и фамилия, фамилия и имя, "
+        "фамилия имя, сотрудник, anzeigename, angezeigter name, vollständiger name",
+        "first_name": "first name, given name, имя, vorname",
+        "last_name": "last name, surname, family name, фамилия, nachname, familienname",
+        "groups": "groups, group, группы, группа, gruppen, gruppe",
+        "blocked": "blocked, disabled, inactive, заблокирован, заблокирована, блокировка, gesperrt, blockiert",
+        "active": "active, enabled, активен, активный, aktiv",
+        "status": _STATUS,
+        "role": "role, роль, права, rolle, rechte",
+        "staff_of": "staff_of, staff",
+    },
+    "seats": {
+        "space": _SPACE,
+        "seat": f"{_SEAT}, {_NAME}, {_ROOM}, id, code, number, код, номер, nummer",
+        "label": f"label, {_NAME}, подпись, метка, beschriftung, {_SEAT}",
+        "zone": "zone, location, зона, расположение, standort, lage",
+        "floor": "floor, level, этаж, etage, stockwerk, geschoss",
+        "attributes": "attributes, features, amenities, свойства, атрибуты, оснащение, ausstattung, merkmale",
+        "x": "x",
+        "y": "y",
+        "turn": "turn, rotation, поворот, drehung",
+        "width": "width",
+        "height": "height",
+        "offset_x": "offset_x",
+        "offset_y": "offset_y",
+        "fields": "fields, поля, felder",
+        "retired": "retired, hidden, archived, disabled, выведено, убрано, скрыто, в архиве, архив, stillgelegt, archiviert",
+        "active": "active, enabled, активно, активен, aktiv",
+        "status": _STATUS,
+    },
+    "bookings": {
+        "space": _SPACE,
+        "seat": f"{_SEAT}, resource, {_ROOM}",
+        "starts": f"starts_at, begin, {_START_TIME}, {FROM}, @history.column.starts_at",
+        "ends": f"ends_at, end, {_END_TIME}, {UNTIL}, @history.column.ends_at",
+        "date": f"{_FIRST_DATE}, {DATE}, booking date, дата брони, дата бронирования",
+        "end_date": _LAST_DATE,
+        "time": _TIME,
+        "status": f"{_STATUS}, booking status, статус брони, статус бронирования, @history.column.status",
+        "approval": "approval status, статус утверждения, genehmigungsstatus",
+        "cancelled": "cancelled, canceled, отменена, отмена, storniert",
+        "login": _LOGIN,
+        "guest": "guest, guest name, гость, имя гостя, gast",
+        "who": "user, who, for, booked for, person, member, employee, name, full name, пользователь, для кого, кто, сотрудник, "
+        "резидент, клиент, фио, имя, benutzer, für wen, mitarbeiter, mitglied, who it’s for, @desk.who",
+        "creator": "created by, booked by, создатель, автор, erstellt von, gebucht von",
+        "note": f"note, title, brief description, {_NOTE}, subject, название, краткое описание, тема, titel, kurzbeschreibung, "
+        "betreff, @desk.note",
+        "description": "description, full description, описание, полное описание, подробное описание, beschreibung, "
+        f"vollständige beschreibung, {_NOTE}",
+        "created": "created, создан, erzeugt",
+    },
+    "closures": {
+        "space": _SPACE,
+        "first": f"first, first day, первый день, erster tag, {_FIRST_DATE}, {DATE}, dates, даты, период, {FROM}",
+        "last": f"last, last day, последний день, letzter tag, {_LAST_DATE}, {UNTIL}",
+        "opens": f"opens, open, opening, opens at, opening time, открытие, время открытия, начало работы, öffnet, öffnung, {_START_TIME}",
+        "closes": f"closes, close, closing, closes at, closing time, закрытие, время закрытия, конец работы, schließt, schließung, {_END_TIME}",
+        "hours": f"hours, opening hours, часы, часы работы, время работы, режим работы, öffnungszeiten, öffnungszeit, {_TIME}",
+        "reason": f"reason, name, holiday, причина, название, праздник, grund, anlass, feiertag, bezeichnung, {_NOTE}, "
+        "description, описание, beschreibung",
+    },
+}  # fmt: skip
+
+# For each kind of value: what it can mean, and the words for that.
+_VALUES: Mapping[str, Mapping[str, str]] = {
+    "flag": {
+        "yes": "yes, y, true, 1, x, да, д, истина, ja, j, wahr, +, ✓, ✔",
+        "no": "no, n, false, 0, нет, н, ложь, nein, falsch, -, –, —",
+    },
+    "booking": {
+        "confirmed": "confirmed, approved, booked, active, expected, here, not here yet, подтверждена, подтверждено, подтверждён, "
+        "утверждённый, утверждена, забронировано, активна, ждём, на месте, ещё нет, bestätigt, genehmigt, gebucht, erwartet, "
+        "@history.confirmed, @desk.is.confirmed, @desk.is.here, @desk.is.late",
+        "completed": "completed, finished, завершена, завершено, закончилась, abgeschlossen, beendet, @history.completed, "
+        "@desk.is.completed",
+        "cancelled": "cancelled, canceled, deleted, ended early, отменена, отменено, отменён, отмена, закончилась раньше, storniert, "
+        "abgesagt, @history.cancelled, @desk.is.cancelled",
+        "released": "released, released: no check-in, no-show, снята: не отметились, неявка, nicht erschienen, @history.released, "
+        "@desk.is.released",
+        "requested": "requested, pending, awaiting approval, waiting for approval, to approve, ожидающий утверждения, "
+        "ждёт подтверждения, ожидает подтверждения, ждёт ответа, genehmigung ausstehend, ausstehend, @history.requested, "
+        "@desk.is.requested",
+        "declined": "declined, rejected, not approved, отклонена, отклонено, не подтверждена, abgelehnt, @history.declined, "
+        "@desk.is.declined",
+    },
+    "usable": {
+        "yes": "active, available, enabled, активен, активна, активно, активный, доступен, доступно, работает, aktiv, verfügbar",
+        "no": "inactive, blocked, disabled, suspended, deleted, pending, hidden, unavailable, retired, archived, неактивен, "
+        "неактивна, неактивно, неактивный, заблокирован, заблокирована, отключён, уволен, уволена, удалён, в ожидании, скрыт, "
+        "скрыто, недоступен, недоступно, inaktiv, gesperrt, deaktiviert, ausstehend, versteckt, nicht verfügbar",
+    },
+    "role": {"user": "user, member, пользователь, участник, резидент, benutzer, mitglied"},
+    "attribute": {
+        "monitor": "monitor, монитор, bildschirm",
+        "window": "window, у окна, окно, fenster",
+        "quiet": "quiet, тихое, тихо, ruhig",
+        "accessible": "accessible, без барьеров, barrierefrei",
+    },
+    "hours": {"closed": "closed, закрыто, выходной, geschlossen, -, –, —"},
+}  # fmt: skip
+
+Kind = Literal["flag", "booking", "usable", "role", "attribute", "hours"]
+
+_FILLER = re.compile(r"[\s_\-.:*'’\"\ufeff\u200b]")
+
+
+@lru_cache(maxsize=1024)
+def key_of(text: str) -> str:
+    """A word without case, spaces and punctuation. A lone dash stays."""
+    folded = unicodedata.normalize("NFKC", text).casefold().replace("ё", "е")
+    return _FILLER.sub("", folded) or folded.strip()
+
+
+@cache
+def keys_of(words: str) -> tuple[str, ...]:
+    """The keys of a list of alternatives; `@name` stands for that text of the page in every language."""
+    found: list[str] = []
+    for word in words.split(", "):
+        found += [each.get(word[1:], "") for each in _page_texts()] if word.startswith("@") else [word]
+    return tuple(dict.fromkeys(key_of(each) for each in found if each))
+
+
+def meaning(kind: Kind, text: str) -> str | None:
+    """What a cell says, or None if the word is unknown."""
+    return _meanings(kind).get(key_of(text[:100]))
+
+
+@cache
+def _meanings(kind: Kind) -> dict[str, str]:
+    return {key: name for name, words in _VALUES[kind].items() for key in keys_of(words)}
+
+
+@cache
+def _page_texts() -> list[dict[str, str]]:
+    locales = sorted((files("deskraft.api") / "web" / "locales").iterdir(), key=lambda each: each.name)
+    return [
+        {
+            key: text
+            for key, text in json.loads(each.read_bytes()).items()
+            if key.startswith(("history.", "desk."))
+        }
+        for each in locales
+        if each.name.endswith(".json")
+    ]

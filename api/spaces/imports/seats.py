@@ -1,0 +1,212 @@
+"""Rows of seats as an `ImportSeats` command. What a table has no column for stays as it is."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Any, get_args
+
+from msgspec.structs import replace
+
+from deskraft.api.spaces.imports.directory import Directory, seats_of
+from deskraft.api.spaces.imports.plans import Ledger, Plan
+from deskraft.api.spaces.imports.reader.table import Row, tidy
+from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.spaces.names import NameIndex, name_key, seat_ids_for
+from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
+from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of, text_of
+from deskraft.statemachine.limits import MAX_PLACE, MAX_PLAN_SIZE
+from deskraft.statemachine.spaces.imports.model import ImportSeats, SeatsOfSpace
+from deskraft.statemachine.spaces.imports.rules import UNCHANGED
+from deskraft.statemachine.spaces.spaces.model import Attribute, SeatDetails, Space
+from deskraft.statemachine.spaces.spaces.rules import FULL_TURN
+from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue
+from deskraft.statemachine.state import State
+from deskraft.wire.tables import RowView
+
+# The numeric fields: their greatest value, and what an empty cell means.
+_NUMBERS: dict[str, tuple[int, int | None]] = {
+    "x": (MAX_PLACE, None),
+    "y": (MAX_PLACE, None),
+    "turn": (FULL_TURN - 1, 0),
+    **dict.fromkeys(("width", "height", "offset_x", "offset_y"), (MAX_PLAN_SIZE, 0)),
+}
+_WHOLE_NUMBER = re.compile(r"([0-9]{1,3}(?:[ \xa0\u202f][0-9]{3})?|[0-9]{1,9})(?:[.,]0{1,2})?")
+
+
+def plan_seats(state: State, rows: Iterable[Row], directory: Directory) -> Plan:
+    """All rows must be planned together, because the ids of new seats depend on each other."""
+    ledger = Ledger()
+    by_space: dict[str, list[tuple[Row, str | None]]] = {}
+
+    def take(row: Row) -> None:
+        space, name = directory.space(state, row), _name(row)
+        if not name:
+            raise row.error("seat", "missing-value", "the seat has no name")
+        by_space.setdefault(space.id, []).append((row, directory.seat_id(state, space, row, name)))
+
+    ledger.read(rows, take)
+    parts = [_of_space(state, state.spaces.by_id[each], found, ledger) for each, found in by_space.items()]
+    return Plan(ImportSeats(tuple(parts)), ledger)
+
+
+def cells_of(seat: SeatDetails) -> dict[str, Any]:
+    """A seat as a table has it."""
+    return {
+        "space_id": seat.space_id,
+        "seat_id": seat.seat_id,
+        "label": seat.label,
+        "zone": seat.zone,
+        "attributes": " ".join(seat.attributes),
+        "retired": "yes" if seat.retired else "no",
+        "floor": seat.floor,
+        "fields": ",".join(text_of(Condition(each.field_id, "is", each.value)) for each in seat.values),
+        **{name: getattr(seat, name) for name in _NUMBERS},
+    }
+
+
+def _name(row: Row) -> str:
+    return row.get("seat") or row.get("label")
+
+
+def _of_space(state: State, space: Space, rows: list[tuple[Row, str | None]], ledger: Ledger) -> SeatsOfSpace:
+    known = {each.seat_id: each for each in seats_of(state, space)}
+    ids = _ids(rows, known)
+    seats: dict[str, tuple[Row, SeatDetails]] = {}
+    spellings = {tuple(text.split()): text for each in known.values() for text in (each.zone, each.floor)}
+    for (row, _), seat_id in zip(rows, ids, strict=True):
+        with ledger.catching():
+            before = known.get(seat_id)
+            seat = _details(state, row, before or SeatDetails(space.id, seat_id, ""), spellings, ledger)
+            first, earlier = seats.setdefault(seat_id, (row, seat))
+            if first is row:
+                ledger.sent.append(_preview(row, seat, before))
+            elif seat == earlier and row.get("space") == first.get("space"):
+                ledger.settled.append(
+                    replace(_preview(row, seat, before), action=UNCHANGED, reason="repeated")
+                )
+            else:
+                detail = f"{_name(row)} is on line {first.line} too, with other details"
+                raise row.error("seat", "seat-exists", detail, _name(row))
+    return SeatsOfSpace(space.id, space.revision, tuple(seat for _, seat in seats.values()))
+
+
+def _ids(rows: list[tuple[Row, str | None]], known: dict[str, SeatDetails]) -> list[str]:
+    """The id for each row. Names that differ only in case or in look-alike letters are one seat."""
+    by_label = {name_key(each.label): each.seat_id for each in known.values()}
+    names = [_name(row)[:MAX_TITLE_CHARACTERS] for row, _ in rows]
+    found = [
+        seat_id or _made_earlier(name, by_label.get(name_key(row.get("label"))))
+        for name, (row, seat_id) in zip(names, rows, strict=True)
+    ]
+    new = {
+        name_key(name): name
+        for name, seat_id in zip(names[::-1], found[::-1], strict=True)
+        if seat_id is None
+    }
+    latin = NameIndex((key, key) for key in new if key.isascii())
+    same = {key: latin.find(key) or key for key in new}
+    distinct = [key for key in reversed(new) if same[key] == key]
+    made = dict(zip(distinct, seat_ids_for([new[key] for key in distinct], known), strict=True))
+    return [seat_id or made[same[name_key(name)]] for name, seat_id in zip(names, found, strict=True)]
+
+
+def _made_earlier(name: str, labelled: str | None) -> str | None:
+    """The seat with the row's label, if its id was derived from this name: then the name itself is stored nowhere."""
+    if labelled is None or not re.fullmatch(re.escape(seat_ids_for([name])[0]) + r"(-\d+)?", labelled):
+        return None
+    return labelled
+
+
+def _details(
+    state: State, row: Row, before: SeatDetails, spellings: dict[tuple[str, ...], str], ledger: Ledger
+) -> SeatDetails:
+    """`spellings` are the zones and floors by their words: a stray space must not put a seat outside the rules of its zone."""
+    is_new = not before.label
+    texts = {name: row.get(name) for name in ("zone", "floor") if name in row.cells}
+    if is_new or row.get("label"):
+        texts["label"] = row.get("label") or _name(row)
+    given: dict[str, Any] = {
+        name: text for name, text in texts.items() if text != tidy(getattr(before, name))
+    }
+    for name, text in given.items():
+        if len(text) > MAX_TITLE_CHARACTERS:
+            detail = f"a name may have {MAX_TITLE_CHARACTERS} characters"
+            raise row.error(name, "too-long-text", detail, str(MAX_TITLE_CHARACTERS))
+    for name in given.keys() & {"zone", "floor"}:
+        given[name] = spellings.setdefault(tuple(given[name].split()), given[name])
+    retired = ledger.is_switched_off(row, "retired")
+    if is_new:
+        given["retired"] = bool(retired)
+    elif retired not in (None, before.retired):
+        detail = f"{before.label} stays {'retired' if before.retired else 'in use'}: an import neither retires nor restores a seat"
+        ledger.warn(row, "retired", "seat-not-retired", detail, before.label)
+    if "fields" in row.cells:
+        given["values"] = _field_values(state, before.space_id, row)
+    if "attributes" in row.cells:
+        given["attributes"] = _attributes(row, ledger)
+    given |= {name: _number(row, name) for name in _NUMBERS if name in row.cells}
+    return replace(before, **given)
+
+
+def _number(row: Row, name: str) -> int | None:
+    most, empty = _NUMBERS[name]
+    if not row.get(name):
+        return empty
+    found = _WHOLE_NUMBER.fullmatch(row.get(name))
+    if found is None or (number := int("".join(found[1].split()))) > most:
+        raise row.error(name, "invalid-number", f"{name} is a whole number from 0 to {most}")
+    return number
+
+
+def _attributes(row: Row, ledger: Ledger) -> tuple[str, ...]:
+    """An unknown word is an error in Deskraft's own column. Under a heading such as "Features" it is to be expected."""
+    found = set()
+    for phrase in filter(None, map(str.strip, re.split("[,;|]", row.get("attributes")))):
+        for word in [phrase] if meaning("attribute", phrase) else phrase.split():
+            attribute = meaning("attribute", word)
+            if attribute is not None:
+                found.add(attribute)
+                continue
+            detail = f"{word[:100]!r} is none of the attributes " + ", ".join(get_args(Attribute))
+            if row.table.heading("attributes").lower() == "attributes":
+                raise row.error("attributes", "unknown-attribute", detail, word)
+            ledger.warn(row, "attributes", "unknown-attribute", detail, word)
+    return tuple(sorted(found))
+
+
+def _field_values(state: State, space_id: str, row: Row) -> tuple[FieldValue, ...]:
+    """The custom fields of a seat, written as `standing,screen=27`. An option may itself have a comma."""
+    rules = state.spaces.rules.get(space_id)
+    fields = () if rules is None else rules.seat_fields
+    whole = sorted(
+        (f"{each.id}={option}" for each in fields for option in each.options if "," in option), key=len
+    )
+    texts = re.findall(
+        "|".join([*(re.escape(each) + "(?=,|$)" for each in reversed(whole)), "[^, ][^,]*"]),
+        row.get("fields"),
+    )
+    try:
+        found = conditions_of(rules, map(str.strip, texts))
+    except NoSuchConditionError as error:
+        raise row.error("fields", "invalid-body", str(error)[:300]) from None
+    if len({each.field_id for each in found if each.relation == "is"}) < len(found):
+        raise row.error("fields", "invalid-body", "a field has one value, as in screen=27")
+    return tuple(FieldValue(each.field_id, each.value) for each in found)
+
+
+def _preview(row: Row, seat: SeatDetails, before: SeatDetails | None) -> RowView:
+    values, old = _shown(seat), _shown(before or seat)
+    replaced = {name: old.get(name, "") for name in (*values, *old) if values.get(name) != old.get(name)}
+    return RowView(row.line, "", values, before=replaced)
+
+
+_PLAIN = cells_of(SeatDetails("", "", ""))
+
+
+def _shown(seat: SeatDetails) -> dict[str, str]:
+    return {
+        name.removesuffix("_id"): str(value)
+        for name, value in cells_of(seat).items()
+        if value != _PLAIN[name]
+    }

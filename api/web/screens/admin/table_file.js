@@ -1,0 +1,224 @@
+// A file to import: its field, what the server understood of it, and the controls that correct that.
+
+import { el } from "../../lib/dom.js";
+import { knows, say } from "../../lib/i18n.js";
+import { choice, field, folded, Mistake, t } from "./forms.js";
+
+const MAX_BYTES = 1024 * 1024; // of a file in one request
+const MAX_MAPPED = 200;
+const ACCEPTED = ".csv,.tsv,.txt,.xlsx,text/csv";
+const ENCODINGS = ["utf-8", "utf-16", "windows-1251", "windows-1252", "cp866", "koi8-r", "mac-cyrillic"];
+const ORDERS = ["dmy", "mdy", "ymd"];
+const DATED = ["starts", "ends", "date", "end_date", "first", "last"];
+const COUNTS = ["added", "changed", "unchanged", "skipped", "as_guests"];
+const FLAGS = ["blocked", "retired"];
+
+const fieldName = (name) => (knows(`admin.column.${name}`) ? t(`column.${name}`) : name);
+const headingOf = ({ number, heading }) => heading || t("file.unnamed", { number });
+
+function lineText({ code, value, detail }) {
+  if (code === "column-missing")
+    return t("line.column-missing", { value: fieldName(value.replace(/_(id|at)$/, "")) });
+  if (code === "unknown-space" && !value) return t("file.noSpace");
+  if (code === "invalid-time" && !value) return t("line.missing-value");
+  return knows(`admin.line.${code}`) ? t(`line.${code}`, { value }) : detail;
+}
+
+function base64Of(file) {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result).split(",")[1] ?? "");
+    // Browsers refuse a file that has changed since it was chosen.
+    reader.onerror = () => reject(new Mistake(t("file.changed")));
+    reader.readAsDataURL(file);
+  });
+}
+
+export class TableFile {
+  /** `recheck` is called after the user has corrected the reading. */
+  constructor(recheck) {
+    this.recheck = recheck;
+    this.input = el("input", { type: "file", name: "file", accept: ACCEPTED, required: true });
+    this.input.addEventListener("change", () => this.reset());
+    /** @type {{columns?: Record<string, string>, date_order?: string, encoding?: string, sheet?: string}} */
+    this.options = {};
+    this.corrected = false;
+  }
+
+  reset() {
+    [this.options, this.corrected] = [{}, false];
+  }
+
+  /** The members of a request that carry the file and its corrections. */
+  async body() {
+    const file = this.input.files?.[0];
+    if (file.size > MAX_BYTES) throw new Mistake(t("line.file-too-large", { value: MAX_BYTES / 2 ** 20 }));
+    const given = Object.entries(this.options).filter(([, value]) => value);
+    return { file: await base64Of(file), ...Object.fromEntries(given) };
+  }
+
+  /** The answer to a dry run or an import, or the problem `import-refused`. */
+  report({ lines = [], warnings = [], preview = [], reading = null, ...found }) {
+    const done = found.dry_run === false;
+    return el(
+      "div",
+      { class: "table-report" },
+      lines.length > 0 &&
+        el("p", { class: "bad", role: "alert", text: t("linesWrong", { count: lines.length }) }),
+      lines.length > 0 && lineList(lines, t("linesWrong", { count: lines.length })),
+      !lines.length && counts(found),
+      reading && ignored(reading),
+      warnings.length > 0 && el("p", { class: "warn", text: t("file.warnings") }),
+      warnings.length > 0 && lineList(warnings, t("file.warnings")),
+      reading && !done && this.corrections(reading, lines),
+      preview.length > 0 && rows(preview, done ? t("file.skipped") : t("file.preview")),
+    );
+  }
+
+  corrections(reading, lines) {
+    const select = (label, name, options, chosen, change) => {
+      const node = choice(options, chosen, { name });
+      node.addEventListener("change", async () => {
+        const around = node.form;
+        Object.assign(this.options, change(node.value));
+        this.corrected = true;
+        await this.recheck();
+        around?.elements.namedItem(name)?.focus();
+      });
+      return field(label, node);
+    };
+    const plain = (names) => [...new Set(names)].map((each) => [each, each]);
+    const fields = [["", t("file.ignore")], ...reading.fields.map((each) => [each, fieldName(each)])];
+    const columns = reading.columns.slice(0, MAX_MAPPED);
+    // All columns are sent, so that no other takes over the field which this one gives up.
+    const remapped = (column, name) => ({
+      sheet: reading.sheet,
+      columns: Object.fromEntries(
+        columns.map((each) => [
+          `#${each.number}`,
+          each === column ? name : each.field === name ? "" : each.field,
+        ]),
+      ),
+    });
+    const orders = [["", t("file.asWritten")], ...ORDERS.map((each) => [each, t(`order.${each}`)])];
+    const general = [
+      reading.format === "xlsx"
+        ? select(t("file.sheet"), "sheet", plain(reading.sheets), reading.sheet, (sheet) => ({
+            sheet,
+            columns: null,
+          }))
+        : select(
+            t("file.encoding"),
+            "encoding",
+            plain([reading.encoding, ...ENCODINGS]),
+            reading.encoding,
+            (encoding) => ({
+              encoding,
+            }),
+          ),
+      columns.some((each) => DATED.includes(each.field)) &&
+        select(t("file.dateOrder"), "date_order", orders, reading.date_order, (order) => ({
+          date_order: order,
+        })),
+    ];
+    const mapping = columns.map((each) =>
+      select(headingOf(each), `column-${each.number}`, fields, each.field, (name) => remapped(each, name)),
+    );
+    const open = this.corrected || lines.length > 0 || columns.some((each) => !each.field);
+    return [
+      el("div", { class: "table-fields" }, general),
+      folded(t("file.columns"), el("div", { class: "table-fields" }, mapping), open),
+    ];
+  }
+}
+
+function lineList(lines, label) {
+  const place = ({ line, column }) =>
+    column ? t("file.cell", { number: line, column }) : t("lineNumber", { number: line });
+  return el(
+    "ul",
+    { class: "admin-list table-lines", tabindex: 0, "aria-label": label },
+    lines.map((each) =>
+      el(
+        "li",
+        { data: { code: each.code } },
+        el("b", { text: place(each) }),
+        el("span", { text: lineText(each) }),
+      ),
+    ),
+  );
+}
+
+function counts(found) {
+  const some = COUNTS.filter((each) => found[each]);
+  return el(
+    "div",
+    { class: "table-counts", role: "status" },
+    some.map((each) =>
+      el("span", { class: "chip", data: { count: each }, text: t(`rows.${each}`, { count: found[each] }) }),
+    ),
+    !some.length && t("rows.none"),
+  );
+}
+
+function ignored({ columns }) {
+  const names = columns.filter((each) => !each.field).map(headingOf);
+  return names.length > 0 && el("p", { class: "warn", text: t("file.ignored", { names: names.join(", ") }) });
+}
+
+function rows(preview, title) {
+  const names = [...new Set(preview.flatMap((each) => Object.keys({ ...each.values, ...each.before })))];
+  const word = (name, text = "") => {
+    if (name === "attributes")
+      return text.replace(/\w+/g, (each) => (knows(`admin.${each}`) ? t(each) : each));
+    return FLAGS.includes(name) && text === "yes" ? t("yes") : text;
+  };
+  const cell = ({ values, before }, name) =>
+    name in before
+      ? el(
+          "td",
+          {},
+          el("del", { text: word(name, before[name]) || "–" }),
+          " → ",
+          el("ins", { text: word(name, values[name]) || "–" }),
+        )
+      : el("td", { text: word(name, values[name]) });
+  const action = ({ action, reason }) => {
+    const why = knows(`admin.skip.${reason}`) ? t(`skip.${reason}`) : reason && say(`history.${reason}`);
+    return t(`action.${action}`) + (why ? `: ${why}` : "");
+  };
+  const headings = [t("file.line"), t("file.action"), ...names.map(fieldName)];
+  return [
+    el("h3", { text: title }),
+    el(
+      "div",
+      { class: "table-preview", tabindex: 0, role: "region", "aria-label": title },
+      el(
+        "table",
+        {},
+        el(
+          "thead",
+          {},
+          el(
+            "tr",
+            {},
+            headings.map((text) => el("th", { scope: "col", text })),
+          ),
+        ),
+        el(
+          "tbody",
+          {},
+          preview.map((each) =>
+            el(
+              "tr",
+              { data: { action: each.action } },
+              el("th", { scope: "row", text: String(each.line) }),
+              el("td", { text: action(each) }),
+              names.map((name) => cell(each, name)),
+            ),
+          ),
+        ),
+      ),
+    ),
+  ];
+}

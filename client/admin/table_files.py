@@ -1,0 +1,29 @@
+"""How a table travels in a request."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+
+@dataclass(frozen=True)
+class ReadOptions:
+    """Corrections to how the server reads a file; what is left out is detected.
+
+    `columns` maps a heading, or a column number such as "#3", to a field; an empty field leaves the column out.
+    """
+
+    columns: Mapping[str, str] = field(default_factory=dict)
+    date_order: Literal["dmy", "mdy", "ymd"] | None = None
+    encoding: str = ""
+    sheet: str = ""
+
+
+def table_body(table: str | bytes, options: ReadOptions | None) -> dict[str, Any]:
+    """The members of a request for CSV text, or for the bytes of a file."""
+    source = {"csv": table} if isinstance(table, str) else {"file": base64.b64encode(table).decode()}
+    options = options or ReadOptions()
+    given = {**vars(options), "columns": dict(options.columns)}
+    return source | {name: value for name, value in given.items() if value}

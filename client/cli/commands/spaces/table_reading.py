@@ -1,0 +1,152 @@
+"""Shared by the commands that import a file: the options that correct its reading, and the report of what was understood."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Any, TypeVar
+
+import click
+
+from deskraft.client.admin.table_files import ReadOptions
+from deskraft.client.cli import context, terminal
+from deskraft.wire.problems import LineView, ReadingView
+from deskraft.wire.tables import ImportView, RowView
+
+AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
+
+_DELIMITERS = {",": "commas", ";": "semicolons", "\t": "tabs", "|": "vertical bars"}
+_ORDERS = {"dmy": "day, month, year", "mdy": "month, day, year", "ymd": "year, month, day"}
+_ACTIONS = {"added": "add", "changed": "change", "unchanged": "same", "skipped": "skip"}
+_NEXT = {
+    "column-missing": "Map a column with --column HEADING=FIELD.",
+    "ambiguous-date": "State the order with --date-order dmy or --date-order mdy.",
+    "mixed-dates": "Check the dates. To import them as they are, add --date-order dmy or --date-order mdy.",
+    "wrong-encoding": "Or name its encoding with --encoding.",
+    "unknown-space": "Choose the space with --space ID.",
+    "unknown-status": "To leave the column out: --column HEADING=",
+}
+_UNCHANGED_SHOWN = 3
+
+
+def reading_options(command: AnyCommand) -> AnyCommand:
+    """Give a command the options that `read_options` takes."""
+    for option in (
+        click.option(
+            "--sheet", default="", metavar="NAME", help="Of a workbook; by default the one that fits best."
+        ),
+        click.option(
+            "--encoding", default="", metavar="NAME", help="Such as windows-1251, if it is detected wrongly."
+        ),
+        click.option(
+            "--date-order",
+            type=click.Choice(list(_ORDERS), case_sensitive=False),
+            help="For dates such as 03/02/2031, if the file does not show it.",
+        ),
+        click.option(
+            "--column",
+            "columns",
+            multiple=True,
+            metavar="HEADING=FIELD",
+            help="Read a column (by heading, or as #3) as this field; without a field, leave it out. Repeatable.",
+        ),
+    ):
+        command = option(command)
+    return command
+
+
+def read_options(given: dict[str, Any]) -> ReadOptions:
+    """The values of `reading_options`."""
+    columns = {}
+    for each in given["columns"]:
+        heading, sign, field = each.rpartition("=")
+        if not sign:
+            raise click.BadParameter(f"write {each!r} as HEADING=FIELD", param_hint="--column")
+        columns[heading.strip()] = field.strip().lower()
+    return ReadOptions(columns, given["date_order"], given["encoding"], given["sheet"])
+
+
+def read_file(file: Path) -> bytes:
+    """The bytes of a file, which the server decodes. Ends the process if it cannot be read."""
+    try:
+        return file.read_bytes()
+    except OSError as error:
+        context.fail(f"{file}: cannot be read: {error.strerror}")
+
+
+def report(found: ImportView) -> None:
+    """Print how a file was read, its first rows, and what was left out or is wrong."""
+    if context.wants_json():
+        return
+    for line in _reading(found.reading):
+        terminal.echo(line)
+    unchanged = [each for each in found.preview if each.action == "unchanged"][_UNCHANGED_SHOWN:]
+    shown = [each for each in found.preview if each not in unchanged]
+    for row in shown:
+        terminal.echo(_row(row))
+    if found.dry_run and not found.lines and found.rows > len(shown):
+        terminal.echo(f"  … {found.rows} rows in all")
+    for each in found.warnings:
+        terminal.echo(f"  warning, {_line(each)}", err=True)
+    report_errors(found.lines)
+
+
+def report_errors(lines: Iterable[LineView], reading: ReadingView | None = None) -> None:
+    """Print the wrong lines, and the options that may help."""
+    hints: dict[str, None] = {}
+    for line in _reading(reading):
+        terminal.echo(line, err=True)
+    for each in lines:
+        terminal.echo(f"  {_line(each)}", err=True)
+        if each.code in _NEXT:
+            hints[_NEXT[each.code]] = None
+    for hint in hints:
+        terminal.echo(hint, err=True)
+
+
+def summary(found: ImportView) -> list[str]:
+    """The counts, in sentences."""
+    if found.lines:
+        return ["Nothing would be imported before these lines are right."]
+    would = "would be " if found.dry_run else ""
+    messages = [
+        f"{found.added} {would}added, {found.changed} {would}changed, {found.unchanged} there already."
+    ]
+    if found.skipped:
+        messages.append(f"{found.skipped} {would}skipped.")
+    if found.as_guests:
+        messages.append(f"{found.as_guests} for people without an account: as guests, under their name.")
+    return messages
+
+
+def _reading(reading: ReadingView | None) -> list[str]:
+    if reading is None:
+        return []
+    if reading.format == "xlsx":
+        others = ", ".join(each for each in reading.sheets if each != reading.sheet)
+        form = f"an Excel workbook, sheet {reading.sheet}" + (f" (not read: {others})" if others else "")
+    else:
+        form = f"CSV in {reading.encoding} with {_DELIMITERS.get(reading.delimiter, reading.delimiter)}"
+    order = f"; dates are {_ORDERS[reading.date_order]}" if reading.date_order in _ORDERS else ""
+    lines = [f"Read as {form}; the header is on line {reading.header_line}{order}."]
+    named = [(each.heading or f"#{each.number}", each.field) for each in reading.columns]
+    if used := [field if heading == field else f"{heading} as {field}" for heading, field in named if field]:
+        lines.append(f"Columns used: {', '.join(used)}.")
+    if ignored := [heading for heading, field in named if not field]:
+        lines.append(f"Columns ignored: {', '.join(ignored)}.")
+    return lines
+
+
+def _row(row: RowView) -> str:
+    action = _ACTIONS.get(row.action, row.action) + (f" ({row.reason})" if row.reason else "")
+    values = [
+        f"{name}: {row.before[name] or '–'} → {row.values.get(name) or '–'}"
+        if name in row.before
+        else f"{name}: {row.values[name]}"
+        for name in {**row.values, **row.before}
+    ]
+    return f"  line {row.line}: {action}  {'; '.join(values)}"
+
+
+def _line(each: LineView) -> str:
+    return f"line {each.line}{f', column {each.column}' if each.column else ''}: {each.detail}"

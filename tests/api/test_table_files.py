@@ -1,0 +1,259 @@
+"""Files as offices save them: what is stored, what is reported, and that an export can be imported again."""
+
+from __future__ import annotations
+
+import base64
+import csv
+import io
+
+import openpyxl
+import pytest
+
+from tests.api.conftest import expect_problem
+from tests.api.test_table_reader import workbook
+from tests.api.test_tables import EXPORT, IMPORT, counts, exported
+
+CLOSURES = "/api/v1/admin/spaces/hq/closures"
+TIMES = "10.03.2031 10:00;10.03.2031 12:00"
+
+
+def body_of(table):
+    return {"file": base64.b64encode(table if isinstance(table, bytes) else table.encode()).decode()}
+
+
+async def upload(node, what, table, *, dry=False, **more):
+    query = "?dry_run=true" if dry else ""
+    path, body = (
+        (CLOSURES, more) if what == "closures" else (IMPORT, {"what": what, "space_id": "hq", **more})
+    )
+    body = {name: value for name, value in body.items() if value is not None}
+    answer = await node.post(path + query, body | body_of(table), await node.admin())
+    assert answer.status == 200, await answer.text()
+    view = await answer.json()
+    return view["table"] if what == "closures" else view
+
+
+async def stored(node, what, *names):
+    rows = await exported(node, f"what={what}&" + ("role=user" if what == "people" else "space_id=hq"))
+    return [tuple(row[name].replace(":00+03:00", "") for name in names) for row in rows]
+
+
+def codes(lines):
+    return [(each["line"], each["code"], each["column"]) for each in lines]
+
+
+async def test_bookings_get_the_time_and_seat_that_the_file_means(node):
+    """Each file books the next day of March, from 10:00 to 12:00 Moscow time."""
+    files = [
+        "seat;begin;end;guest\nA2;10.03.2031 10-00;10.03.2031 12-00;Нина",
+        "seat;begin;end;guest\nA2;11. März 2031 10:00;11. März 2031 12:00;Нина",
+        "seat;begin;end;guest\nA2;Wed, 12 Mar 2031 07:00:00 GMT;Wed, 12 Mar 2031 09:00:00 GMT;Нина",
+        "seat;begin;end;guest\nA2;13.03.2031 10.00;13.03.2031 12.00;Нина",
+        "desk;date;start time;end time;guest\nA2;14.03.2031;10:00;12:00;Нина",
+        "seat;begin;end;guest\nА2;15.03.2031 10:00;15.03.2031 12:00;Нина",  # a Cyrillic letter
+        "Место;Начало;Конец;Статус;Для кого\nDesk A2;2031-03-16T10:00:00+03:00;2031-03-16T12:00:00+03:00;ждём;Нина",
+        '"Помещение","Время начала","Время завершения","Создано","Статус утверждения"\n'
+        '"A2","понедельник, 17 марта 2031 г. в 10:00","понедельник, 17 марта 2031 г. в 12:00","Нина","Утвержденный"',
+        '"Benutzer","Ressource","Beginn","Ende","Referenznummer"\n"Нина","A2","18/03/2031 10:00","18/03/2031 12:00","7"',
+        '"Пользователь","Помещение","Начало","Конец","Реферальный номер"\n"Нина","a2","19/03/2031 10:00","19/03/2031 12:00","7"',
+        '"User","Resource","Title","Begin","End",\n"Нина","A2","The "new" team","20/03/2031 10:00","20/03/2031 12:00",',
+        "seat;begin;end;guest;created by\nA2;21.03.2031 10:00;12:00;Нина;admin",
+    ]
+    for file in files:
+        assert (await upload(node, "bookings", file))["added"] == 1, file
+    assert sorted(await stored(node, "bookings", "starts_at", "ends_at", "seat_id", "guest", "note")) == [
+        (f"2031-03-{day}T10:00", f"2031-03-{day}T12:00", "A2", "Нина", 'The "new" team' * (day == 20))
+        for day in range(10, 22)
+    ]
+
+
+async def test_bookings_that_are_past_or_not_confirmed_are_skipped_and_shown(node):
+    libre = "User,Resource,Begin,End,Created,Reference Number\nNina,A1,"
+    files = {
+        f"seat;begin;end;guest;СТАТУС\nA1;{TIMES};Nina;Отменена": "cancelled",
+        f"Room;Start time;End time;Created by;Approval status\nA1;{TIMES};nina;Awaiting approval": "requested",
+        f"Raum;Anfangsdatum;Enddatum;Erstellt von;Genehmigungsstatus\nA1;{TIMES};nina;Genehmigung ausstehend": "requested",
+        libre
+        + '"Mon, 3/10 2:00 PM","Mon, 3/10 4:00 PM",3/11/2025 9:15:00 AM,1': "past",  # 10 March 2031 is a Monday too
+        libre + '"Tue, 3/10 2:00 PM","Tue, 3/10 4:00 PM",3/11/2026 9:15:00 AM,1': "past",
+        "seat;begin;end;guest\nGone;10.03.2024 10:13;10.03.2024 12:00;Nina": "past",
+        "seat;begin;end;guest\nВсего: 0;;;": "total",
+    }
+    for file, reason in files.items():
+        view = await upload(node, "bookings", file)
+        assert counts(view) == (0, 0, 0, 1, 0), file
+        assert [(each["line"], each["action"], each["reason"]) for each in view["preview"]] == [
+            (2, "skipped", reason)
+        ]
+    assert not node.replica.state.bookings.by_id
+
+
+async def test_a_dry_run_shows_what_was_understood(node):
+    table = (
+        "Брони на март\nСтол;Дата;Время;Гость;Цена\nA1;10/03/2031;9:00–11:00;Нина;500\n"
+        "A2;10/03/2031;9:00–11:00;Олег;500;наличными\n"
+    ).encode("cp1251")
+    view = await upload(node, "bookings", table, dry=True)
+    assert codes(view["lines"]) == [(3, "ambiguous-date", "Дата"), (4, "extra-cell", "#6")]
+    view = await upload(node, "bookings", table, dry=True, date_order="dmy", columns={"Цена": "note"})
+    reading = view["reading"]
+    assert [reading[each] for each in ("encoding", "delimiter", "header_line", "date_order")] == [
+        "windows-1251",
+        ";",
+        2,
+        "dmy",
+    ]
+    assert [each["field"] for each in reading["columns"]] == ["seat", "date", "time", "guest", "note"]
+    assert [(each["action"], each["values"]) for each in view["preview"]] == [
+        ("added", {"space": "hq", "seat": "A1", "starts": "2031-03-10 09:00", "ends": "2031-03-10 11:00", "guest": "Нина", "note": "500"})
+    ]  # fmt: skip
+    answer = await node.post(IMPORT, {"what": "people"} | body_of(table), await node.admin())
+    problem = await expect_problem(answer, 422, "import-refused")
+    assert [each["heading"] for each in problem["reading"]["columns"]][:2] == ["Стол", "Дата"]
+
+
+async def test_an_empty_or_oversized_table_is_refused_in_plain_words(node, monkeypatch):
+    admin = await node.admin()
+    monkeypatch.setattr("deskraft.api.spaces.imports.routes.MAX_FILE_BYTES", 100)
+    for text, code in (("", "empty-file"), ("login\n" + "a" * 100, "file-too-large")):
+        answer = await node.post(IMPORT, {"what": "people", "csv": text}, admin)
+        assert (await expect_problem(answer, 422, "import-refused"))["lines"][0]["code"] == code
+    for body in ({}, {"csv": "login", "file": ""}, {"file": "", "encoding": "zlib"}):
+        await expect_problem(await node.post(IMPORT, {"what": "people", **body}, admin), 422, "invalid-body")
+
+
+async def test_seats_are_named_in_any_script(node):
+    await upload(node, "seats", "seat_id,name\n1,Стол 1")
+    before = await stored(node, "seats", "seat_id", "label", "zone", "floor")
+    assert before[-1] == ("1", "Стол 1", "", "")
+    table = "Место;ЗОНА;Этаж\nКабинет 1;Юг;2\nБ3;;\nВ3;;\nКухня;;\nА2;Окно;\na1;Дверь;\nКухня;;\nИтого;6;"
+    view = await upload(node, "seats", table, dry=True)
+    assert [(each["values"]["seat"], each["before"]) for each in view["preview"] if each["action"] == "changed"] == [
+        ("A2", {"zone": ""}), ("A1", {"zone": ""}),
+    ]  # fmt: skip
+    assert counts(view) == counts(await upload(node, "seats", table)) == (4, 2, 1, 1, 0)
+    after = await stored(node, "seats", "seat_id", "label", "zone", "floor")
+    assert after[:2] == [("A1", "Desk A1", "Дверь", ""), ("A2", "Desk A2", "Окно", "")]
+    assert after[len(before) - 1 :] == [
+        ("1", "Стол 1", "", ""), ("Kabinet-1", "Кабинет 1", "Юг", "2"), ("B3", "Б3", "", ""), ("V3", "В3", "", ""),
+        ("Kukhnya", "Кухня", "", ""),
+    ]  # fmt: skip
+    assert counts(await upload(node, "seats", table)) == (0, 0, 7, 1, 0)
+
+
+async def test_seats_of_other_systems_can_be_imported_twice(node):
+    files = [
+        '"Name","Status"\n"Booth 4","Hidden"',
+        '"Имя","Статус","Планировщик","Место"\n"Зал","Доступен","Default","Мансарда"',
+        "seat;retired\nC1;ИСТИНА\nC2;FALSCH",
+        '"Area","Room","Start time"\n"Main","Hall","09:00"\n"Main","Hall","11:00"',
+        "Место;Подпись\nСтол 9;У окна",
+    ]
+    known = len(await stored(node, "seats", "seat_id"))
+    for file in files * 2:
+        await upload(node, "seats", file)
+    assert (await stored(node, "seats", "label", "zone", "retired"))[known:] == [
+        ("Зал", "Мансарда", "no"), ("C2", "", "no"), ("Hall", "", "no"), ("У окна", "", "no"),
+        ("Booth 4", "", "yes"), ("C1", "", "yes"),
+    ]  # fmt: skip
+    view = await upload(
+        node, "seats", "seat;zone;retired\nA1;;ja\nD1;;maybe\nD2;North;\nd2;South;\n;North;", dry=True
+    )
+    assert codes(view["warnings"]) == [(2, "seat-not-retired", "retired")]
+    assert codes(view["lines"]) == [
+        (3, "invalid-flag", "retired"),
+        (5, "seat-exists", "seat"),
+        (6, "missing-value", "seat"),
+    ]
+
+
+async def test_a_stray_space_makes_no_second_zone(node):
+    view = await upload(
+        node, "seats", "seat;zone;Features\nA1;North wing;window, sofa\n---;---\nA2;North\xa0 wing;"
+    )
+    assert codes(view["warnings"]) == [(2, "unknown-attribute", "Features")] and view["rows"] == 2
+    assert (await stored(node, "seats", "zone", "attributes"))[:2] == [
+        ("North wing", "window"),
+        ("North wing", ""),
+    ]
+
+
+async def test_people_keep_their_names_groups_and_blocks(node):
+    await node.post("/api/v1/admin/groups", {"id": "sales", "name": "Продажи"}, await node.admin())
+    files = [
+        "ЛОГИН;ФИО;Группа\nnina;Нина Орлова;продажи".encode("cp1251"),
+        "Benutzername;Vorname;Name\njuergen;Jürgen;Weiß".encode("cp1252"),
+        workbook(["Логин", "Фамилия", "Имя"], ["oleg", "Ким", "Олег"]),
+        '"Username","Status","Groups"",Badge"",Car"\n"pat","Inactive","Продажи","4",""',
+        "login;group\nsam;\nSAM;sales",
+    ]
+    for file in files:
+        assert (await upload(node, "people", file))["added"] == 1
+    view = await upload(
+        node, "people", "login,role,staff_of,blocked\ntom,user,,yes\numa,admin,hq,no\nnina,user,,yes"
+    )
+    assert codes(view["warnings"]) == [
+        (3, "role-not-imported", "role"), (3, "staff-not-imported", "staff_of"), (4, "account-not-changed", "blocked"),
+    ]  # fmt: skip
+    assert sorted(await stored(node, "people", "login", "display_name", "groups", "blocked", "staff_of")) == [
+        ("juergen", "Jürgen Weiß", "", "no", ""), ("nina", "Нина Орлова", "sales", "no", ""), ("oleg", "Олег Ким", "", "no", ""),
+        ("pat", "", "sales", "yes", ""), ("sam", "", "sales", "no", ""), ("tom", "", "", "yes", ""), ("uma", "", "", "no", ""),
+    ]  # fmt: skip
+
+
+async def test_closures_have_their_hours_and_last_day(node):
+    files = [
+        "date;open;close\n07.03.2031;9:00;15:00",
+        "date;until\n01.05.2031;04.05.2031",
+        "Datum;von;bis;Grund\n24.12.2031;9.00;12.00;Heiligabend",
+        "Даты;Часы работы\n29.12.2031 – 30.12.2031;10-16\n31.12.2031;выходной",
+    ]
+    for file in files:
+        view = await upload(node, "closures", file)
+        assert view["added"] == view["rows"] and all(each["field"] for each in view["reading"]["columns"])
+    assert await stored(node, "closures", "first", "last", "opens", "closes") == [
+        ("2031-03-07", "2031-03-07", "09:00", "15:00"), ("2031-05-01", "2031-05-04", "", ""),
+        ("2031-12-24", "2031-12-24", "09:00", "12:00"), ("2031-12-29", "2031-12-30", "10:00", "16:00"),
+        ("2031-12-31", "2031-12-31", "", ""),
+    ]  # fmt: skip
+    answer = await node.post(
+        CLOSURES, body_of("date;opens\n08.03.2031 14:00;\n09.03.2031;9:00"), await node.admin()
+    )
+    problem = await expect_problem(answer, 422, "import-refused")
+    assert [(each["line"], each["code"]) for each in problem["lines"]] == [
+        (2, "invalid-date"),
+        (3, "invalid-body"),
+    ]
+
+
+@pytest.mark.parametrize("form", ["format=csv", "delimiter=semicolon", "format=xlsx"])
+async def test_an_export_has_no_formula_and_its_import_changes_nothing(node, form):
+    admin = await node.admin()
+    odd = ["a;=1+1;b", 'a,"=1"', "'=1", "@a", " two  spaces\xa0here ", "007"]
+
+    async def post(path, body):
+        answer = await node.post("/api/v1/" + path, body, admin)
+        assert answer.status < 300, await answer.text()
+
+    for number, text in enumerate(odd):
+        await post("admin/spaces/hq/seats", {"id": f"N{number}", "label": text, "zone": text, "width": 150})
+        booking = {"space_id": "hq", "seat_id": f"N{number}", "starts_at": "2026-12-01T10:00:00+03:00"}
+        await post("bookings", booking | {"guest": {"name": text}, "note": text})
+        for space in ("hq", "berlin"):
+            await post(f"admin/spaces/{space}/days", {"first": f"2031-03-1{number}", "reason": text})
+    await upload(node, "people", "login,blocked,name\n+7900,yes,=Nina")
+    for what in ("people", "seats", "bookings", "closures"):
+        before = await exported(node, f"what={what}")
+        data = await (await node.get(f"{EXPORT}?what={what}&{form}", admin)).read()
+        if form == "format=xlsx":
+            cells = [cell for row in openpyxl.load_workbook(io.BytesIO(data)).active for cell in row]
+            assert {cell.data_type for cell in cells if isinstance(cell.value, str)} == {"s"}
+            assert what == "people" or set(odd[:4]) <= {cell.value for cell in cells}
+        for separator in ",;\t" if form != "format=xlsx" else "":
+            cells = [
+                cell for row in csv.reader(io.StringIO(data.decode()), delimiter=separator) for cell in row
+            ]
+            assert not [cell for cell in cells if cell.startswith(tuple("=+-@"))]
+        view = await upload(node, what, data, space_id=None)
+        assert (view["added"], view["changed"], view["warnings"]) == (0, 0, []) and view["unchanged"], what
+        assert await exported(node, f"what={what}") == before

@@ -1,0 +1,59 @@
+"""Correcting how a file is read, and the files that the page hands over."""
+
+from __future__ import annotations
+
+import io
+
+import openpyxl
+from playwright.async_api import expect
+
+from deskraft.api.core.spreadsheet import with_guards
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
+from tests.browser.test_admin import show
+from tests.browser.test_admin_tending import page
+
+__all__ = ["page"]
+
+
+async def test_columns_and_date_order_are_corrected_in_the_preview(node, page):
+    await show(page, "tables")
+    form = page.locator(".table-import")
+    await form.locator("[name=what]").select_option("bookings")
+    await form.locator("[name=space]").select_option("hq")
+    table = "Где;Дата;Время;Гость;Цена\nA1;10/03/2031;9:00-11:00;Нина;500\n".encode("cp1251")
+    await form.locator("[name=file]").set_input_files(
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": table}
+    )
+    await form.get_by_role("button", name="Check the file").click()
+    await expect(form.locator("[data-code=column-missing]")).to_be_visible()
+    await expect(form.locator("[name=encoding]")).to_have_value("windows-1251")
+    await form.locator("[name=column-1]").select_option("seat")
+    await expect(form.locator("[data-code=ambiguous-date]")).to_contain_text("Дата")
+    await form.locator("[name=date_order]").select_option("mdy")
+    await expect(form.locator("tr[data-action=added]")).to_contain_text("2031-10-03 09:00")
+    await expect(form.locator("[name=date_order]")).to_be_focused()
+    await expect(form).to_contain_text("Ignored columns: Цена.")
+    await assert_accessible(page)
+    await page.set_viewport_size({"width": 390, "height": 800})
+    await assert_no_sideways_scroll(page)
+    await form.get_by_role("button", name="Import", exact=True).click()
+    await expect(form).to_contain_text("Imported.")
+
+    async with page.expect_download() as download:
+        await page.get_by_role("button", name="Download for Excel").click()
+    data = (await (await download.value).path()).read_bytes()
+    _, row = openpyxl.load_workbook(io.BytesIO(data)).active.values
+    assert row[1:3] == ("A1", "2031-10-03T09:00:00+03:00") and "Нина" in row
+
+
+async def test_the_page_guards_formulas_as_the_server_does(unbundled, open_page):
+    opened = await open_page(str(unbundled.client.make_url("/")))
+    texts = ["=1", "a;=1", "a\t+1", "a, -1", "'@a", "a-1"]
+    written = await opened.evaluate(
+        """async (texts) => {
+            const { csvOf } = await import(new URL("lib/csv.js", document.getElementById("app").src).href);
+            return texts.map((each) => csvOf([[each]]));
+        }""",
+        texts,
+    )
+    assert [each.rstrip().strip('"') for each in written] == [with_guards(each) for each in texts]
