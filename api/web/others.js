@@ -10,7 +10,7 @@ import en from "./locales/en.json" with { type: "json" };
 import ru from "./locales/ru.json" with { type: "json" };
 import account from "./screens/account/index.js";
 import securityLog from "./screens/account/security_log.js";
-import { Company } from "./screens/book/company.js";
+import book from "./screens/book/member.js";
 import cluster from "./screens/cluster/index.js";
 import desk from "./screens/desk/index.js";
 import door from "./screens/door/index.js";
@@ -27,7 +27,7 @@ import week from "./screens/week/index.js";
 learn({ en, ru });
 install();
 late.solve = solve;
-late.company = (screen) => new Company(screen);
+late.book = book;
 prepareHandOver();
 deliver([
   mine,

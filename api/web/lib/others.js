@@ -12,7 +12,7 @@ const arrived = {};
 /** @type {Record<string, Promise<any[]> | null>} */
 const fetching = {};
 
-/** @type {Record<string, Function>} Functions that come with others.js. */
+/** @type {Record<string, any>} What comes with others.js. */
 export const late = {};
 
 /** Called by each file with its views. */

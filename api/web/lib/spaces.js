@@ -42,17 +42,10 @@ export const longestMinutes = ({ policy }) =>
   );
 
 /** The policy of a space for a user's group, or else for everybody; null for its staff. */
-function policyOf(space, who) {
+export function policyOf(space, who) {
   if (!space || who?.role === "admin" || who?.staff_of.includes(space.id)) return null;
   const mine = (each) => who?.groups.some((group) => group.id === each.group.id);
   return space.group_policies.find(mine)?.policy || space.policy;
-}
-
-/** Whether the cancellation cutoff still lets a booking be cancelled, as far as the page knows. */
-export function mayCancel(booking, who) {
-  const minutes =
-    booking.status === "confirmed" && policyOf(spaceOf(booking.space_id), who)?.cancel_cutoff_minutes;
-  return !minutes || Date.now() <= Date.parse(booking.starts_at) - minutes * 60_000;
 }
 
 /**

@@ -1,22 +1,21 @@
-// The bar at the lower edge: what is chosen and the one button for it; what became of it; a helpful way on
-// when somebody was faster.
+// The bar at the bottom of the screen: what is selected and the one button for it, or a way on when a desk is
+// not available. results.js and own_booking.js draw into it too.
 
 import { byId, clear, el, find, icon } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
-import { isApproved, mayCancel, spaceOf } from "../../lib/spaces.js";
-import { clock, dateOf } from "../../lib/time.js";
-import { toCalendar } from "../../lib/to_calendar.js";
-import { busy, refusalText } from "../../lib/ui.js";
+import { isApproved } from "../../lib/spaces.js";
+import { dateOf } from "../../lib/time.js";
+import { busy } from "../../lib/ui.js";
 import { reasonOf, whenOf } from "./labels.js";
 
 // How often: once or some weeks, some working days, some months (requests.js makes the rules of them).
 const REPEATS = ["1", "2", "3", "4", "6", "8", "12", "d5", "d10", "d20", "m3", "m6", "m12"];
 
 const repeatText = (repeat) => {
-  const kind = { d: "workdays", m: "months" }[repeat[0]] || "weeks";
-  return repeat === "1" ? say("book.once") : say(`book.${kind}`, { count: Number(repeat.replace(/\D/, "")) });
+  const kind = { d: "book.workdays", m: "book.months" }[repeat[0]] || "book.weeks";
+  return repeat === "1" ? say("book.once") : say(kind, { count: Number(repeat.replace(/\D/, "")) });
 };
 
 export class ActionBar {
@@ -59,6 +58,11 @@ export class ActionBar {
     find(this.node, "h2").focus({ preventScroll: true });
   }
 
+  /** Focus the main button, or the title if it cannot be pressed. */
+  focusButton() {
+    (find(this.node, ".main:enabled") ?? find(this.node, "h2")).focus({ preventScroll: true });
+  }
+
   hide() {
     const focused = this.node.contains(document.activeElement);
     this.mode = null;
@@ -76,7 +80,7 @@ export class ActionBar {
     return el("button", {
       type: "button",
       class: kind,
-      text: say(`book.${key}`),
+      text: say(key),
       on: { click: action },
       ...more,
     });
@@ -98,8 +102,8 @@ export class ActionBar {
       {
         type: "button",
         class: "quiet only",
-        "aria-label": say(`book.${key}`),
-        title: say(`book.${key}`),
+        "aria-label": say(key),
+        title: say(key),
         on: { click: this.dismiss },
       },
       icon("close"),
@@ -146,7 +150,7 @@ export class ActionBar {
       );
     const forWhom = moving || place.here ? null : this.forWhom(whom);
     const go = this.button(
-      moving ? "move-here" : place.here ? "sit-now" : "confirm",
+      moving ? "book.move-here" : place.here ? "book.sit-now" : "book.confirm",
       () => busy(null, () => actions.confirm(again ? again.value : "1", forWhom?.value)),
       "main",
     );
@@ -169,7 +173,7 @@ export class ActionBar {
       forWhom,
       user() && this.star(place),
       go,
-      this.shut("dismiss"),
+      this.shut("book.dismiss"),
       reason,
       hint && el("p", { class: "book-note", text: hint }),
       besides &&
@@ -177,7 +181,7 @@ export class ActionBar {
           "p",
           { class: "book-note" },
           has,
-          this.button("move-here", () => busy(null, () => actions.moveHere(besides)), ""),
+          this.button("book.move-here", () => busy(null, () => actions.moveHere(besides)), ""),
         ),
     );
     this.tell(
@@ -230,33 +234,12 @@ export class ActionBar {
     this.tell(text);
   }
 
-  /** It is booked, or moved: what, when and where, and what people do next. */
-  done(key, booking, isHere, undo) {
-    const text = say(key, { what: this.what(booking) });
-    const where = `${this.when(booking)} · ${spaceOf(booking.space_id)?.name ?? booking.space_id}`;
-    const isRequest = booking.status === "requested";
-    const deadline = booking.check_in_by && say("book.check-in-by", { time: clock(booking.check_in_by) });
-    const next = isRequest ? say("book.asked-hint") : deadline || (isHere && say("mine.checkInDone"));
-    this.show(
-      "done",
-      el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
-      this.title(text, where),
-      toCalendar(booking, this.what(booking)),
-      mayCancel(booking, user()) &&
-        el("button", { type: "button", class: "quiet", text: say("book.undo"), on: { click: undo } }),
-      el("a", { class: "button", href: hash("mine"), text: say("mine.title") }),
-      this.button("finish", this.dismiss, "main"),
-      next && el("p", { class: deadline ? "book-note warn" : "book-note", text: next }),
-    );
-    this.tell([text, where, next].filter(Boolean).join(". "));
-  }
-
-  /** Nobody could say what became of it. */
+  /** No node could say what became of it. */
   unknown(place, again) {
     this.show(
       "unknown",
       this.title(say("book.unknown"), this.what(place)),
-      this.button("again", again, "main"),
+      this.button("book.again", again, "main"),
     );
     this.tell(say("book.unknown"));
   }
@@ -268,9 +251,8 @@ export class ActionBar {
   taken(text, place, alternatives) {
     const { actions, day, filters, space } = this.screen;
     // The waitlist takes no slot that has begun.
-    const later = place.here
-      ? { ...place, starts_at: day.slots[day.running].ends_at, slots: place.slots - 1 }
-      : place;
+    const running = place.here && day.slots[day.running];
+    const later = running ? { ...place, starts_at: running.ends_at, slots: place.slots - 1 } : place;
     const forWhom = this.forWhom("");
     const wait = (seat) =>
       busy(null, () => actions.join({ ...later, seat_id: seat, having: filters.having() }, forWhom?.value));
@@ -284,9 +266,9 @@ export class ActionBar {
         { class: "book-options" },
         later.slots !== 0 && [
           forWhom,
-          place.seat_id && this.button("wait-seat", () => wait(place.seat_id)),
+          place.seat_id && this.button("book.wait-seat", () => wait(place.seat_id)),
           this.button(
-            "wait-any",
+            "book.wait-any",
             () => wait(null),
             "quiet",
             what ? { text: say("book.wait-with", { what }) } : {},
@@ -294,29 +276,9 @@ export class ActionBar {
         ],
         place.seat_id && this.week(place),
       ),
-      this.shut("close"),
+      this.shut("book.close"),
     );
     this.tell(text);
-    this.read();
-  }
-
-  /** One's own booking. */
-  own(booking) {
-    const { actions } = this.screen;
-    const whose = say(booking.status === "requested" ? "book.own-asked" : "book.own");
-    this.show(
-      "own",
-      this.title(this.what(booking), `${whose} · ${this.when(booking)}`),
-      // Extending it and leaving early are in My bookings.
-      Date.parse(booking.starts_at) <= Date.now() && booking.status === "confirmed"
-        ? el("a", { class: "button main", href: hash("mine"), text: say("book.manage") })
-        : [
-            this.button("move", () => actions.startMove(booking), ""),
-            this.button("cancel", () => busy(null, () => actions.cancel(booking)), "danger"),
-          ],
-      this.shut("close"),
-    );
-    this.tell(`${whose}: ${this.what(booking)}`);
     this.read();
   }
 
@@ -325,38 +287,8 @@ export class ActionBar {
     this.show(
       "moving",
       this.title(say("book.where-to", { what: this.what(booking) }), say("book.where-to-hint")),
-      this.button("stay", this.dismiss),
+      this.button("book.stay", this.dismiss),
     );
     this.tell(say("book.where-to", { what: this.what(booking) }));
   }
-
-  /** What became of each date of a series. */
-  series(answer, undo) {
-    const booked = answer.items.filter(({ booking }) => booking).length;
-    const lines = answer.items.map(({ starts_at, booking, alternatives, ...refusal }) =>
-      el(
-        "li",
-        { "data-state": booking ? "mine" : "taken" },
-        el("span", {
-          text: `${booking ? "✓" : "×"} ${this.when({ starts_at }, true)}: ${booking ? say("book.state.mine") : whyNot(refusal)}`,
-        }),
-        !booking && alternatives.length > 0 && this.options(alternatives),
-      ),
-    );
-    this.show(
-      "series",
-      this.title(say("book.series", { booked, count: answer.items.length })),
-      el("ul", { class: "book-series" }, ...lines),
-      undo && this.button("undo-series", undo),
-      this.button("close", this.dismiss, "main"),
-    );
-    this.tell(say("book.series", { booked, count: answer.items.length }));
-    this.read();
-  }
-}
-
-/** Why one day of a series was not booked. Version 1 of the rules does not say what is left of a quota. */
-function whyNot(item) {
-  const known = item.code.startsWith("too-much") ? item.next_start : item.limit || item.next_start;
-  return known ? refusalText(item.code, item) : say("book.state.taken");
 }

@@ -1,16 +1,18 @@
-// What is done with a choice: booking it, moving a booking there, repeating it, waiting for it, and taking
-// all that back.
+// Sends what is selected: a booking, a series, a move, or a place on the waitlist.
 //
-// One choice is on its way at a time (`sending`); its cells are "booking" until the cluster has said yes or
-// no. Events may tell of the commit before the answer does, which changes nothing: what is solid is committed
-// either way.
+// One request is under way at a time (`sending`); its cells are "booking" until the cluster has answered. Events
+// may report the commit before the answer does, which changes nothing: it is committed either way.
 
-import { Problem } from "../../lib/api.js";
-import { say } from "../../lib/i18n.js";
+import { late, others } from "../../lib/others.js";
 import { Dismissed, needLogIn, user } from "../../lib/session.js";
-import { labelOf } from "../../lib/spaces.js";
-import { busy, problemText, toast } from "../../lib/ui.js";
+import { busy } from "../../lib/ui.js";
 import * as requests from "./requests.js";
+
+/** The parts of this screen that only members need (member.js). They are fetched as soon as a login begins. */
+export async function memberParts() {
+  await others();
+  return late.book;
+}
 
 let confirmAfterLogIn = false; // logging in shows the view anew, and then it goes on by itself
 
@@ -80,72 +82,22 @@ export class BookingActions {
     this.sending = screen.selection.cells || NOWHERE;
     screen.stage.showSending(this.sending);
     screen.bar.pending(place, false);
-    let [answer, problem] = [null, null];
+    const retrying = () => {
+      if (!screen.gone) screen.bar.pending(place, true);
+    };
+    let [member, answer, problem] = [late.book, null, null];
     try {
-      answer = await requests.send(() => {
-        if (!screen.gone) screen.bar.pending(place, true);
-      });
+      member ??= await memberParts();
+      answer = await requests.send(retrying);
     } catch (error) {
       problem = error;
     }
     this.sending = null;
     if (screen.gone) return; // the view that is shown now asks with the same key
     screen.stage.showSending(null);
-    if (problem) await this.refused(place, problem);
-    else this.done(moving, answer, place.here);
-  }
-
-  done(moving, answer, isHere) {
-    const { screen } = this;
-    screen.selection.release();
-    if (answer.items) {
-      this.doneSeries(answer);
-      return;
-    }
-    if (moving) screen.feed.put(moving, "free");
-    screen.feed.add(answer);
-    const word = answer.status === "requested" ? "asked" : moving ? "moved" : "done";
-    screen.bar.done(`book.${word}`, answer, isHere, () => {
-      screen.selection.dismiss();
-      busy(null, () => (moving ? this.moveBack(answer, moving) : this.giveBack(answer, "book.undone")));
-    });
-  }
-
-  doneSeries(answer) {
-    const { screen } = this;
-    for (const { booking } of answer.items) if (booking) screen.feed.add(booking);
-    screen.bar.series(answer, () =>
-      busy(null, async () => {
-        const { cancelled } = await requests.cancelSeries(answer.id);
-        for (const booking of cancelled) screen.feed.remove(booking);
-        screen.selection.dismiss();
-        toast(say("book.series-undone", { count: cancelled.length }));
-      }),
-    );
-  }
-
-  async refused(place, problem) {
-    const { screen } = this;
-    if (!(problem instanceof Problem)) throw problem;
-    if (requests.isOpen(problem)) {
-      screen.bar.unknown(place, () => this.carryOut());
-      return;
-    }
-    screen.selection.release();
-    if (problem.status === 401) toast(problemText(problem), { kind: "bad" });
-    else if (problem.body.alternatives) {
-      const seat = labelOf(place.space_id, place.seat_id);
-      screen.bar.taken(
-        say(problem.code === "seat-taken" ? "book.taken" : "book.is-closed", { seat }),
-        place,
-        problem.body.alternatives,
-      );
-    } else if (problem.body.items && !problem.body.until && !problem.body.next_start)
-      screen.bar.series({
-        items: problem.body.items.map((each) => ({ starts_at: place.starts_at, ...each })),
-      });
-    else toast(problemText(problem), { kind: "bad" });
-    await busy(null, () => screen.feed.load());
+    if (!problem) member.showAnswer(screen, answer, moving, place.here);
+    else if (!requests.isOpen(problem) && member) await member.showRefusal(screen, place, problem);
+    else screen.bar.unknown(place, () => this.carryOut());
   }
 
   /** An alternative was pressed: it is booked. */
@@ -159,63 +111,15 @@ export class BookingActions {
     await busy(null, () => this.confirm());
   }
 
-  // One's own.
-
-  async giveBack(booking, word) {
-    const { screen } = this;
-    const was = await requests.cancel(booking.id);
-    screen.feed.remove(was);
-    toast(
-      say(word, { what: screen.what(was) }),
-      word === "book.cancelled" ? { undo: () => this.take(was) } : {},
-    );
-  }
-
-  async cancel(booking) {
-    this.screen.selection.release();
-    await this.giveBack(booking, "book.cancelled");
-  }
-
   /** The booking is to have the place that is chosen. */
   async moveHere(booking) {
     this.moving = booking;
     await this.confirm();
   }
 
-  startMove(booking) {
-    const { screen } = this;
-    screen.selection.release();
-    this.setMoving(booking);
-    const cells = screen.day.cells(booking);
-    if (cells) screen.selection.setHours(cells.first, cells.last);
-    screen.bar.moving(booking);
-    screen.stage.focus();
-  }
-
-  async moveBack(now, before) {
-    const { screen } = this;
-    const back = await requests.moveBack(before.id, { ...before, slots: screen.day.slotsOf(before) });
-    screen.feed.put(now, "free");
-    screen.feed.add(back);
-    toast(say("book.back", { what: screen.what(back) }));
-  }
-
-  /** Stand in line. Who gets the place at once, as later on, hears it from the event. */
+  /** Join the waitlist. */
   async join(place, whom = "") {
-    const { screen } = this;
     if (!user()) await needLogIn("book.why");
-    const waiter = await requests.join(place, whom);
-    const what = screen.what(waiter);
-    if (waiter.status !== "promoted")
-      toast(say("book.in-line", { what, ahead: waiter.position - 1 }), {
-        undo: () =>
-          busy(null, async () => {
-            await requests.leave(waiter.id);
-            toast(say("book.left"));
-          }),
-      });
-    if (screen.gone) return;
-    screen.selection.release();
-    await screen.feed.load();
+    await (await memberParts()).joinWaitlist(this.screen, place, whom);
   }
 }

@@ -21,11 +21,11 @@ export class DeskList {
   chosen = -1;
   pressed = -1;
 
-  /** `press(row)` is called when a desk is pressed. */
+  /** `press(row, byKey)` is called when a desk is pressed. */
   constructor(press) {
-    this.press = (row) => {
+    this.press = (row, { detail }) => {
       this.pressed = row;
-      press(row);
+      press(row, detail === 0);
     };
     this.node = el("div", { class: "book-list", role: "group", "aria-label": say("book.seats") });
   }
@@ -60,7 +60,12 @@ export class DeskList {
     const features = featuresOf(this.day.space, seat);
     const tile = el(
       "button",
-      { type: "button", class: "book-tile", data: { seat: seat.id }, on: { click: () => this.press(row) } },
+      {
+        type: "button",
+        class: "book-tile",
+        data: { seat: seat.id },
+        on: { click: (event) => this.press(row, event) },
+      },
       el("b", { text: seat.label }),
       el("span", {}),
       features && el("small", { text: features }),

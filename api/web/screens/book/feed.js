@@ -12,6 +12,7 @@ import { user } from "../../lib/session.js";
 import { isLive, spaces } from "../../lib/spaces.js";
 import { daysAfter } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
+import { memberParts } from "./actions.js";
 import { weekdayOf } from "./date_picker.js";
 import { Day, opensThrough, placesOf, withNight } from "./day.js";
 import * as requests from "./requests.js";
@@ -70,6 +71,7 @@ export class DayFeed {
       ]);
       this.failed = false;
       if (running) day.openRunningSlot(running, own.bookings);
+      if (day.refusals.some(Boolean)) await memberParts(); // with the texts of refusals
       if (!screen.day) await stage.prepare(day);
     } catch (problem) {
       this.failed = true;

@@ -5,19 +5,19 @@
 //   stage.js                                     the plan, the desk list or the timeline
 //   selection.js, finder.js                      what is selected, by the user or for them
 //   action_bar.js, actions.js, requests.js       what is done with it
+//   member.js                                    what visitors do without: results, own bookings, who's in
 //
 // Visitors see everything. Logging in keeps their selection, because it is a prepared request (requests.js).
 
 import { onConnection, Problem } from "../../lib/api.js";
 import { clear, el, nextTask } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { late, others } from "../../lib/others.js";
 import { user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { busy, empty, problemText } from "../../lib/ui.js";
 import { ActionBar } from "./action_bar.js";
-import { BookingActions } from "./actions.js";
+import { BookingActions, memberParts } from "./actions.js";
 import { DatePicker, firstOpen } from "./date_picker.js";
 import { DayFeed } from "./feed.js";
 import { Filters } from "./filters.js";
@@ -128,9 +128,9 @@ class Screen {
 
   /** "Who's in" is for members, so its code comes with their other screens. The day works without it. */
   addCompany() {
-    others().then(
-      () => {
-        this.company = late.company(this);
+    memberParts().then(
+      ({ Company }) => {
+        this.company = new Company(this);
         this.stage.node.after(this.company.node);
         this.company.read(0);
       },

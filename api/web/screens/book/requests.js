@@ -11,7 +11,7 @@ import { isLive } from "../../lib/spaces.js";
 const PAUSES_MS = [500, 1_000, 2_000, 4_000, 5_000, 5_000];
 const choice = pending("book");
 
-const wish = ({ space_id, seat_id, starts_at, slots }, whom) => ({
+export const wish = ({ space_id, seat_id, starts_at, slots }, whom) => ({
   space_id,
   ...(seat_id ? { seat_id } : {}),
   starts_at,
@@ -105,24 +105,9 @@ export async function send(late) {
   }
 }
 
-const post = async (path, body) => (await ask("POST", path, { body })).body;
-
-/** Give a booking back. */
-export const cancel = (id) => post(`/api/v1/bookings/${encodeURIComponent(id)}/cancel`);
-
-/** Give back what a series has ahead. */
-export const cancelSeries = (id) => post(`/api/v1/series/${encodeURIComponent(id)}/cancel`);
-
-/** Put a booking where it was. */
-export const moveBack = (id, { seat_id, starts_at, slots }) =>
-  post(`/api/v1/bookings/${encodeURIComponent(id)}/move`, { seat_id, starts_at, slots });
-
 /** What a seat has to have, as it is asked for: without what nobody asks for. */
-const only = (having) => Object.fromEntries(Object.entries(having).filter(([, wanted]) => wanted.length));
-
-/** Stand in line for a place; without `seat_id` any seat will do that has what `having` names. */
-export const join = (place, whom) =>
-  post("/api/v1/waitlist", { ...wish(place, whom), ...(place.seat_id ? {} : only(place.having ?? {})) });
+export const only = (having) =>
+  Object.fromEntries(Object.entries(having).filter(([, wanted]) => wanted.length));
 
 /**
  * Free places for a place's time by the clocks of each space, the best first: those that one usually has or
@@ -155,9 +140,6 @@ export const like = (seats) =>
   ask("PUT", "/api/v1/me/favourites", {
     body: { seats: seats.map(({ space_id, seat_id }) => ({ space_id, seat_id })) },
   });
-
-/** Wait no longer. */
-export const leave = (id) => post(`/api/v1/waitlist/${encodeURIComponent(id)}/leave`);
 
 /**
  * What the user has in a space on a day, from bookings that began up to a week before: {bookings, waiting}.

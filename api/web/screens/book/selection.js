@@ -5,7 +5,8 @@ import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { longestMinutes } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
-import { NOWHERE } from "./actions.js";
+import { busy } from "../../lib/ui.js";
+import { memberParts, NOWHERE } from "./actions.js";
 import { covers } from "./day.js";
 import * as requests from "./requests.js";
 import { usualHours } from "./usual.js";
@@ -154,7 +155,7 @@ export class Selection {
   propose(cells) {
     this.choose(cells);
     this.screen.stage.reveal(cells);
-    find(this.screen.bar.node, ".main").focus({ preventScroll: true });
+    this.screen.bar.focusButton();
   }
 
   /** Enter on a cell of the timeline books what is selected there; elsewhere it is a tap. */
@@ -172,7 +173,7 @@ export class Selection {
     if (!booking && !["taken", "closed", "reserved"].includes(state)) return;
     this.release();
     if (booking) {
-      bar.own(booking);
+      busy(null, async () => (await memberParts()).showOwn(this.screen, booking));
       return;
     }
     const seat = day.rows[row].seat.label;

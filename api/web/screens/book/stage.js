@@ -34,9 +34,11 @@ export class Stage {
 
   constructor(screen) {
     this.screen = screen;
-    const press = (row) => screen.selection.pressSeat(row);
-    this.plan = new Plan(press);
-    this.list = new DeskList(press);
+    this.plan = new Plan((row) => screen.selection.pressSeat(row));
+    this.list = new DeskList((row, byKey) => {
+      screen.selection.pressSeat(row);
+      if (byKey && screen.selection.cells) screen.bar.focusButton(); // or it would be a Tab for each desk away
+    });
     this.grid = new Grid(screen.selection);
     /** @type {any} The list or the timeline, whichever is shown. */
     this.view = this.list;
@@ -46,7 +48,7 @@ export class Stage {
       "aria-label": say("book.layout"),
       hidden: true,
     });
-    this.count = el("span", { class: "quiet book-count", role: "status" });
+    this.count = el("span", { class: "book-count quiet", role: "status" });
     this.notice = el("p", { class: "book-notice", role: "status" });
     this.nothing = el("div", { class: "card", hidden: true });
     this.map = el("div", { class: "book-map" }, this.plan.node);

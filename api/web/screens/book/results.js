@@ -1,0 +1,112 @@
+// What became of a booking request, in the action bar: the confirmation, the days of a series, or the refusal.
+
+import { Problem } from "../../lib/api.js";
+import { el, icon } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { hash } from "../../lib/route.js";
+import { user } from "../../lib/session.js";
+import { labelOf, policyOf, spaceOf } from "../../lib/spaces.js";
+import { clock } from "../../lib/time.js";
+import { toCalendar } from "../../lib/to_calendar.js";
+import { busy, problemText, refusalText, toast } from "../../lib/ui.js";
+import { cancel, moveBack, post } from "./own_booking.js";
+
+/** `answer` is a booking or a series; `moved` the booking as it was, if it was moved. */
+export function showAnswer(screen, answer, moved, isHere) {
+  const { feed, selection } = screen;
+  selection.release();
+  if (answer.items) {
+    for (const { booking } of answer.items) if (booking) feed.add(booking);
+    showSeries(screen.bar, answer.items, () => busy(null, () => cancelSeries(screen, answer.id)));
+    return;
+  }
+  if (moved) feed.put(moved, "free");
+  feed.add(answer);
+  const undo = () =>
+    busy(null, () => (moved ? moveBack(screen, answer, moved) : cancel(screen, answer, false)));
+  const key = answer.status === "requested" ? "book.asked" : moved ? "book.moved" : "book.done";
+  showConfirmation(screen.bar, key, answer, isHere, undo);
+}
+
+function showConfirmation(bar, key, booking, isHere, undo) {
+  const text = say(key, { what: bar.what(booking) });
+  const where = `${bar.when(booking)} · ${spaceOf(booking.space_id)?.name ?? booking.space_id}`;
+  const isRequest = booking.status === "requested";
+  const deadline = booking.check_in_by && say("book.check-in-by", { time: clock(booking.check_in_by) });
+  const next = isRequest ? say("book.asked-hint") : deadline || (isHere && say("mine.checkInDone"));
+  bar.show(
+    "done",
+    el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
+    bar.title(text, where),
+    toCalendar(booking, bar.what(booking)),
+    mayCancel(booking) && bar.button("book.undo", undo),
+    el("a", { class: "button", href: hash("mine"), text: say("mine.title") }),
+    bar.button("book.finish", bar.dismiss, "main"),
+    next && el("p", { class: deadline && !isRequest ? "book-note warn" : "book-note", text: next }),
+  );
+  bar.tell([text, where, next].filter(Boolean).join(". "));
+}
+
+/** Whether the cancellation cutoff still lets a booking be cancelled, as far as the page knows. */
+function mayCancel(booking) {
+  const minutes =
+    booking.status === "confirmed" && policyOf(spaceOf(booking.space_id), user())?.cancel_cutoff_minutes;
+  return !minutes || Date.now() <= Date.parse(booking.starts_at) - minutes * 60_000;
+}
+
+function showSeries(bar, items, undo) {
+  const text = say("book.series", {
+    booked: items.filter(({ booking }) => booking).length,
+    count: items.length,
+  });
+  const lines = items.map(({ starts_at, booking, alternatives, ...refusal }) =>
+    el(
+      "li",
+      { "data-state": booking ? "mine" : "taken" },
+      el("span", {
+        text: `${booking ? "✓" : "×"} ${bar.when({ starts_at }, true)}: ${booking ? say("book.state.mine") : whyNot(refusal)}`,
+      }),
+      !booking && alternatives.length > 0 && bar.options(alternatives),
+    ),
+  );
+  bar.show(
+    "series",
+    bar.title(text),
+    el("ul", { class: "book-series" }, lines),
+    undo && bar.button("book.undo-series", undo),
+    bar.button("book.close", bar.dismiss, "main"),
+  );
+  bar.tell(text);
+  bar.read();
+}
+
+/** Why one day of a series was not booked. Version 1 of the rules does not say what is left of a quota. */
+function whyNot(item) {
+  const known = item.code.startsWith("too-much") ? item.next_start : item.limit || item.next_start;
+  return known ? refusalText(item.code, item) : say("book.state.taken");
+}
+
+async function cancelSeries({ feed, selection }, id) {
+  const { cancelled } = await post("series", id, "cancel");
+  for (const booking of cancelled) feed.remove(booking);
+  selection.dismiss();
+  toast(say("book.series-undone", { count: cancelled.length }));
+}
+
+export async function showRefusal({ bar, feed, selection }, place, problem) {
+  if (!(problem instanceof Problem)) throw problem;
+  selection.release();
+  const { alternatives, items, until, next_start: next } = problem.body;
+  if (alternatives) {
+    const seat = labelOf(place.space_id, place.seat_id);
+    bar.taken(
+      say(problem.code === "seat-taken" ? "book.taken" : "book.is-closed", { seat }),
+      place,
+      alternatives,
+    );
+  } else if (items && !until && !next) {
+    const days = items.map((each) => ({ starts_at: place.starts_at, ...each }));
+    showSeries(bar, days, null);
+  } else toast(problemText(problem), { kind: "bad" });
+  await busy(null, () => feed.load());
+}

@@ -1,0 +1,116 @@
+"""The booked day on the page: sitting down now, extending, leaving early, and slots that a member's limits forbid.
+
+The node's clock stands at 15:00 on Sunday in Moscow, until a test advances it.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest_asyncio
+from playwright.async_api import Page, expect
+
+from tests.api.conftest import Node
+from tests.browser.booking import bar, cell, open_day, set_hours, tile
+from tests.browser.conftest import OpenPage
+from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
+from tests.browser.pages import assert_accessible
+
+HQ = "/api/v1/admin/spaces/hq"
+
+
+@pytest_asyncio.fixture(loop_scope="module")
+async def alice(node: Node) -> str:
+    return await node.user("alice")
+
+
+async def set_policy(node: Node, **policy: Any) -> None:
+    assert (await node.patch(HQ, {"policy": policy}, await node.admin())).status == 200
+
+
+async def expect_hours(page: Page, start: str, end: str) -> None:
+    await expect(page.locator(".book-time option:checked")).to_have_text([start, end])
+
+
+async def test_sit_down_now_extend_and_leave_early(node: Node, open_page: OpenPage, alice: str) -> None:
+    await called(node, await node.admin(), f"{HQ}/checkin", {"grace_minutes": 15})
+    bob = await node.user("bob")
+    await booked(node, bob, "A1", SUNDAY, 19)
+    await called(node, bob, "/api/v1/bookings", {
+        "space_id": "hq", "seat_id": "A2", "starts_at": f"{SUNDAY}T15:00:00+03:00", "here": True,
+    })  # fmt: skip
+    node.replica.advance(12 * 60)
+    page = await own_screen(node, open_page, "book")
+    heads = ["Desk", "Now", *(f"{hour}:00" for hour in range(16, 22))]
+    await expect(page.get_by_role("columnheader")).to_have_text(heads)
+    await expect(cell(page, "Desk A2, Now", "taken")).to_be_visible()
+    await cell(page, "Desk A1, Now").click()
+    await bar(page).get_by_role("button", name="Sit here now").click()
+    await expect(bar(page)).to_contain_text("Booked: Desk A1 · 15:00–16:00")
+    await expect(bar(page)).to_contain_text("You’re checked in")
+
+    await page.locator("#nav [data-view=mine]").click()
+    row = page.locator("[data-booking]")
+    await expect(row).to_contain_text("checked in")
+    await expect(row.locator("[data-act=leaveEarly]")).to_have_count(0)  # it would free nothing
+    await row.locator("[data-act=extend]").click()
+    dialog = page.get_by_role("dialog")
+    await expect(dialog.locator(".picks label")).to_have_text(["17:00", "18:00", "19:00"])  # then Bob comes
+    await dialog.get_by_role("radio", name="19:00").check()
+    await assert_accessible(page)
+    await dialog.get_by_role("button", name="Extend").click()
+    await expect(row).to_contain_text("15:00–19:00")
+    await expect(row).to_contain_text("checked in")
+    await row.locator("[data-act=extend]").click()
+    await expect(page.get_by_role("alert")).to_contain_text("isn’t free after 19:00")
+    await row.locator("[data-act=leaveEarly]").click()
+    await expect(dialog).to_contain_text("will end at 16:00")
+    await dialog.get_by_role("button", name="Leave early").click()
+    await expect(row).to_contain_text("15:00–16:00")
+    (booking,) = (await (await node.get("/api/v1/bookings", alice)).json())["items"]
+    assert (booking["status"], booking["ends_at"][11:16]) == ("confirmed", "16:00")
+
+
+async def test_limits_show_before_the_request(node: Node, open_page: OpenPage, alice: str) -> None:
+    """Notice, a quota and one desk at a time. What remains is offered, and the confirmation has the check-in deadline."""
+    await called(node, await node.admin(), f"{HQ}/checkin", {"grace_minutes": 15})
+    await set_policy(node, notice_minutes=90, daily_minutes=240, one_seat_at_a_time=True)
+    await booked(node, alice, "A1", SUNDAY, 20)
+    page = await own_screen(node, open_page, "book")
+    await expect_hours(page, "17:00", "20:00")
+    book = bar(page).get_by_role("button", name="Book", exact=True)
+    await cell(page, "Desk A2, 16:00", "not available to you").click()
+    await expect(bar(page)).to_contain_text("before the start")
+    await expect(book).to_be_disabled()
+    await assert_accessible(page)
+    await cell(page, "Desk A3, 20:00", "not available to you").click()
+    await expect(book).to_be_disabled()
+    await bar(page).get_by_role("button", name="Move here").click()
+    await expect(bar(page)).to_contain_text("Moved: Desk A3 · 20:00–21:00")
+
+    await booked(node, alice, "A1", MONDAY, 8, 3)
+    await open_day(page, "hq", MONDAY)
+    await set_hours(page, "12:00", "14:00")
+    await expect(page.locator(".book-notice")).to_contain_text("up to 1\u00a0h")
+    await set_hours(page, "12:00", "13:00")
+    await expect(page.locator(".book-notice")).to_be_empty()
+    await page.get_by_role("button", name="Find me a desk").click()
+    await book.click()
+    await expect(bar(page)).to_contain_text("Check in by 12:15")
+    await expect(page.locator("[role=gridcell][data-state=free]")).to_have_count(0)  # the quota is used up
+
+
+async def test_the_hours_are_the_usual_ones_or_else_the_day(
+    node: Node, open_page: OpenPage, alice: str
+) -> None:
+    await booked(node, await node.user("bob"), "A1", TUESDAY, 8, 4)
+    page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}", device="phone")
+    await expect_hours(page, "08:00", "22:00")
+    await booked(node, alice, "A2", MONDAY, 10, 7)
+    await booked(node, alice, "B1", "2026-11-25", 10, 7)
+    await page.reload()
+    await expect_hours(page, "10:00", "17:00")
+    await expect(tile(page, "A1")).to_contain_text("free 12:00–17:00")
+    await tile(page, "A1").tap()
+    await bar(page).get_by_role("button", name="Desk A1 · 12:00–17:00").tap()
+    await expect(bar(page)).to_contain_text("Booked: Desk A1 · 12:00–17:00")
