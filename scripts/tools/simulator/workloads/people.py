@@ -319,6 +319,9 @@ def _at_the_corner(person: Person, name: str, state: State, dice: random.Random)
             booking.id, CORNER, booking.seat_id, booking.start_cell, now_cell + 3 - booking.start_cell, grid
         )
         return "extend", MoveBooking(booking.revision, longer)
+    if state.version > 2 and dice.random() < 0.3:
+        here = BookSeat(name, CORNER, dice.choice(SEATS[1:]), now_cell, 3, grid)
+        return "sit-here", BookFor("", "", "", here, here=True)
     return "book-corner", BookSeat(name, CORNER, SEATS[0], SOON + dice.randrange(2), 1, grid)
 
 
