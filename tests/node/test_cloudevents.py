@@ -6,6 +6,7 @@ import json
 from typing import Any, get_args
 
 import pytest
+from msgspec.structs import replace
 
 from deskraft.node.delivery.cloudevents import (
     _STORIES,
@@ -19,6 +20,8 @@ from deskraft.node.delivery.cloudevents import (
 )
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.approval.held_places import place_of
+from deskraft.statemachine.booking.approval.model import BookingApproved
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, SeatBooked
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded
@@ -111,3 +114,20 @@ def test_places_as_text(text: str, place: Any) -> None:
 def test_no_instant_is_too_late() -> None:
     assert instant(0) == "1970-01-01T00:00:00.000Z"
     assert instant(2**60).startswith("9999-12-31T23:59:59")
+
+
+def test_a_pending_change_frees_its_approved_place_only_when_it_is_answered() -> None:
+    approved = place_of(BOOKING)
+    asked = replace(BOOKING, seat_id="B9", status="requested")
+
+    def states(event: BookingMoved | BookingApproved) -> dict[str, str]:
+        return {each["seat_id"]: each["state"] for each in story_of(event).public.data["places"]}
+
+    assert states(BookingMoved(asked, BOOKING, "ann", 5, approved=approved)) == {
+        BOOKING.seat_id: "taken",
+        "B9": "taken",
+    }
+    assert states(BookingApproved(asked, "root", 5, (approved,))) == {BOOKING.seat_id: "free"}
+    lapsed = BookingMoved(BOOKING, asked, "", 5, "declined", freed=(approved,))
+    assert states(lapsed) == {BOOKING.seat_id: "taken", "B9": "free"}
+    assert (story_of(lapsed).data["cause"], story_of(lapsed).data["by_user_id"]) == ("declined", None)

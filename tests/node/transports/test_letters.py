@@ -209,6 +209,34 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             ),
         ),
         (
+            BookingMoved(BOOKING, MOVED, "ann", 5, "ended"),
+            (
+                f"Завершено досрочно: {WHAT_RU}",
+                "Бронь завершена досрочно. Оставшееся время могут занять другие.",
+                TABLE_RU,
+                "Было:\nГде: Коворкинг на Мясницкой, Стол 1\nКогда: понедельник, 2 декабря 2030 г., 12:00–13:00 (Москва, UTC+3)",
+            ),
+            (
+                f"Ended early: {WHAT_EN}",
+                "Your booking was ended early. The rest of its time is free for others.",
+                TABLE_EN,
+                "Before:\nWhere: Коворкинг на Мясницкой, Стол 1\nWhen: Monday, 2 December 2030, 12:00–13:00 (Moscow, UTC+3)",
+            ),
+        ),
+        (
+            BookingMoved(BOOKING, MOVED, "", 5, "declined"),
+            (
+                f"Изменение отклонено: {WHAT_RU}",
+                "Изменение никто не подтвердил вовремя. Прежняя бронь остаётся в силе.",
+                TABLE_RU,
+            ),
+            (
+                f"Change declined: {WHAT_EN}",
+                "Nobody approved the change in time. Your booking stays as it was approved.",
+                TABLE_EN,
+            ),
+        ),
+        (
             BookingMoved(BOOKING, MOVED, "root", 5),
             (
                 f"Перенесено: {WHAT_RU}",

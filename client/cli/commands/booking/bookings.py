@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import shlex
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -210,10 +211,11 @@ def book(
         places = [(space_id, seat)]
         if seat == ANY:
             wanted = None if part else slots
-            found = await client.suggestions(
-                date, time, part=part, slots=wanted, space_id=space_id, attributes=attributes, fields=fields, near=near, here=here,
-                user_id=user_id, guest=guest is not None, explain=True,
+            suggest = partial(
+                client.suggestions, date, time, part=part, slots=wanted, space_id=space_id, attributes=attributes, fields=fields,
+                near=near, here=here, user_id=user_id, guest=guest is not None,
             )  # fmt: skip
+            found = await suggest() or await suggest(explain=True)
             places = [(each.space_id, each.seat_id) for each in found]
         if not places:
             raise click.ClickException(
