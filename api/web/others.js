@@ -1,6 +1,7 @@
 // The screens that a first visit does without, with their words: one file, which lib/others.js fetches as soon
 // as somebody logs in or wants one of them.
 
+import { offerSetup } from "./lib/first_run.js";
 import { prepareHandOver } from "./lib/hand_over.js";
 import { learn } from "./lib/i18n.js";
 import { install } from "./lib/install.js";
@@ -29,6 +30,7 @@ install();
 late.solve = solve;
 late.book = book;
 prepareHandOver();
+offerSetup();
 deliver([
   mine,
   history,

@@ -75,11 +75,12 @@ async def test_a_space_is_made_with_seats_and_somebody_books_there(
     await page.get_by_role("button", name="New space").click()
     form = dialog(page)
     await form.locator("[name=name]").fill("Loft on the roof")
-    await form.locator("[name=id]").fill("loft")
-    await form.locator("[name=timezone]").fill("Europe/Moscow")
-    await form.locator("[name=seats]").fill("L01-L03, Nook; L09-L07")
+    await form.locator("[name=timezone]").fill("moscow")
+    for day in ("Saturday", "Sunday"):
+        await form.get_by_label(day).check()
+    await form.locator("[name=seats]").fill("L01-L03, Nook, L09-L07")
     await send(page, "Create")
-    await expect(form.get_by_role("alert")).to_contain_text("L09-L07")  # told beside the form, which stays
+    await expect(form.get_by_role("status")).to_contain_text("L09-L07")  # told beside the form, which stays
     await assert_accessible(page)
     await form.locator("[name=seats]").fill("L01-L03, Nook")
     await send(page, "Create")
@@ -87,7 +88,7 @@ async def test_a_space_is_made_with_seats_and_somebody_books_there(
     assert await page.locator("tr[data-seat]").evaluate_all("(all) => all.map((each) => each.dataset.seat)") == [
         "L01", "L02", "L03", "Nook",
     ]  # fmt: skip
-    await page.get_by_role("button", name="Add seats").click()
+    await page.get_by_role("button", name="Add desks").click()
     await dialog(page).locator("[name=seats]").fill("M1-M2")
     await dialog(page).locator("[name=zone]").fill("Attic")
     await dialog(page).get_by_role("checkbox", name="window").check()
@@ -98,7 +99,7 @@ async def test_a_space_is_made_with_seats_and_somebody_books_there(
     await send(page, "Save")
     await expect(page.locator("tr[data-seat=Nook]")).to_contain_text("By the stairs")
     ann = await Person.registered(cluster, "ann-loft")
-    booking = await ann.book("Nook", in_days(1), space_id="loft")
+    booking = await ann.book("Nook", in_days(1), space_id="loft-on-the-roof")
     assert booking["seat_label"] == "By the stairs"
 
 
@@ -176,7 +177,7 @@ async def test_a_user_is_blocked_and_falls_out_elsewhere(
     await ann.book("F1", in_days(9), space_id="freed")
     page = await as_admin(open_page, cluster)
     await show(page, "spaces")
-    await expect(page.locator("main .warn")).to_contain_text(["Anybody can register", "No backups"])
+    await expect(page.locator("main .warn")).to_contain_text(["Anyone can sign up", "No backups"])
     await show(page, "people")
     await page.get_by_role("searchbox").fill("ann-blo")
     await page.get_by_role("link", name="ann-blocked").click()

@@ -102,11 +102,15 @@ async def test_a_seat_is_out_of_service_for_a_time_by_the_clocks_of_its_space(no
 
 
 async def test_seats_and_spaces_are_retired_and_brought_back_by_keyboard(node: Node, page: Page) -> None:
+    token = await node.admin()
+    booking = await book(node, token, "A3")  # else it would be deleted
+    assert (await node.post(f"/api/v1/bookings/{booking['id']}/cancel", None, token)).ok
     await show(page, "space?id=hq&tab=seats")
     await page.get_by_role("button", name="Retire: Desk A3").press("Enter")
     await expect(dialog(page)).to_contain_text("This affects no bookings.")
     await dialog(page).get_by_role("button", name="Apply").press("Enter")
     await expect(page.locator("tr[data-seat=A3]")).to_have_count(0)
+    await page.get_by_text("Retired desks (1)").press("Enter")
     await page.get_by_role("button", name="Bring back: Desk A3").press("Enter")
     await expect(page.locator("tr[data-seat=A3]")).to_be_visible()
     await show(page, "space?id=kolkata&tab=general")

@@ -207,7 +207,8 @@ export function settings(content, work, more = [], label = "") {
   return shape;
 }
 
-const unfold = ({ target }) => target.closest("details")?.setAttribute("open", "");
+/** Open the folded part that holds an invalid field. */
+export const unfold = ({ target }) => target.closest("details")?.setAttribute("open", "");
 
 /** Rare settings, folded away unless `open`. */
 export const folded = (title, content, open = false) =>
@@ -222,8 +223,8 @@ export const changedOf = (before, after) =>
     Object.entries(after).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(before[key])),
   );
 
-/** Something that is shown this once: a password, a secret. */
-export function showOnce(title, text, secret) {
+/** A text to pass on, with a button that copies it. */
+export function copyField(title, secret) {
   const shown = el("input", {
     readonly: true,
     value: secret,
@@ -240,9 +241,14 @@ export function showOnce(title, text, secret) {
     }
     toast(t("copied"));
   };
+  return el("div", { class: "row" }, shown, button(t("copy"), copy, ""));
+}
+
+/** Something that is shown this once: a password, a secret. */
+export function showOnce(title, text, secret) {
   return form({
     title,
-    content: [el("p", { text }), el("div", { class: "row" }, shown, button(t("copy"), copy))],
+    content: [el("p", { text }), copyField(title, secret)],
     send: t("kept"),
     leave: false,
   });

@@ -9,6 +9,7 @@ import programs from "./programs.js";
 import registration from "./registration.js";
 import reports from "./reports.js";
 import securityLog from "./security_log.js";
+import setup from "./setup/index.js";
 import space from "./space.js";
 import spaces from "./spaces.js";
 import sso from "./sso.js";
@@ -18,6 +19,7 @@ import webhooks from "./webhooks.js";
 export default [
   spaces,
   space,
+  setup,
   people,
   groups,
   registration,

@@ -163,7 +163,7 @@ export default {
       const { items } = (await ask("GET", "/api/v1/admin/spaces")).body;
       const dayOf = (milliseconds) =>
         localText(milliseconds, Intl.DateTimeFormat().resolvedOptions().timeZone).slice(0, 10);
-      const space = choice(spaceChoices(items), parameters.space);
+      const space = choice(spaceChoices(items, parameters.space), parameters.space);
       const what = choice(
         Object.keys(CUTS).map((each) => [each, t(`report.${each}`)]),
         parameters.what || "occupancy",

@@ -1,335 +1,168 @@
-// The seats of a space: several at once, what is known of each, out of service for a time, retired and back.
+// The desks of a space: a list to search and select from. Its dialogs are in seat_forms.js.
 
-import { el, find } from "../../lib/dom.js";
-import { dayName } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
-import {
-  ATTRIBUTES,
-  attributesText,
-  button,
-  change,
-  changedOf,
-  check,
-  clockInput,
-  field,
-  fill,
-  form,
-  instantOf,
-  Mistake,
-  moment,
-  save,
-  t,
-} from "./common.js";
-import { seatFields, valuesOf } from "./fields.js";
-import { seatIds } from "./spaces.js";
+import { el, icon } from "../../lib/dom.js";
+import { busy, empty } from "../../lib/ui.js";
+import { attributesText, button, fill, folded, moment, save, t } from "./common.js";
+import { seatFields } from "./fields.js";
+import { add, edit, outages, pathOf, remove } from "./seat_forms.js";
+import { nameKey } from "./seat_list.js";
 
-const pathOf = (seat) => `/seats/${encodeURIComponent(seat.id)}`;
+const SEARCH_FROM = 12; // desks
 
-const zoneField = (held, value) =>
-  field(
-    t("zone"),
-    el(
-      "span",
-      {},
-      el("input", {
-        name: "zone",
-        value,
-        maxlength: 100,
-        list: "admin-seat-zones",
-        autocomplete: "off",
-        "aria-label": t("zone"),
-      }),
-      el(
-        "datalist",
-        { id: "admin-seat-zones" },
-        ...held.space.zones.map((each) => el("option", { value: each })),
-      ),
-    ),
-  );
-
-const attributeField = (chosen) =>
+/** A phone shows only the icon. */
+const action = (drawing, text, seat, work) =>
   el(
-    "fieldset",
-    {},
-    el("legend", { text: t("attributes") }),
-    ATTRIBUTES.map((each) =>
-      check(
-        t(each),
-        el("input", { type: "checkbox", name: "attribute", value: each, checked: chosen.includes(each) }),
-      ),
-    ),
+    "button",
+    {
+      type: "button",
+      class: "quiet",
+      "aria-label": `${text}: ${seat.label}`,
+      on: { click: (event) => busy(event.currentTarget, work) },
+    },
+    icon(drawing),
+    el("span", { text }),
   );
-
-async function add(held, redraw) {
-  const own = valuesOf(held.space);
-  const count = await form({
-    title: t("addSeats"),
-    send: t("add"),
-    content: [
-      field(
-        t("seats"),
-        el("input", {
-          name: "seats",
-          required: true,
-          autofocus: true,
-          placeholder: "B1-B12",
-          autocapitalize: "none",
-        }),
-        t("rangeHint"),
-      ),
-      zoneField(held, ""),
-      attributeField([]),
-      ...own.nodes,
-      el("p", { class: "note", role: "status" }),
-    ],
-    work: async (shape) => {
-      const given = new FormData(shape);
-      const progress = find(shape, "[role=status]");
-      const [ids, zone, attributes] = [
-        seatIds(given.get("seats")),
-        given.get("zone"),
-        given.getAll("attribute"),
-      ];
-      const fields = own.read();
-      const more = Object.keys(fields).length ? { fields } : {};
-      const there = [...held.space.seats, ...held.retired_seats].map((each) => each.id);
-      const known = ids.filter((id) => there.includes(id));
-      if (known.length) throw new Mistake(t("seatsKnown", { seats: known.join(", ") }));
-      for (const [number, id] of ids.entries()) {
-        progress.textContent = `${number} / ${ids.length}`;
-        if (
-          !(await change(held, {
-            method: "POST",
-            path: "/seats",
-            body: { id, zone, attributes, ...more },
-            title: t("addSeats"),
-          }))
-        )
-          break;
-        held.space.seats.push({
-          id,
-          label: id,
-          zone: zone || null,
-          attributes,
-          x: null,
-          y: null,
-          outages: [],
-          fields,
-        }); // it is ours, not somebody else's change
-      }
-      return ids.length;
-    },
-  });
-  if (count) toast(t("saved"));
-  await redraw();
-}
-
-async function edit(held, seat, redraw) {
-  const own = valuesOf(held.space, seat);
-  const done = await form({
-    title: t("seatOf", { seat: seat.id }),
-    send: t("save"),
-    content: [
-      field(
-        t("label"),
-        el("input", { name: "label", value: seat.label, required: true, maxlength: 100, autofocus: true }),
-      ),
-      zoneField(held, seat.zone || ""),
-      attributeField(seat.attributes),
-      ...own.nodes,
-    ],
-    work: async (shape) => {
-      const given = new FormData(shape);
-      const before = { label: seat.label, zone: seat.zone || "", attributes: [...seat.attributes].sort() };
-      const fields = own.read();
-      const changed = changedOf(before, {
-        label: given.get("label"),
-        zone: given.get("zone"),
-        attributes: given.getAll("attribute").sort(),
-      });
-      const body = { ...changed, ...(Object.keys(fields).length ? { fields } : {}) };
-      return Object.keys(body).length ? change(held, { path: pathOf(seat), body, title: t("save") }) : true;
-    },
-  });
-  if (done) await redraw();
-}
-
-/**
- * All times at which it is out of service are one list, so what is sent is that list with one more or one
- * less.
- */
-async function outages(held, seat, redraw) {
-  const today = new Date(Date.now() + 60_000).toISOString().slice(0, 10);
-  const dateInput = (name, label) =>
-    el("input", { type: "date", name, value: today, required: true, "aria-label": label });
-  const kept = seat.outages.map((each) => ({ ...each, reason: each.reason || "" }));
-  const send = (list, says) =>
-    change(held, {
-      path: pathOf(seat),
-      body: { outages: list },
-      title: t("outageOf", { seat: seat.label }),
-      says,
-      look: true,
-    });
-  const list = el(
-    "ul",
-    { class: "admin-list" },
-    kept.map((each) =>
-      el(
-        "li",
-        {},
-        el("span", { text: `${moment(each.starts_at)} – ${moment(each.ends_at)}` }),
-        el("span", { class: "note", text: each.reason }),
-        button(t("takeAway"), async () => {
-          if (
-            await send(
-              kept.filter((other) => other !== each),
-              t("backInService"),
-            )
-          )
-            list.closest("dialog")?.close();
-        }),
-      ),
-    ),
-  );
-  await form({
-    title: t("outageOf", { seat: seat.label }),
-    send: t("outOfServiceThen"),
-    danger: true,
-    content: [
-      kept.length > 0 && list,
-      el("p", { class: "note", text: t("inZone", { zone: held.space.timezone }) }),
-      el(
-        "div",
-        { class: "row times" },
-        field(t("from"), dateInput("first", t("fromDate"))),
-        field(t("at"), clockInput("08:00", t("fromTime"), { name: "opens" })),
-      ),
-      el(
-        "div",
-        { class: "row times" },
-        field(t("to"), dateInput("last", t("toDate"))),
-        field(t("at"), clockInput("22:00", t("toTime"), { name: "closes" })),
-      ),
-      field(t("reason"), el("input", { name: "reason", maxlength: 200 }), t("reasonHint")),
-    ],
-    work: (shape) => {
-      const { first, last, opens, closes, reason } = Object.fromEntries(new FormData(shape));
-      const zone = held.space.timezone;
-      const says = t("outageHint", {
-        seat: seat.label,
-        when: `${dayName(first)}, ${opens} – ${dayName(last)}, ${closes}`,
-      });
-      return send(
-        [
-          ...kept,
-          { starts_at: instantOf(first, opens, zone), ends_at: instantOf(last, closes, zone), reason },
-        ],
-        says,
-      );
-    },
-  });
-  await redraw();
-}
 
 function row(held, seat, redraw) {
-  const retire = () =>
-    save(
-      held,
-      {
-        path: pathOf(seat),
-        body: { retired: true },
-        title: t("retireSeat", { seat: seat.label }),
-        says: t("retireSeatHint"),
-        look: true,
-      },
-      redraw,
-    );
-  return el(
+  const tick = el("input", { type: "checkbox", "aria-label": t("desks.select", { seat: seat.label }) });
+  const removal = t(held.deletable_seats?.includes(seat.id) ? "desks.delete" : "takeOut");
+  const features = attributesText(held.space, seat);
+  const node = el(
     "tr",
     { data: { seat: seat.id } },
-    el(
-      "th",
-      { scope: "row" },
-      el("b", { text: seat.label }),
-      seat.label === seat.id ? "" : el("small", { text: seat.id }),
-    ),
+    el("td", {}, el("label", {}, tick)),
+    el("th", { scope: "row", text: seat.label, title: `ID: ${seat.id}` }),
     el("td", { text: seat.zone || "" }),
-    el("td", { text: attributesText(held.space, seat) }),
     el(
       "td",
       {},
-      ...seat.outages.map((each) =>
+      features && el("span", { text: features }),
+      seat.outages.map((each) =>
         el("span", { class: "chip warn", text: `⚠ ${moment(each.starts_at)}–${moment(each.ends_at)}` }),
       ),
     ),
     el(
       "td",
       {},
-      el(
-        "div",
-        { class: "row end" },
-        button(t("edit"), () => edit(held, seat, redraw), "quiet", {
-          "aria-label": `${t("edit")}: ${seat.label}`,
-        }),
-        button(t("outages"), () => outages(held, seat, redraw), "quiet", {
-          "aria-label": `${t("outages")}: ${seat.label}`,
-        }),
-        button(t("takeOut"), retire, "quiet", { "aria-label": `${t("retire")}: ${seat.label}` }),
-      ),
+      action("edit", t("edit"), seat, () => edit(held, [seat], redraw)),
+      action("clock", t("outages"), seat, () => outages(held, seat, redraw)),
+      action("trash", removal, seat, () => remove(held, [seat], redraw)),
     ),
+  );
+  return { seat, tick, node, words: nameKey(`${seat.label} ${seat.id} ${seat.zone ?? ""} ${features}`) };
+}
+
+/** The table with its search field, and the bar that acts on the selection. Hidden desks are not selected. */
+function list(held, redraw) {
+  const rows = held.space.seats.map((seat) => row(held, seat, redraw));
+  const shown = () => rows.filter((each) => !each.node.hidden);
+  const selected = () => rows.filter((each) => each.tick.checked).map((each) => each.seat);
+  const all = el("input", { type: "checkbox", "aria-label": t("desks.selectAll") });
+  const count = el("p", { role: "status" });
+  const removal = button("", () => remove(held, selected(), redraw), "danger");
+  const bar = el(
+    "div",
+    { class: "card bar seat-bar", hidden: true },
+    count,
+    el(
+      "div",
+      { class: "row" },
+      button(t("edit"), () => edit(held, selected(), redraw), "main"),
+      removal,
+    ),
+  );
+  const nothing = el("p", { class: "empty", text: t("desks.noMatch"), hidden: true });
+  const update = () => {
+    const seats = selected();
+    const deletable = seats.filter((seat) => held.deletable_seats?.includes(seat.id)).length;
+    all.checked = seats.length > 0 && seats.length === shown().length;
+    all.indeterminate = seats.length > 0 && !all.checked;
+    bar.hidden = !seats.length;
+    nothing.hidden = shown().length > 0;
+    count.textContent = t("desks.selected", { count: seats.length });
+    removal.textContent = t(deletable ? "desks.delete" : "takeOut");
+  };
+  all.addEventListener("change", () => {
+    for (const each of shown()) each.tick.checked = all.checked;
+    update();
+  });
+  let last = null;
+  for (const each of rows)
+    each.tick.addEventListener("click", ({ shiftKey }) => {
+      const [from, to] = [last, each].map((one) => shown().indexOf(one)).sort((a, b) => a - b);
+      if (shiftKey && from >= 0)
+        for (const one of shown().slice(from, to + 1)) one.tick.checked = each.tick.checked;
+      last = each;
+      update();
+    });
+  const search = el("input", {
+    type: "search",
+    placeholder: t("desks.search"),
+    "aria-label": t("desks.search"),
+  });
+  search.addEventListener("input", () => {
+    for (const each of rows) {
+      each.node.hidden = !each.words.includes(nameKey(search.value));
+      each.tick.checked &&= !each.node.hidden;
+    }
+    update();
+  });
+  const head = el(
+    "tr",
+    {},
+    el("td", {}, el("label", {}, all)),
+    ["seat", "zone", "attributes"].map((each) => el("th", { scope: "col", text: t(each) })),
+    el("th", { scope: "col" }, el("span", { class: "unseen", text: t("acts") })),
+  );
+  const table = el(
+    "table",
+    { class: "seat-table" },
+    el("thead", {}, head),
+    el(
+      "tbody",
+      {},
+      rows.map((each) => each.node),
+    ),
+  );
+  return {
+    search: rows.length >= SEARCH_FROM && search,
+    node: el("div", {}, el("div", { class: "card seat-card" }, table, nothing), bar),
+  };
+}
+
+function retiredList(held, redraw) {
+  const restore = (seat) =>
+    save(held, { path: pathOf(seat), body: { retired: false }, title: t("restore") }, redraw);
+  const rows = held.retired_seats.map((seat) =>
+    el(
+      "li",
+      {},
+      el("b", { text: seat.label }),
+      action("refresh", t("restore"), seat, () => restore(seat)),
+      held.deletable_seats?.includes(seat.id) &&
+        action("trash", t("desks.delete"), seat, () => remove(held, [seat], redraw)),
+    ),
+  );
+  return folded(
+    `${t("retiredSeats")} (${rows.length})`,
+    el("ul", { class: "admin-list card seat-retired" }, rows),
   );
 }
 
 export default function seats(body, held, redraw) {
-  const back = (seat) =>
-    button(
-      `${seat.label} ↩`,
-      () => save(held, { path: pathOf(seat), body: { retired: false }, title: t("restore") }, redraw),
-      "quiet",
-      { "aria-label": `${t("restore")}: ${seat.label}` },
-    );
-  const heads = ["seat", "zone", "attributes", "outOfService"].map((each) =>
-    el("th", { scope: "col", text: t(each) }),
-  );
+  const count = held.space.seats.length;
+  const { search, node } = list(held, redraw);
   fill(
     body,
     el(
       "div",
-      { class: "row" },
+      { class: "row seat-tools" },
       button(t("addSeats"), () => add(held, redraw), "main"),
-      el("span", {
-        class: "note",
-        text: `${t("seats_", { count: held.space.seats.length })} · ${t("inZone", { zone: held.space.timezone })}`,
-      }),
+      el("span", { class: "note", text: t("seats_", { count }) }),
+      search,
     ),
-    el(
-      "div",
-      { class: "card" },
-      el(
-        "table",
-        { class: "admin-table" },
-        el(
-          "thead",
-          {},
-          el(
-            "tr",
-            {},
-            ...heads,
-            el("th", { scope: "col" }, el("span", { class: "unseen", text: t("acts") })),
-          ),
-        ),
-        el("tbody", {}, ...held.space.seats.map((each) => row(held, each, redraw))),
-      ),
-    ),
+    count ? node : empty(t("desks.none")),
+    held.retired_seats.length > 0 && retiredList(held, redraw),
     seatFields(held, redraw),
-    held.retired_seats.length > 0 &&
-      el(
-        "section",
-        {},
-        el("h2", { text: t("retiredSeats") }),
-        el("p", { class: "note", text: t("retiredSeatsHint") }),
-        el("div", { class: "row" }, ...held.retired_seats.map(back)),
-      ),
   );
 }

@@ -25,7 +25,8 @@ import plan from "./plan.js";
 import rules from "./rules.js";
 import seats from "./seats.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
-import { zoneInput } from "./spaces.js";
+import { zoneInput } from "./space_fields.js";
+import { deletionCard } from "./spaces.js";
 
 /** The name, the zone, the slots; and retiring it. */
 function general(body, held, redraw) {
@@ -93,6 +94,7 @@ function general(body, held, redraw) {
       el("p", { text: t(`${words}Hint`) }),
       el("div", { class: "row" }, button(t(words), retire, retired ? "main" : "danger")),
     ),
+    held.deletable && deletionCard(held),
   );
 }
 

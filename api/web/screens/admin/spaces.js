@@ -1,144 +1,73 @@
-// All spaces, the retired ones too, and a new one.
+// All spaces, what is left to set up, and creating and deleting a space.
 
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { button, clockInput, field, fill, form, frame, hoursText, href, load, Mistake, t } from "./common.js";
-
-const MAX_AT_ONCE = 200; // seats of one line such as "A1-A20"
-
-/**
- * The ids that a line such as "A1-A20, B2" names; "A01-A12" keeps its zeros. Throws an Error with words for
- * people.
- */
-export function seatIds(line) {
-  const ids = line
-    .split(/[\s,;]+/)
-    .filter(Boolean)
-    .flatMap((part) => {
-      const range = /^(.*?)(\d+)[-–](.*?)(\d+)$/.exec(part);
-      if (!range) return [part];
-      const [, before, from, again, to] = range;
-      if (
-        (again && again !== before) ||
-        Number(to) < Number(from) ||
-        Number(to) - Number(from) >= MAX_AT_ONCE
-      )
-        throw new Mistake(t("badRange", { part }));
-      return Array.from(
-        { length: Number(to) - Number(from) + 1 },
-        (_, number) => before + String(Number(from) + number).padStart(from.length, "0"),
-      );
-    });
-  const wrong = ids.find((id) => !/^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/.test(id));
-  if (wrong !== undefined) throw new Mistake(t("badSeat", { part: wrong }));
-  const unique = [...new Set(ids)];
-  if (!unique.length || unique.length > MAX_AT_ONCE) throw new Mistake(t("badCount", { max: MAX_AT_ONCE }));
-  return unique;
-}
-
-/** The zones of the world, offered while one types. */
-export const zoneInput = (value) =>
-  el(
-    "span",
-    {},
-    el("input", {
-      name: "timezone",
-      value,
-      required: true,
-      list: "admin-zones",
-      autocomplete: "off",
-      "aria-label": t("timezone"),
-    }),
-    el(
-      "datalist",
-      { id: "admin-zones" },
-      ...Intl.supportedValuesOf("timeZone").map((each) => el("option", { value: each })),
-    ),
-  );
+import { confirmDialog, toast } from "../../lib/ui.js";
+import { button, fill, folded, form, frame, hoursText, href, load, t } from "./common.js";
+import { seatListField } from "./seat_list.js";
+import { checklistCard, readProgress, welcomeCard } from "./setup/checklist.js";
+import { createSpace, hoursFields, nameFields, newDraft, reviseSpace } from "./space_fields.js";
 
 async function create() {
-  const made = await form({
+  const [names, hours, list] = [nameFields(newDraft()), hoursFields(newDraft()), seatListField()];
+  /** @type {any} */
+  let held = null;
+  await form({
     title: t("newSpace"),
     send: t("create"),
-    content: [
-      field(t("name"), el("input", { name: "name", required: true, maxlength: 100, autofocus: true })),
-      field(
-        t("id"),
-        el("input", {
-          name: "id",
-          required: true,
-          maxlength: 32,
-          pattern: "[a-z][a-z0-9_\\-]*",
-          autocapitalize: "none",
-        }),
-        t("idHint"),
-      ),
-      field(t("timezone"), zoneInput(Intl.DateTimeFormat().resolvedOptions().timeZone)),
-      el(
-        "div",
-        { class: "row times" },
-        field(t("opens"), clockInput("08:00", t("opens"), { name: "opens" })),
-        field(t("closes"), clockInput("22:00", t("closes"), { name: "closes" })),
-        field(
-          t("slot"),
-          el("input", {
-            name: "slot",
-            type: "number",
-            min: 5,
-            max: 1440,
-            step: 5,
-            value: 60,
-            required: true,
-          }),
-        ),
-      ),
-      field(
-        t("seats"),
-        el("input", { name: "seats", required: true, value: "A1-A10", autocapitalize: "none" }),
-        t("rangeHint"),
-      ),
-    ],
-    work: async (shape) => {
-      const { name, id, timezone, opens, closes, slot, seats } = Object.fromEntries(new FormData(shape));
-      const body = {
-        id,
-        name,
-        timezone,
-        opens,
-        closes,
-        slot_minutes: Number(slot),
-        seats: seatIds(seats).map((each) => ({ id: each })),
-      };
-      await ask("POST", "/api/v1/admin/spaces", { body });
-      return id;
+    content: [...names.nodes, ...hours.nodes, list.node],
+    work: async () => {
+      hours.check();
+      const draft = { ...names.read(), ...hours.read() };
+      held ??= await createSpace(draft, list.read());
+      list.input.disabled = true; // should the next request fail, only that is repeated
+      return reviseSpace(held, draft);
     },
   });
-  if (made) location.hash = href("space", { id: made });
+  if (held) location.hash = href("space", { id: held.id });
+}
+
+/** The card with which a space that was never booked is deleted. */
+export function deletionCard(held) {
+  const { name } = held.space;
+  const remove = async () => {
+    const title = t("desks.deleteTitle", { what: name });
+    if (!(await confirmDialog(t("deleteSpaceHint"), { danger: true, title, confirm: t("deleteSpace") })))
+      return;
+    await ask("DELETE", `/api/v1/admin/spaces/${encodeURIComponent(held.id)}`);
+    toast(t("desks.deleted", { what: name }));
+    location.hash = href("spaces");
+  };
+  return el(
+    "section",
+    { class: "card admin-form" },
+    el("h2", { text: t("deleteSpace") }),
+    el("p", { text: t("deleteSpaceHint") }),
+    el("div", { class: "row" }, button(t("deleteSpace"), remove, "danger")),
+  );
 }
 
 function card({ space, retired }) {
-  const link = el("a", { href: href("space", { id: space.id }), text: space.name });
-  const hours = new Set(Object.values(space.hours).map(hoursText));
+  const open = new Set(Object.values(space.hours).filter(Boolean).map(hoursText));
+  const hours = open.size ? `${space.opens}–${space.closes}` : t("closed");
   return el(
     "li",
-    { class: `card${retired ? " past" : ""}` },
-    el("h2", {}, link, retired && el("span", { class: "chip", text: t("retired") })),
-    el("p", { class: "note", text: `${space.id} · ${space.timezone}` }),
-    el("p", {
-      text: `${t("seats_", { count: space.seats.length })} · ${hours.size === 1 ? [...hours][0] : `${space.opens}–${space.closes}`} · ${t("minutes", { count: space.slot_minutes })}`,
-    }),
+    { class: `card${retired ? " past" : ""}`, data: { space: space.id } },
+    el("h2", {}, el("a", { href: href("space", { id: space.id }), text: space.name })),
+    el("p", { text: `${t("seats_", { count: space.seats.length })} · ${hours}` }),
+    el("p", { class: "note", text: `${space.timezone} · ID ${space.id}` }),
+    retired && el("p", {}, el("a", { href: href("reports", { space: space.id }), text: t("reports") })),
   );
 }
 
 /** Settings that are unsafe for real use, as the doctor reports them. */
-async function warnings() {
-  const { body } = await ask("GET", "/api/v1/cluster/diagnosis");
-  const open = body.unlimited_spaces || []; // a node of an earlier release has neither field
-  const texts = [
-    open.length > 0 && t("warnOpen", { spaces: open.join(", ") }),
-    body.lacks_backup_schedule && t("warnBackups"),
+function warnings({ spaces, unlimited, setup }) {
+  const names = spaces.filter(({ space }) => unlimited.includes(space.id)).map(({ space }) => space.name);
+  const warning = (name, text) => el("p", { class: "warn", data: { warning: name }, text });
+  return [
+    names.length > 0 && warning("open", t("warnOpen", { spaces: names.join(", ") })),
+    !setup.has_backups && warning("backups", t("warnBackups")),
   ];
-  return texts.filter(Boolean).map((text) => el("p", { class: "warn", text }));
 }
 
 export default {
@@ -148,8 +77,17 @@ export default {
   show(container) {
     const body = frame(container, "spaces", t("spaces"), button(t("newSpace"), create, "main"));
     load(body, async () => {
-      const [listed, unsafe] = await Promise.all([ask("GET", "/api/v1/admin/spaces"), warnings()]);
-      fill(body, unsafe, el("ul", { class: "admin-cards" }, listed.body.items.map(card)));
+      const progress = await readProgress();
+      const cards = (spaces) => el("ul", { class: "admin-cards" }, spaces.map(card));
+      const retired = progress.spaces.filter((each) => each.retired);
+      const isNew = progress.setup.placeholder_space_id && progress.spaces.length === 1;
+      fill(
+        body,
+        isNew ? welcomeCard() : warnings(progress),
+        cards(progress.spaces.filter((each) => !each.retired)),
+        retired.length > 0 && folded(`${t("retiredSpaces")} (${retired.length})`, cards(retired)),
+        !isNew && checklistCard(progress),
+      );
     });
   },
 };

@@ -74,8 +74,8 @@ export const attributesText = (space, seat) =>
 export const datesText = ({ first, last }) =>
   first === last ? dayName(first) : `${dayName(first)} – ${dayName(last)}`;
 
-/** The options of a list of spaces: retired ones come last, and are marked. */
-export const spaceChoices = (items) =>
+/** The options of a list of spaces. A retired one is there only when a link has asked for it, and is marked. */
+export const spaceChoices = (items, askedFor = "") =>
   items
-    .toSorted((one, other) => one.retired - other.retired)
+    .filter(({ space, retired }) => !retired || space.id === askedFor)
     .map(({ space, retired }) => [space.id, retired ? `${space.name} (${t("retired")})` : space.name]);

@@ -1,0 +1,258 @@
+// The dialogs of the desk list: add, edit one or many, take out of service, delete or retire.
+
+import { el } from "../../lib/dom.js";
+import { dayName } from "../../lib/time.js";
+import { confirmDialog, toast } from "../../lib/ui.js";
+import {
+  ATTRIBUTES,
+  button,
+  change,
+  check,
+  clockInput,
+  field,
+  form,
+  instantOf,
+  Mistake,
+  moment,
+  t,
+} from "./common.js";
+import { valuesOf } from "./fields.js";
+import { nameKey, seatListField } from "./seat_list.js";
+
+export const pathOf = (seat) => `/seats/${encodeURIComponent(seat.id)}`;
+
+/** Add, change and delete desks in one request; resolves as `change` does. */
+export const changeSeats = (held, body, more) =>
+  change(held, { method: "POST", path: "/seat-changes", body, title: t("save"), ...more });
+
+/** The request that takes desks away: those that were never booked are deleted, the others retired. */
+export function removalOf(held, seats) {
+  const ids = seats.map((seat) => seat.id);
+  const deletable = new Set(held.deletable_seats);
+  return {
+    delete: ids.filter((id) => deletable.has(id)),
+    change: ids.filter((id) => !deletable.has(id)).map((id) => ({ id, retired: true })),
+  };
+}
+
+/** Fields for what desks can share, filled with what `seats` have in common. `changesOf(seat)`: what was changed. */
+function sharedFields(held, seats) {
+  const zones = new Set(seats.map((seat) => seat.zone || ""));
+  const isMixed = zones.size > 1;
+  const zone = el("input", {
+    name: "zone",
+    value: isMixed ? "" : [...zones][0],
+    placeholder: isMixed && t("desks.mixed"),
+    maxlength: 100,
+    list: "admin-seat-zones",
+    autocomplete: "off",
+  });
+  const noZone = el("input", { type: "checkbox", on: { change: () => zone.toggleAttribute("disabled") } });
+  const ticks = ATTRIBUTES.map((value) => {
+    const count = seats.filter((seat) => seat.attributes.includes(value)).length;
+    const input = el("input", {
+      type: "checkbox",
+      name: "attribute",
+      value,
+      checked: count === seats.length,
+    });
+    input.indeterminate = count > 0 && count < seats.length;
+    return input;
+  });
+  const common = Object.entries(seats[0].fields ?? {}).filter(([id, value]) =>
+    seats.every((seat) => seat.fields[id] === value),
+  );
+  const own = valuesOf(held.space, { fields: Object.fromEntries(common) });
+  return {
+    nodes: [
+      field(t("zone"), zone),
+      el(
+        "datalist",
+        { id: "admin-seat-zones" },
+        held.space.zones.map((value) => el("option", { value })),
+      ),
+      isMixed && check(t("desks.noZone"), noZone),
+      el(
+        "fieldset",
+        {},
+        el("legend", { text: t("attributes") }),
+        ticks.map((each) => check(t(each.value), each)),
+      ),
+      ...own.nodes,
+    ],
+    changesOf(seat) {
+      const typed = zone.value.trim();
+      const named = noZone.checked ? "" : typed || (isMixed ? seat.zone || "" : "");
+      const attributes = ticks
+        .filter((each) => (each.indeterminate ? seat.attributes.includes(each.value) : each.checked))
+        .map((each) => each.value);
+      const fields = own.read();
+      return {
+        ...(named !== (seat.zone || "") && { zone: named }),
+        ...(String(attributes.toSorted()) !== String(seat.attributes.toSorted()) && { attributes }),
+        ...(Object.keys(fields).length > 0 && { fields }),
+      };
+    },
+  };
+}
+
+export async function add(held, redraw) {
+  const blank = { attributes: [] };
+  const list = seatListField({ existing: held.space.seats.map((seat) => seat.label), autofocus: true });
+  const shared = sharedFields(held, [blank]);
+  const count = await form({
+    title: t("addSeats"),
+    send: t("add"),
+    content: [list.node, ...shared.nodes],
+    work: async () => {
+      const seats = list.read().map((label) => ({ label, ...shared.changesOf(blank) }));
+      return (await changeSeats(held, { add: seats }, { title: t("addSeats") })) && seats.length;
+    },
+  });
+  if (count) toast(t("desks.added", { count }));
+  await redraw();
+}
+
+/** Edit one desk, or what several share. */
+export async function edit(held, seats, redraw) {
+  const [first] = seats;
+  const isOne = seats.length === 1;
+  const name = el("input", {
+    name: "label",
+    value: first.label,
+    required: true,
+    maxlength: 100,
+    autofocus: true,
+  });
+  const shared = sharedFields(held, seats);
+  const saveOne = () => {
+    const label = name.value.trim() || first.label;
+    const isRenamed = label !== first.label;
+    if (
+      isRenamed &&
+      held.space.seats.some((seat) => seat.id !== first.id && nameKey(seat.label) === nameKey(label))
+    )
+      throw new Mistake(t("list.known", { seats: label }));
+    const body = { ...(isRenamed && { label }), ...shared.changesOf(first) };
+    return !Object.keys(body).length || change(held, { path: pathOf(first), body, title: t("save") });
+  };
+  const saveMany = () => {
+    const changes = seats
+      .map((seat) => ({ id: seat.id, ...shared.changesOf(seat) }))
+      .filter((each) => Object.keys(each).length > 1);
+    return !changes.length || changeSeats(held, { change: changes });
+  };
+  const done = await form({
+    title: isOne ? first.label : t("desks.editMany", { count: seats.length }),
+    send: t("save"),
+    content: [
+      isOne ? field(t("name"), name) : el("p", { class: "note", text: t("desks.editManyHint") }),
+      ...shared.nodes,
+    ],
+    work: async () => (isOne ? saveOne() : saveMany()),
+  });
+  if (!done) return;
+  toast(t(done === true ? "nothingChanged" : "saved"));
+  await redraw();
+}
+
+/** Delete the desks that were never booked and retire the others, after asking. */
+export async function remove(held, seats, redraw) {
+  const body = removalOf(held, seats);
+  const [deleted, retired] = [body.delete.length, body.change.length];
+  const what = seats.length === 1 ? seats[0].label : t("seats_", { count: seats.length });
+  const title = t(retired ? (deleted ? "desks.removeTitle" : "desks.retireTitle") : "desks.deleteTitle", {
+    what,
+  });
+  if (
+    !retired &&
+    !(await confirmDialog(t("desks.deleteHint"), { danger: true, title, confirm: t("desks.delete") }))
+  )
+    return;
+  const says = deleted ? t("desks.removeHint", { deleted, retired }) : t("desks.retireHint");
+  // Retiring one desk needs no request that an older cluster would refuse.
+  const done =
+    seats.length === 1 && retired
+      ? await change(held, { path: pathOf(seats[0]), body: { retired: true }, title, says, look: true })
+      : await changeSeats(held, body, { title, says, look: retired > 0 });
+  if (done) toast(t(retired ? "saved" : "desks.deleted", { what }));
+  await redraw();
+}
+
+/**
+ * All times at which it is out of service are one list, so what is sent is that list with one more or one
+ * less.
+ */
+export async function outages(held, seat, redraw) {
+  const today = new Date(Date.now() + 60_000).toISOString().slice(0, 10);
+  const dateInput = (name, label) =>
+    el("input", { type: "date", name, value: today, required: true, "aria-label": label });
+  const kept = seat.outages.map((each) => ({ ...each, reason: each.reason || "" }));
+  const send = (list, says) =>
+    change(held, {
+      path: pathOf(seat),
+      body: { outages: list },
+      title: t("outageOf", { seat: seat.label }),
+      says,
+      look: true,
+    });
+  const list = el(
+    "ul",
+    { class: "admin-list" },
+    kept.map((each) =>
+      el(
+        "li",
+        {},
+        el("span", { text: `${moment(each.starts_at)} – ${moment(each.ends_at)}` }),
+        el("span", { class: "note", text: each.reason }),
+        button(t("takeAway"), async () => {
+          if (
+            await send(
+              kept.filter((other) => other !== each),
+              t("backInService"),
+            )
+          )
+            list.closest("dialog")?.close();
+        }),
+      ),
+    ),
+  );
+  await form({
+    title: t("outageOf", { seat: seat.label }),
+    send: t("outOfServiceThen"),
+    danger: true,
+    content: [
+      kept.length > 0 && list,
+      el("p", { class: "note", text: t("inZone", { zone: held.space.timezone }) }),
+      el(
+        "div",
+        { class: "row times" },
+        field(t("from"), dateInput("first", t("fromDate"))),
+        field(t("at"), clockInput("08:00", t("fromTime"), { name: "opens" })),
+      ),
+      el(
+        "div",
+        { class: "row times" },
+        field(t("to"), dateInput("last", t("toDate"))),
+        field(t("at"), clockInput("22:00", t("toTime"), { name: "closes" })),
+      ),
+      field(t("reason"), el("input", { name: "reason", maxlength: 200 }), t("reasonHint")),
+    ],
+    work: (shape) => {
+      const { first, last, opens, closes, reason } = Object.fromEntries(new FormData(shape));
+      const zone = held.space.timezone;
+      const says = t("outageHint", {
+        seat: seat.label,
+        when: `${dayName(first)}, ${opens} – ${dayName(last)}, ${closes}`,
+      });
+      return send(
+        [
+          ...kept,
+          { starts_at: instantOf(first, opens, zone), ends_at: instantOf(last, closes, zone), reason },
+        ],
+        says,
+      );
+    },
+  });
+  await redraw();
+}

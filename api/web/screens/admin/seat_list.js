@@ -1,0 +1,126 @@
+// A list of desk names as people type it, with a live preview. The command line has the same grammar in
+// client/seat_lists.py.
+
+import { el } from "../../lib/dom.js";
+import { field, fill, Mistake, t } from "./forms.js";
+
+const MAX_SEATS = 1000;
+const MAX_NAME = 100;
+const MAX_PREVIEWED = 12; // of one range
+
+const ITEM = /\s*(?:"([^"\n]*)"|«([^»\n]*)»|“([^”\n]*)”)[^\S\n]*(?=[,，、،\n]|$)|([^,，、،\n]+)/g;
+const RANGE = /^(.*?)(?<!\d)(\d+)(\D*?) ?(?:[-‐‑‒–—−…]|\.{2,3}) ?(?:\1)?(\d+)(\D*)$/i;
+const TWO_ENDS = /\d ?(?:[-‐‑‒–—−…]|\.{2,3}) ?\D*\d+$/;
+
+/** Equal for names that the server takes for the same one. */
+export const nameKey = (name) =>
+  name
+    .normalize("NFKC")
+    .toLowerCase()
+    .replaceAll("ё", "е")
+    .replace(/[‐‑‒–—−]/g, "-")
+    .replace(/\s+/g, " ")
+    .trim();
+
+function expanded(part) {
+  const found = RANGE.exec(part);
+  if (!found && !TWO_ENDS.test(part)) return [part];
+  const [, prefix, first, inner, last, suffix] = found ?? [];
+  if (!found || Number(last) < Number(first) || !["", suffix].includes(inner))
+    throw new Mistake(t("list.badRange", { part }));
+  const length = Math.min(Number(last) - Number(first), MAX_SEATS) + 1;
+  return Array.from(
+    { length },
+    (_, step) => prefix + String(BigInt(first) + BigInt(step)).padStart(first.length, "0") + suffix,
+  );
+}
+
+/** The names of each item of a list: one, or those of a range. */
+function itemsOf(text) {
+  const items = [];
+  let count = 0;
+  for (const [, ...groups] of text.matchAll(ITEM)) {
+    const part = groups.join("").replace(/\s+/g, " ").trim();
+    if (!part) continue;
+    const names = groups[3] === undefined || part.length > 2 * MAX_NAME + 3 ? [part] : expanded(part);
+    if (names.some((name) => name.length > MAX_NAME))
+      throw new Mistake(t("list.tooLong", { part: `${part.slice(0, 30)}…`, max: MAX_NAME }));
+    items.push(names);
+    count += names.length;
+    if (count > MAX_SEATS) throw new Mistake(t("list.tooMany", { max: MAX_SEATS }));
+  }
+  return items;
+}
+
+/**
+ * The names in a list separated by commas or lines. "Desk 1-Desk 3" and "Desk 1-3" are ranges, and "A01-A12"
+ * keeps its zeros. A name in quotes is taken as it is. Throws a Mistake.
+ */
+export const seatNames = (text) => itemsOf(text).flat();
+
+/** A long range is shown by its ends, so that what follows it stays in sight. */
+function chipsOf(names) {
+  const chips = (some) => some.map((text) => el("li", { text }));
+  if (names.length <= MAX_PREVIEWED) return chips(names);
+  return [...chips(names.slice(0, 4)), el("li", { class: "gap", text: "…" }), ...chips(names.slice(-2))];
+}
+
+/** A list that gives exactly these names. */
+export const seatListOf = (names) =>
+  names
+    .map((name) => (RANGE.test(name) || TWO_ENDS.test(name) || /[,，、،]/.test(name) ? `“${name}”` : name))
+    .join(", ");
+
+const someOf = (names) => [...new Set(names)].slice(0, 5).join(", ") + (names.length > 5 ? "…" : "");
+
+function checked(text, existing) {
+  const names = seatNames(text);
+  const taken = new Set(existing.map(nameKey));
+  const known = names.filter((name) => taken.has(nameKey(name)));
+  if (known.length) throw new Mistake(t("list.known", { seats: someOf(known) }));
+  const twice = names.filter((name) => taken.size === taken.add(nameKey(name)).size);
+  if (twice.length) throw new Mistake(t("list.twice", { seats: someOf(twice) }));
+  if (taken.size > MAX_SEATS) throw new Mistake(t("list.tooMany", { max: MAX_SEATS }));
+  return names;
+}
+
+/** The field and its preview. `existing`: the names that the space has. `read()` gives the names typed. */
+export function seatListField({ value = "", existing = [], autofocus = false } = {}) {
+  const input = el("textarea", {
+    name: "seats",
+    rows: 2,
+    required: true,
+    autofocus,
+    placeholder: t("list.example"),
+    spellcheck: "false",
+    autocapitalize: "none",
+  });
+  input.value = value;
+  const status = el("p", { role: "status" });
+  const chips = el("ul", { tabindex: 0, "aria-label": t("list.preview") });
+  const update = () => {
+    /** @type {string[]} */
+    let names = [];
+    let mistake = "";
+    try {
+      names = checked(input.value, existing);
+    } catch (error) {
+      if (!(error instanceof Mistake)) throw error;
+      mistake = error.message;
+    }
+    input.setCustomValidity(mistake || (names.length ? "" : t("list.empty")));
+    status.className = mistake ? "warn" : names.length ? "" : "note";
+    status.textContent = mistake || (names.length ? t("seats_", { count: names.length }) : t("list.waiting"));
+    chips.hidden = !names.length;
+    fill(chips, names.length ? itemsOf(input.value).flatMap(chipsOf) : []);
+  };
+  input.addEventListener("input", update);
+  update();
+  const node = el(
+    "div",
+    { class: "seat-list" },
+    field(t("list.label"), input, t("list.hint")),
+    el("div", { class: "seat-preview" }, status, chips),
+  );
+  return { node, input, read: () => checked(input.value, existing) };
+}

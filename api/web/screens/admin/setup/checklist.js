@@ -1,0 +1,103 @@
+// What is left to set up, and how to do each thing. Nothing is ticked by hand: the cluster says what is done.
+
+import { ask } from "../../../lib/api.js";
+import { el, icon } from "../../../lib/dom.js";
+import { hash } from "../../../lib/route.js";
+import { href, t } from "../common.js";
+
+const FOLDED = "checklist-folded";
+const MAIL = [
+  "smtp:",
+  "  host: mail.example.org",
+  "  from: desk@example.org",
+  "  user: desk",
+  "  password_env: DESKRAFT_SMTP_PASSWORD",
+].join("\n");
+const BACKUPS = "deskraft cluster backups --every 6h --keep 28 --to /var/backups/deskraft";
+
+/** All spaces, the ids of those that a stranger could fill, and what the cluster has set up. */
+export async function readProgress() {
+  const [listed, diagnosis, setup] = await Promise.all(
+    ["admin/spaces", "cluster/diagnosis", "admin/setup"].map(
+      async (path) => (await ask("GET", `/api/v1/${path}`)).body,
+    ),
+  );
+  return { spaces: listed.items, unlimited: diagnosis.unlimited_spaces ?? [], setup };
+}
+
+/** Each has a `link` to where it is done on the page, or `code` for whoever runs the servers. */
+function tasksOf({ spaces, unlimited, setup }) {
+  const example = setup.placeholder_space_id;
+  const own = spaces.filter((each) => !each.retired && each.space.id !== example).map((each) => each.space);
+  const tab = (id, name) => (id ? href("space", { id, tab: name }) : href("setup"));
+  const hasPlan = own.some((space) => space.seats.some((seat) => seat.x !== null));
+  return [
+    { name: "desks", done: own.length > 0, link: href("setup") },
+    ...(example && own.length ? [{ name: "example", done: false, link: tab(example, "general") }] : []),
+    { name: "plan", done: hasPlan, link: tab(own[0]?.id, "plan") },
+    { name: "limits", done: !unlimited.length, link: tab(unlimited[0], "rules") },
+    { name: "people", done: setup.has_members, link: href("people") },
+    { name: "factor", done: setup.has_second_factor, link: hash("account") },
+    { name: "address", done: setup.has_public_url, code: `public_url: ${location.origin}` },
+    { name: "mail", done: setup.has_mail, code: MAIL },
+    { name: "backups", done: setup.has_backups, code: BACKUPS },
+  ];
+}
+
+function item({ name, done, link = "", code = "" }) {
+  const mark = el("span", { class: "setup-mark" }, done && icon("check"));
+  const title = el(
+    "h3",
+    { text: t(`task.${name}`) },
+    done && el("span", { class: "unseen", text: `: ${t("setup.isDone")}` }),
+  );
+  const how =
+    code !== "" &&
+    el(
+      "details",
+      {},
+      el("summary", { text: t("setup.how") }),
+      el("p", { text: t(`task.${name}.how`) }),
+      el("pre", { text: code }),
+    );
+  return el(
+    "li",
+    { data: { task: name, done } },
+    mark,
+    el("div", {}, title, !done && [el("p", { class: "note", text: t(`task.${name}.why`) }), how]),
+    !done &&
+      link !== "" &&
+      el("a", {
+        class: "button",
+        href: link,
+        text: t("setup.go"),
+        "aria-label": `${t("setup.go")}: ${t(`task.${name}`)}`,
+      }),
+  );
+}
+
+/** The checklist, open tasks first; nothing once all are done. Folding it is remembered. */
+export function checklistCard(progress, { open = !localStorage.getItem(FOLDED) } = {}) {
+  const tasks = tasksOf(progress).sort((a, b) => Number(a.done) - Number(b.done));
+  const done = tasks.filter((each) => each.done).length;
+  if (done === tasks.length) return null;
+  const summary = el(
+    "summary",
+    {},
+    el("h2", { text: t("setup.left") }),
+    el("span", { class: "note", text: t("setup.doneOf", { done, all: tasks.length }) }),
+    icon("right"),
+  );
+  const card = el("details", { class: "card setup-checklist", open }, summary, el("ul", {}, tasks.map(item)));
+  summary.addEventListener("click", () => localStorage.setItem(FOLDED, card.open ? "yes" : ""));
+  return card;
+}
+
+/** The way into the guide, while the cluster has only its placeholder. */
+export const welcomeCard = () =>
+  el(
+    "section",
+    { class: "card setup-welcome" },
+    el("div", {}, el("h2", { text: t("setup.title") }), el("p", { text: t("setup.welcome") })),
+    el("a", { class: "button main", href: href("setup"), text: t("setup.start") }),
+  );

@@ -1,0 +1,146 @@
+// The first-run guide: its frame, and the way from step to step. The steps are in steps.js.
+//
+// The first three steps only collect answers; the third creates the space. From then on the address names the
+// space and the step, so the guide goes on after a reload, and going back changes that space.
+
+import { ask } from "../../../lib/api.js";
+import { el, icon } from "../../../lib/dom.js";
+import { hash, note } from "../../../lib/route.js";
+import { Dismissed } from "../../../lib/session.js";
+import { busy, mayLeave } from "../../../lib/ui.js";
+import { guard, guardFields } from "../../../lib/unsaved.js";
+import { button, fill, href, load, readSpace, t, told, unfold } from "../common.js";
+import { draftOf, newDraft } from "../space_fields.js";
+import { checklistCard, readProgress } from "./checklist.js";
+import { STEPS } from "./steps.js";
+
+const NAMES = Object.keys(STEPS);
+const FINISHED = "done";
+
+function stepper(at) {
+  const steps = NAMES.map((name, number) =>
+    el(
+      "li",
+      { "aria-current": number === at && "step", data: { done: number < at } },
+      el(
+        "span",
+        { class: "setup-mark", "aria-hidden": "true" },
+        number < at ? icon("check") : String(number + 1),
+      ),
+      el("span", { text: t(`step.${name}`) }),
+    ),
+  );
+  return el("ol", { class: "setup-steps", "aria-label": t("setup.title") }, steps);
+}
+
+/** One step with its buttons. `move(by)` goes on or back. */
+function stepCard(guide, at, step, move) {
+  const name = NAMES[at];
+  const bad = el("p", { class: "bad", role: "alert", hidden: true });
+  const isLast = at === NAMES.length - 1;
+  const next = el(
+    "button",
+    { class: "main", form: "setup-form", id: "setup-next" },
+    t(isLast ? "setup.finish" : "setup.next"),
+  );
+  const shape = el("form", { id: "setup-form", class: "admin-form" }, step.fields);
+  const fields = guardFields(shape);
+  // Until the space exists, all answers so far are unsaved.
+  guard(shape, () => fields.isChanged() || (!guide.held && at > 0));
+  const back = async () => {
+    if (guide.held && !(await mayLeave())) return;
+    if (!guide.held) step.keep();
+    await move(-1);
+  };
+  shape.addEventListener("invalid", unfold, true);
+  shape.addEventListener("submit", (event) => {
+    event.preventDefault();
+    busy(next, async () => {
+      bad.hidden = true;
+      try {
+        step.keep?.();
+        if (await step.save()) await move(1);
+      } catch (problem) {
+        if (problem instanceof Dismissed) return;
+        bad.textContent = told(problem);
+        bad.hidden = false;
+      }
+    });
+  });
+  const later = el("a", { class: "button quiet", href: href("spaces"), text: t("setup.later") });
+  return el(
+    "section",
+    { class: "card setup-card", data: { step: name } },
+    el(
+      "header",
+      {},
+      el("p", { class: "setup-count", text: t("setup.stepOf", { number: at + 1, all: NAMES.length }) }),
+      el("h1", { tabindex: -1, text: t(`step.${name}.title`) }),
+      el("p", { class: "setup-lead", text: t(`step.${name}.lead`) }),
+    ),
+    shape,
+    step.node,
+    el("footer", {}, bad, at ? button(t("setup.back"), back) : later, next),
+  );
+}
+
+async function finished({ held }) {
+  const { id, name, seats } = held.space;
+  return [
+    el(
+      "section",
+      { class: "card setup-done", data: { step: FINISHED } },
+      el("span", { class: "setup-mark" }, icon("check")),
+      el("h1", { tabindex: -1, text: t("setup.ready") }),
+      el("p", { class: "setup-lead", text: `${name} · ${t("seats_", { count: seats.length })}` }),
+      el(
+        "div",
+        { class: "row" },
+        el("a", { class: "button main", href: hash("book", { space: id }), text: t("setup.openBooking") }),
+        el("a", { class: "button", href: href("space", { id }), text: t("setup.openSettings") }),
+      ),
+    ),
+    checklistCard(await readProgress(), { open: true }),
+  ];
+}
+
+export default {
+  path: "admin/setup",
+  title: "admin.setup.title",
+  needs: "admin",
+  hidden: true,
+  show(container, { space, step: asked }) {
+    const body = el("div", { class: "setup", tabindex: -1 });
+    container.append(body);
+    /** @type {any} */
+    const guide = { held: null, draft: newDraft(), list: "", setup: null };
+    guide.noteStep = (step) => note("admin/setup", { space: guide.held.id, step });
+    let step = null;
+    const draw = async (at) => {
+      if (guide.held) {
+        Object.assign(guide.held, await readSpace(guide.held.id));
+        guide.draft = draftOf(guide.held.space);
+      }
+      const next = at < NAMES.length ? await STEPS[NAMES[at]](guide) : null;
+      const parts = next
+        ? [stepper(at), stepCard(guide, at, next, (by) => draw(at + by))]
+        : await finished(guide);
+      step?.close?.();
+      step = next;
+      if (!body.isConnected) return step?.close?.();
+      if (guide.held) guide.noteStep(NAMES[at] ?? FINISHED);
+      fill(body, parts);
+      scrollTo(0, 0);
+      /** @type {HTMLElement} */ (body.querySelector("[autofocus]") ?? body.querySelector("h1")).focus({
+        preventScroll: true,
+      });
+    };
+    load(body, async () => {
+      guide.setup = (await ask("GET", "/api/v1/admin/setup")).body;
+      if (!space) return draw(0);
+      guide.held = { id: space };
+      return draw(asked === FINISHED ? NAMES.length : Math.max(0, NAMES.indexOf(asked)));
+    });
+    return () => step?.close?.();
+  },
+};

@@ -1,0 +1,61 @@
+// The last step of the first-run guide: links that invite members and front desk staff.
+
+import { ask } from "../../../lib/api.js";
+import { el, icon } from "../../../lib/dom.js";
+import { apiLanguage } from "../../../lib/i18n.js";
+import { button, copyField, fill, t } from "../common.js";
+
+const DAYS_VALID = 14;
+const MAX_USES = 1000;
+
+/** A kind of invitation. Its link is kept in `links`, because the cluster shows it only once. */
+function invitation(links, kind, drawing, terms) {
+  const place = el("div", { class: "setup-link" });
+  const title = t(`setup.invite.${kind}`);
+  const create = async () => {
+    const body = { ...terms, expires_in_days: DAYS_VALID, language: apiLanguage() };
+    links[kind].push((await ask("POST", "/api/v1/admin/invitations", { body })).body.url);
+    draw();
+    [...place.querySelectorAll("input")].at(-1)?.focus();
+  };
+  const draw = () => {
+    const made = links[kind];
+    const more = button(t(made.length ? "setup.anotherLink" : "setup.createLink"), create, "");
+    fill(
+      place,
+      made.map((url) => copyField(title, url)),
+      (!made.length || terms.uses === 1) && more,
+    );
+  };
+  draw();
+  return el(
+    "section",
+    { class: "setup-invite", data: { invite: kind } },
+    icon(drawing),
+    el(
+      "div",
+      {},
+      el("h2", { text: title }),
+      el("p", {
+        class: "note",
+        text: t(`setup.invite.${kind}.hint`, { people: terms.uses, days: DAYS_VALID }),
+      }),
+      place,
+    ),
+  );
+}
+
+export function invitations(guide) {
+  const { id, seats } = guide.held.space;
+  guide.links ??= { members: [], staff: [] };
+  const uses = Math.min(MAX_USES, Math.max(50, 3 * seats.length)); // desks are shared
+  return {
+    node: el(
+      "div",
+      { class: "stack" },
+      invitation(guide.links, "members", "users", { uses }),
+      invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
+    ),
+    save: async () => true,
+  };
+}

@@ -1,0 +1,171 @@
+// The steps of the first-run guide. Each is made from the guide's state and gives:
+//
+//   fields  what goes into its form, or   node     a component that saves by itself
+//   keep()  notes the answers, unchecked  save()   stores them; resolves with something true to go on
+//   close() releases what it holds
+
+import { ask } from "../../../lib/api.js";
+import { el, find } from "../../../lib/dom.js";
+import { change, changedOf, field, readSpace, t } from "../common.js";
+import { limitFields } from "../limits.js";
+import { planEditor } from "../plan.js";
+import { changeSeats, removalOf } from "../seat_forms.js";
+import { nameKey, seatListField, seatListOf } from "../seat_list.js";
+import { createSpace, hoursFields, nameFields, reviseSpace } from "../space_fields.js";
+import { invitations } from "./invitations.js";
+
+const SETTINGS = "/api/v1/admin/settings";
+/** Enough to keep one person from taking the office, while they can still have a desk and a meeting room at once. */
+const FIRST_LIMITS = { horizon_days: 30, live_bookings: 30 };
+
+const answers = (makeFields) => (guide) => {
+  const part = makeFields(guide.draft);
+  return {
+    fields: part.nodes,
+    keep: () => Object.assign(guide.draft, part.read()),
+    async save() {
+      part.check?.();
+      return !guide.held || reviseSpace(guide.held, guide.draft);
+    },
+  };
+};
+
+/** Delete the placeholder, or retire it if somebody has booked there. */
+async function removePlaceholder({ setup }) {
+  if (!setup.placeholder_space_id) return true;
+  const { placeholder_space_id: id } = (await ask("GET", "/api/v1/admin/setup")).body;
+  const held = id && (await readSpace(id));
+  if (held?.deletable) await ask("DELETE", `/api/v1/admin/spaces/${id}`, { etag: held.etag });
+  else if (held) {
+    const wish = { body: { retired: true }, title: t("task.example"), says: t("setup.exampleBooked") };
+    if (!(await change(held, wish))) return false;
+  }
+  setup.placeholder_space_id = null;
+  return true;
+}
+
+/** Make the desks of the space those of the list. A name that only changed its case is the same desk. */
+function matchSeats(held, names) {
+  const { seats } = held.space;
+  const wanted = new Map(names.map((name) => [nameKey(name), name]));
+  const known = new Set(seats.map((seat) => nameKey(seat.label)));
+  const body = {
+    add: names.filter((name) => !known.has(nameKey(name))).map((label) => ({ label })),
+    ...removalOf(
+      held,
+      seats.filter((seat) => !wanted.has(nameKey(seat.label))),
+    ),
+  };
+  for (const { id, label } of seats) {
+    const name = wanted.get(nameKey(label)) ?? label;
+    if (name !== label) body.change.push({ id, label: name });
+  }
+  return Object.values(body).every((each) => !each.length) || changeSeats(held, body);
+}
+
+function desks(guide) {
+  const value = guide.list || seatListOf(guide.held?.space.seats.map((seat) => seat.label) ?? []);
+  const list = seatListField({ value, autofocus: true });
+  return {
+    fields: list.node,
+    keep() {
+      guide.list = list.input.value;
+    },
+    async save() {
+      if (!guide.held) {
+        guide.held = await createSpace(guide.draft, list.read());
+        guide.noteStep("desks");
+      } else if (!(await matchSeats(guide.held, list.read()))) return false;
+      Object.assign(guide.held, await readSpace(guide.held.id));
+      return (await reviseSpace(guide.held, guide.draft)) && removePlaceholder(guide);
+    },
+  };
+}
+
+function plan({ held }) {
+  const editor = planEditor(held, { ownSave: false });
+  return { node: editor.node, save: () => !editor.isDirty() || editor.save(), close: () => editor.close() };
+}
+
+function registrationFields(settings, chosen, hasMail) {
+  const domains = el("input", {
+    name: "domains",
+    value: settings.mail_domains.join(", "),
+    required: true,
+    placeholder: "example.org",
+    autocapitalize: "none",
+    spellcheck: "false",
+  });
+  const domainField = field(t("mailDomains"), domains);
+  const options = [...new Set(["invitation", "domain", "open", chosen])].map((value) => {
+    const disabled = value === "domain" && !hasMail;
+    return el(
+      "label",
+      { class: "setup-option" },
+      el("input", { type: "radio", name: "registration", value, checked: value === chosen, disabled }),
+      el(
+        "span",
+        {},
+        el("b", { text: t(`setup.who.${value}`) }),
+        el("small", { text: t(disabled ? "setup.needsMail" : `setup.who.${value}.hint`) }),
+      ),
+    );
+  });
+  const node = el(
+    "fieldset",
+    { class: "setup-options" },
+    el("legend", { text: t("setup.who") }),
+    options,
+    domainField,
+  );
+  const mode = () => find(node, ":checked").value;
+  const update = () => {
+    domainField.hidden = domains.disabled = mode() !== "domain";
+  };
+  node.addEventListener("change", update);
+  update();
+  const named = () =>
+    domains.value
+      .split(/[\s,;]+/)
+      .filter(Boolean)
+      .map((each) => each.replace(/^@/, ""));
+  return {
+    node,
+    read: () => ({ registration: mode(), ...(mode() === "domain" && { mail_domains: named() }) }),
+  };
+}
+
+async function rules(guide) {
+  const { held, setup } = guide;
+  const settings = (await ask("GET", SETTINGS)).body;
+  // What is suggested is only for a space that has no limits, and a cluster that has no members yet.
+  const isFirst = !guide.hasRules && !Object.values(held.space.policy).some(Boolean);
+  const isUndecided = isFirst && !setup.has_members && settings.registration === "open";
+  const who = registrationFields(
+    settings,
+    isUndecided ? "invitation" : settings.registration,
+    setup.has_mail,
+  );
+  const limits = limitFields(isFirst ? FIRST_LIMITS : held.space.policy, { ofSpace: true });
+  return {
+    fields: [
+      who.node,
+      el("fieldset", {}, el("legend", { text: t("setup.limits") }), limits.common, limits.rare),
+    ],
+    async save() {
+      const body = changedOf(settings, who.read());
+      if (Object.keys(body).length) Object.assign(settings, (await ask("PATCH", SETTINGS, { body })).body);
+      guide.hasRules = true;
+      return change(held, { body: { policy: limits.read() }, title: t("save") });
+    },
+  };
+}
+
+export const STEPS = {
+  name: answers(nameFields),
+  hours: answers(hoursFields),
+  desks,
+  plan,
+  rules,
+  people: invitations,
+};

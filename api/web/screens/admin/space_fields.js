@@ -1,0 +1,179 @@
+// What a new space is asked for, in the setup guide and in the "New space" dialog, and how it is created.
+
+import { ask } from "../../lib/api.js";
+import { el, find } from "../../lib/dom.js";
+import { locale } from "../../lib/i18n.js";
+import {
+  change,
+  changedOf,
+  choice,
+  clockInput,
+  DAYS,
+  field,
+  Mistake,
+  readSpace,
+  t,
+  weekday,
+} from "./common.js";
+
+const WHOLE_DAY = "day";
+const SLOTS = [15, 30, 60, 120];
+
+const minutesOf = (clock) => Number(clock.slice(0, 2)) * 60 + Number(clock.slice(3));
+
+/** The answers for a new space, before anything is typed. */
+export const newDraft = () => ({
+  name: "",
+  timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+  days: DAYS.slice(0, 5),
+  opens: "08:00",
+  closes: "20:00",
+  slot_minutes: 60,
+});
+
+/** The same answers for a space that exists. */
+export const draftOf = ({ name, timezone, hours, opens, closes, slot_minutes }) => ({
+  name,
+  timezone,
+  days: DAYS.filter((day) => hours[day]),
+  opens,
+  closes,
+  slot_minutes,
+});
+
+const weekOf = ({ days, opens, closes }) =>
+  Object.fromEntries(DAYS.map((day) => [day, days.includes(day) ? { opens, closes } : null]));
+
+/** The zones of the world, offered while one types. */
+export const zoneInput = (value) =>
+  el(
+    "span",
+    {},
+    el("input", {
+      name: "timezone",
+      value,
+      required: true,
+      list: "admin-zones",
+      autocomplete: "off",
+      "aria-label": t("timezone"),
+    }),
+    el(
+      "datalist",
+      { id: "admin-zones" },
+      Intl.supportedValuesOf("timeZone").map((each) => el("option", { value: each })),
+    ),
+  );
+
+/** The zone that a text names, by its whole name or by its city, in any case; null if there is none. */
+function zoneNamed(text) {
+  const typed = text.trim().replaceAll(" ", "_");
+  const isNamed = (zone) => `/${zone}`.toLowerCase().endsWith(`/${typed.toLowerCase()}`);
+  const found = [...Intl.supportedValuesOf("timeZone"), "UTC"].filter(isNamed);
+  if (found.length === 1) return found[0];
+  try {
+    new Intl.DateTimeFormat("en", { timeZone: typed }); // it knows more names than it lists
+    return /^[a-z]/i.test(typed) ? typed : null;
+  } catch {
+    return null;
+  }
+}
+
+/** The name and the time zone. */
+export function nameFields(draft) {
+  const name = el("input", {
+    name: "name",
+    value: draft.name,
+    required: true,
+    maxlength: 100,
+    pattern: ".*\\S.*",
+    autofocus: true,
+    autocomplete: "organization",
+    placeholder: t("setup.nameExample"),
+  });
+  const zone = field(t("timezone"), zoneInput(draft.timezone), " ");
+  const [input, hint] = [find(zone, "input"), find(zone, "small")];
+  const update = () => {
+    const timeZone = zoneNamed(input.value);
+    const time = timeZone && new Date().toLocaleTimeString(locale(), { timeZone, timeStyle: "short" });
+    hint.textContent = time ? t("setup.timeThere", { time }) : t("setup.badZone");
+    input.setCustomValidity(time ? "" : t("setup.badZone"));
+  };
+  input.addEventListener("input", update);
+  update();
+  return {
+    nodes: [field(t("name"), name), zone],
+    read: () => ({ name: name.value.trim(), timezone: zoneNamed(input.value) ?? input.value }),
+  };
+}
+
+/** The working days, their hours and the length of a slot. `check()` throws a Mistake when they do not fit together. */
+export function hoursFields(draft) {
+  const ticks = DAYS.map((value, number) =>
+    el("input", {
+      type: "checkbox",
+      name: "day",
+      value,
+      checked: draft.days.includes(value),
+      "aria-label": weekday(number),
+    }),
+  );
+  const [opens, closes] = ["opens", "closes"].map((name) => clockInput(draft[name], t(name), { name }));
+  const closing = () => (closes.value === "00:00" ? "24:00" : closes.value);
+  const length = () => minutesOf(closing()) - minutesOf(opens.value);
+  const chosen = draft.slot_minutes === length() ? WHOLE_DAY : draft.slot_minutes;
+  const slotText = (each) =>
+    each === WHOLE_DAY
+      ? t("setup.wholeDay")
+      : each % 60
+        ? t("setup.minutes", { count: each })
+        : t("setup.hours", { count: each / 60 });
+  const slots = [...new Set([...SLOTS, chosen, WHOLE_DAY])].map((each) => [String(each), slotText(each)]);
+  const slot = choice(slots, String(chosen), { name: "slot" });
+  const read = () => ({
+    days: ticks.filter((each) => each.checked).map((each) => each.value),
+    opens: opens.value,
+    closes: closing(),
+    slot_minutes: slot.value === WHOLE_DAY ? length() : Number(slot.value),
+  });
+  const days = ticks.map((tick, number) =>
+    el("label", {}, tick, el("span", { text: weekday(number, "short") })),
+  );
+  return {
+    nodes: [
+      el("fieldset", {}, el("legend", { text: t("setup.days") }), el("div", { class: "setup-days" }, days)),
+      el(
+        "div",
+        { class: "setup-times" },
+        field(t("opens"), opens),
+        field(t("closes"), closes),
+        field(t("setup.slot"), slot),
+      ),
+    ],
+    read,
+    check() {
+      if (!read().days.length) throw new Mistake(t("setup.noDays"));
+      if (length() <= 0) throw new Mistake(t("setup.closesEarly"));
+      if (read().slot_minutes > length()) throw new Mistake(t("setup.slotTooLong"));
+    },
+  };
+}
+
+/** Create the space, open on every day; `reviseSpace` then closes the others. Resolves with it, as `readSpace` does. */
+export async function createSpace({ days: _, ...draft }, names) {
+  const body = { ...draft, seats: names.map((label) => ({ label })) };
+  try {
+    return await readSpace((await ask("POST", "/api/v1/admin/spaces", { body })).body.space_id);
+  } catch (problem) {
+    throw problem.code === "space-exists" ? new Mistake(t("setup.nameTaken", { name: draft.name })) : problem;
+  }
+}
+
+/** Save the answers that differ from what the space has. Resolves with null when the administrator backed out. */
+export async function reviseSpace(held, draft) {
+  const { days, opens, closes, ...body } = changedOf(draftOf(held.space), draft);
+  if (days || opens || closes) body.hours = weekOf(draft);
+  if (!Object.keys(body).length) return true;
+  if (!(await change(held, { body, title: t("save") }))) return null;
+  Object.assign(held, await readSpace(held.id));
+  return true;
+}

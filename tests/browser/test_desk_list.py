@@ -1,0 +1,66 @@
+"""The administrator's list of desks: typing many, editing many, deleting and retiring."""
+
+from playwright.async_api import expect
+
+from tests.browser.owners import MONDAY, booked
+from tests.browser.pages import assert_accessible
+from tests.browser.test_admin import dialog, send, show
+from tests.browser.test_admin_tending import page
+from tests.client.test_seat_lists import LISTS, MISTAKES
+
+__all__ = ["page"]
+
+
+async def test_the_page_reads_desk_lists_as_the_command_line_does(unbundled, open_page):
+    page = await open_page(str(unbundled.client.make_url("/")))
+    read = """async (texts) => {
+      const { seatNames } = await import(new URL("screens/admin/seat_list.js", document.querySelector("#app").src));
+      return texts.map((text) => { try { return seatNames(text); } catch { return null; } });
+    }"""
+    assert [*LISTS.values(), *[None] * len(MISTAKES)] == await page.evaluate(read, [*LISTS, *MISTAKES])
+
+
+async def seats(node):
+    return {seat["id"]: seat for seat in (await (await node.get("/api/v1/spaces/hq")).json())["seats"]}
+
+
+async def test_many_desks_are_added_edited_and_removed_at_once(node, page):
+    admin = await node.admin()
+    await node.patch("/api/v1/admin/spaces/hq/seats/A1", {"attributes": ["quiet"], "zone": "Old"}, admin)
+    await booked(node, admin, "A1", MONDAY, 10)
+    await show(page, "space?id=hq&tab=seats")
+    await page.get_by_role("button", name="Add desks").click()
+    await dialog(page).locator("[name=seats]").fill("Стол 1–12, desk a2")
+    await expect(dialog(page).get_by_role("status")).to_contain_text("Already in this space: desk a2")
+    await dialog(page).locator("[name=seats]").fill("Стол 1–12")
+    await send(page, "Add")
+    await page.locator("[data-seat=Stol-2] input").click()
+    await page.locator("[data-seat=A1] input").click(modifiers=["Shift"])
+    await assert_accessible(page)
+    before = await seats(node)
+    chosen = list(before)[: list(before).index("Stol-2") + 1]
+    await page.locator(".seat-bar .main").click()
+    await dialog(page).locator("[value=monitor]").check()
+    await send(page, "Save")
+    await expect(page.locator(".seat-bar")).to_be_hidden()
+    after = await seats(node)
+    assert chosen == [each for each, seat in after.items() if "monitor" in seat["attributes"]]
+    assert (after["A1"]["attributes"], after["A1"]["zone"]) == (["monitor", "quiet"], "Old")
+
+    await page.get_by_role("searchbox").fill("1")
+    await page.get_by_label("Select all").check()
+    await page.locator(".seat-bar .danger").click()
+    await dialog(page).locator("button.danger").click()
+    await expect(page.get_by_text("Retired desks (1)")).to_be_visible()
+    assert [each for each in before if "1" not in each] == list(await seats(node))
+
+
+async def test_a_space_is_deleted_until_it_is_booked(node, page):
+    await booked(node, await node.admin(), "A1", MONDAY, 10)
+    await show(page, "space?id=hq&tab=general")
+    await expect(page.get_by_role("button", name="Delete space")).to_have_count(0)
+    await show(page, "space?id=kolkata&tab=general")
+    await page.get_by_role("button", name="Delete space").click()
+    await dialog(page).get_by_role("button", name="Delete space").click()
+    await expect(page.locator("[data-space=hq]")).to_be_visible()
+    await expect(page.locator("[data-space=kolkata]")).to_have_count(0)

@@ -1,0 +1,180 @@
+"""From the configuration that `deskraft init` writes to a member's first booking, on the page alone."""
+
+import pytest
+import pytest_asyncio
+from aiohttp.test_utils import TestClient
+from playwright.async_api import expect
+
+from deskraft import scaffold
+from deskraft.api.app import build_app
+from deskraft.api.auth.password_hashing import PasswordHasher
+from deskraft.api.server.bootstrap import give_birth
+from deskraft.node.config.cluster_file import load_config
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.versions import VERSIONS
+from tests.api.conftest import CHEAP, CONFIG, PASSWORD, SECRET, Node, _Server, expect_problem
+from tests.api.test_pictures import png
+from tests.browser.booking import open_day
+from tests.browser.owners import MONDAY, called, set_clock
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+
+DRAWING = png(900, 500)
+OFFICES = {
+    "en": ("Mission Street Hub", "Desk 1-Desk 36, Phone booth 1-2\nMeeting room, Boardroom", "Desk 7"),
+    "ru": ("Офис на Неве", "Стол 1–20, А1-А16, Б7, В7\nПереговорная 1, Переговорная 2", "Стол 7"),
+}
+
+
+@pytest_asyncio.fixture(loop_scope="module")
+async def fresh(replica, tmp_path):
+    """A node in memory that starts as a new cluster does: from the file, under version 1, and then upgraded."""
+    scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
+    replica.state.version = VERSIONS[0]
+    await give_birth(
+        replica, load_config(tmp_path / "cluster.yml").bootstrap, PasswordHasher(CHEAP), PASSWORD
+    )
+    for version in VERSIONS[1:]:
+        await replica.execute(
+            RaiseVersion(version),
+            scope="up",
+            key=str(version),
+            fingerprint=b"",
+            session_id="",
+            timeout_seconds=1.0,
+        )
+    async with TestClient(
+        _Server(build_app(replica, SECRET, CONFIG, "n1", password_cost=CHEAP), replica)
+    ) as client:
+        yield Node(client, replica)
+
+
+async def visit(node, open_page, url="/", **options):
+    page = await open_page("about:blank", timezone="Europe/Berlin", **options)
+    await set_clock(page, node)
+    await page.goto(str(node.client.make_url("/")) + url.removeprefix("/"))
+    return page
+
+
+async def at_step(page, name):
+    await expect(page.locator(f"[data-step={name}]")).to_be_visible()
+
+
+async def go_on(page, to):
+    await page.locator("#setup-next").click()
+    await at_step(page, to)
+
+
+async def start(page, name, desks):
+    """The first three steps, up to the button that creates the space."""
+    await at_step(page, "name")
+    await page.locator("[name=name]").fill(name)
+    await go_on(page, "hours")
+    await go_on(page, "desks")
+    await page.locator("[name=seats]").fill(desks)
+
+
+async def place_desks(page):
+    """Upload a drawing, and draw forty desks on it as one block."""
+    await page.locator("[name=picture]").set_input_files(
+        {"name": "a.png", "mimeType": "image/png", "buffer": DRAWING}
+    )
+    image = page.locator(".admin-paper image[href]")
+    await expect(image).to_be_visible()
+    await page.locator("[name=columns]").fill("8")
+    await page.locator("[name=rows]").fill("5")
+    await image.evaluate("(each) => each.scrollIntoView({ block: 'center' })")
+    box = await image.bounding_box()
+    await page.mouse.move(box["x"] + 0.1 * box["width"], box["y"] + 0.2 * box["height"])
+    await page.mouse.down()
+    await page.mouse.move(box["x"] + 0.9 * box["width"], box["y"] + 0.8 * box["height"], steps=3)
+    await page.mouse.up()
+    await expect(page.locator(".admin-seat")).to_have_count(40)
+
+
+async def invitation(page, kind):
+    await page.locator(f"[data-invite={kind}] button").click()
+    url = await page.locator(f"[data-invite={kind}] input").input_value()
+    return url[url.index("#") :]
+
+
+async def join(node, open_page, link, username, **options):
+    page = await visit(node, open_page, link, **options)
+    await page.locator("main [name=username]").fill(username)
+    await page.locator("main [name=new]").fill(PASSWORD)
+    await page.locator("main button[type=submit]").click()
+    await expect(page.locator("#account")).to_be_visible()
+    return page
+
+
+@pytest.mark.parametrize("language", OFFICES)
+async def test_a_manager_sets_up_an_office_and_an_invited_member_books(fresh, open_page, language):
+    name, desks, desk = OFFICES[language]
+    page = await visit(fresh, open_page, language=language)
+    await log_in(page, "admin", PASSWORD)
+    await start(page, name, desks)
+    await expect(page.locator(".seat-preview [role=status]")).to_contain_text("40")
+    await go_on(page, "plan")
+    await place_desks(page)
+    await go_on(page, "rules")
+    await page.reload()  # the guide goes on where it was
+    await page.locator("[data-rule=weekly_minutes] [role=switch]").check()
+    await assert_accessible(page)
+    await go_on(page, "people")
+    links = {kind: await invitation(page, kind) for kind in ("members", "staff")}
+    await go_on(page, "done")
+    left = await page.locator("[data-task][data-done=false]").evaluate_all(
+        "(all) => all.map((each) => each.dataset.task)"
+    )
+    assert left == ["factor", "address", "mail", "backups"]
+    await assert_accessible(page)
+
+    (space,) = await managed_spaces(fresh)  # the placeholder is gone
+    assert (space["name"], space["timezone"], space["hours"]["sun"]) == (name, "Europe/Berlin", None)
+    assert [seat["x"] is not None for seat in space["seats"]] == [True] * 40
+    assert len(space["pictures"]) == 1
+    assert (space["policy"]["horizon_days"], space["policy"]["weekly_minutes"]) == (30, 1200)
+    stranger = await fresh.post("/api/v1/auth/register", {"login": "stranger", "password": PASSWORD})
+    await expect_problem(stranger, 403, "invitation-needed")
+
+    member = await join(fresh, open_page, links["members"], "maria", language=language, device="phone")
+    await expect(member.locator(".book-desk")).to_have_count(40)
+    await open_day(member, space["id"], MONDAY)
+    await member.locator(".book-desk[data-state=free]").nth(6).click()
+    async with member.expect_response(
+        lambda answer: answer.request.method == "POST" and "/bookings" in answer.url
+    ) as sent:
+        await member.locator(".book-bar button.main").click()
+    assert (await (await sent.value).json())["seat_label"] == desk
+
+    staff = await join(fresh, open_page, links["staff"], "sam", language=language)
+    await staff.evaluate("(hash) => { location.hash = hash; }", f"#/desk?date={MONDAY}")
+    await expect(staff.locator("main")).to_contain_text("maria")
+
+
+async def managed_spaces(node):
+    items = (await (await node.get("/api/v1/admin/spaces", await node.admin())).json())["items"]
+    return [each["space"] for each in items]
+
+
+async def test_going_back_changes_the_space_and_a_booked_placeholder_is_retired(fresh, open_page):
+    place = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{MONDAY}T10:00:00Z"}
+    await called(fresh, await fresh.admin(), "/api/v1/bookings", place)
+    page = await visit(fresh, open_page, device="phone")
+    await log_in(page, "admin", PASSWORD)
+    await start(page, "Office", "A1-A3, Boot")
+    await assert_no_sideways_scroll(page)
+    await page.locator("#setup-next").click()
+    await page.locator("dialog button.danger").click()
+    await at_step(page, "plan")
+    for step in ("desks", "hours"):
+        await page.get_by_role("button", name="Back").click()
+        await at_step(page, step)
+    await page.get_by_label("Saturday").check()
+    await page.locator("[name=slot]").select_option("day")
+    await assert_accessible(page)
+    await go_on(page, "desks")
+    await page.locator("[name=seats]").fill("A1-A3, Booth")
+    await go_on(page, "plan")
+    (space,) = (await (await fresh.get("/api/v1/spaces")).json())["items"]
+    assert [seat["id"] for seat in space["seats"]] == ["A1", "A2", "A3", "Booth"]
+    assert (space["id"], space["slot_minutes"], space["hours"]["sat"]["closes"]) == ("office", 720, "20:00")
