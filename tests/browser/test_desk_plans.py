@@ -1,4 +1,4 @@
-"""Staff manages a person's series and waitlist entries at the front desk, and answers a whole series."""
+"""Staff and deputies manage a person's series and waitlist entries on the page, and staff answers a whole series."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tests.api.conftest import PASSWORD, Node
 from tests.api.test_approval import ask_first
 from tests.api.test_front_desk import BOOKINGS, a_clerk
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import MONDAY, booked, called, place, set_clock
+from tests.browser.owners import MONDAY, booked, called, own_screen, place, set_clock
 from tests.browser.pages import assert_accessible, log_in
 
 
@@ -76,3 +76,18 @@ async def test_a_series_is_approved_at_once(node: Node, open_page: OpenPage) -> 
     await page.locator("[data-act=approveSeries]").first.click()
     await expect(page.locator("[data-request]")).to_have_count(0)
     assert await places(node, alice) == [("A1", "confirmed")] * 3
+
+
+async def test_a_deputy_sees_series_and_leaves_a_waitlist(node: Node, open_page: OpenPage) -> None:
+    alice, bob = await node.user(), await node.user("bob")
+    assert (await node.put("/api/v1/me/deputies", {"logins": ["alice"]}, bob)).status == 204
+    await booked(node, alice, "B1", MONDAY, 8)
+    await called(node, bob, "/api/v1/waitlist", place("B1", MONDAY, 8))
+    await called(node, bob, "/api/v1/series", place("A1", MONDAY, 10) | {"rrule": "FREQ=WEEKLY;COUNT=3"})
+    page = await own_screen(node, open_page, "mine", language="en")
+    await page.locator(".view-head select").select_option(index=1)
+    await expect(page.get_by_text("↻")).to_have_count(3)
+    await page.locator("[data-act=leave]").click()
+    await page.locator("dialog[open] button.danger").click()
+    await expect(page.locator("[data-act=leave]")).to_have_count(0)
+    assert (await (await node.get("/api/v1/waitlist", bob)).json())["items"] == []
