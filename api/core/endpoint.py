@@ -108,6 +108,8 @@ class Route:
     external: bool = False
     deprecated: Deprecation | None = None
     max_body_bytes: int = MAX_BODY_BYTES
+    # For a large body that is one long string: decoding millions of small values instead would stall the node. 0: no limit.
+    max_body_values: int = 0
 
     @cached_property
     def tagged(self) -> bool:

@@ -107,6 +107,8 @@ class HttpContext(ABC):
             return kind()
         if self.request.headers.get("Content-Type") != "application/json":
             self._refuse_media_type()
+        if (most := self.call.max_body_values) and sum(map(data.count, (b",", b"[", b"{"))) > most:
+            raise Refusal("body-too-large", f"The limit is {most} JSON values.")
         return decode_body(data, kind)
 
     async def read_bytes(self) -> bytes:

@@ -96,6 +96,7 @@ REVISION = Parameter(
     {204: None},
     body=PictureBody,
     max_body_bytes=MAX_PICTURE_BODY_BYTES,
+    max_body_values=1_000,
     query=(FLOOR,),
     problems=("unknown-space", "too-many-pictures", "no-room", "forbidden"),
     example={"content": _PIXEL, "units": 16},
