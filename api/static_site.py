@@ -41,6 +41,7 @@ from deskraft.api.core.etags import tagged
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import content_answer
 from deskraft.api.core.routes import Routes
+from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_TEXTS, in_language
 from deskraft.api.spaces.spaces.routes import first_reads, listed_spaces
 from deskraft.api.web_bundle import Bundle, joined_styles, with_styles
 
@@ -83,6 +84,7 @@ _WORDS_GO_HERE = "<!-- words -->"
 _OUTLINE_GOES_HERE = "<!-- outline -->"
 _RUSSIAN = re.compile(r"(?:^|,)\s*ru\b", re.IGNORECASE)  # in `Accept-Language`; as `wished` in lib/i18n.js
 _DEMO = ' data-demo="yes"'
+_SAMPLE = f' data-sample="{escape(msgspec.json.encode(SAMPLE_TEXTS).decode())}"'
 _NAMED = re.compile(r'"/web/([^"]+)"')
 _FETCHED = re.compile(rf"([0-9a-f]{{{2 * HASH_BYTES}}})/[\w/-]+(\.(?:js|css|svg|json))")
 _RELAY = "deskraft"  # in `Via`, of a request that one member makes for a page of another
@@ -233,9 +235,16 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
 
     @lru_cache(maxsize=32)
     def front(
-        program: str, members: str, language: str, reads: tuple[str, ...], outline: str, *, demo: bool
+        program: str,
+        members: str,
+        language: str,
+        reads: tuple[str, ...],
+        outline: str,
+        *,
+        demo: bool,
+        sample: bool,
     ) -> File:
-        markup = f'lang="{language}" data-program="{escape(program)}" data-members="{escape(members)}"{_DEMO * demo}'
+        markup = f'lang="{language}" data-program="{escape(program)}" data-members="{escape(members)}"{_DEMO * demo}{_SAMPLE * sample}'
         links = "\n".join(
             f'<link rel="preload" href="{escape(path)}" as="fetch" crossorigin>' for path in reads
         )
@@ -252,13 +261,16 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
         status = context.services.replica.status()
         program = next((each.program for each in status.members if each.id == status.node_id), "")
         reads = _preloads(context)
+        language = "ru" if _RUSSIAN.search(context.request.headers.get("Accept-Language", "")) else "en"
+        sample = status.cluster == DEMO and SAMPLE_GROUP in context.services.replica.state.accounts.groups
         file = front(
             program,
             " ".join(url_of(context, member) for member in status.members),
-            "ru" if _RUSSIAN.search(context.request.headers.get("Accept-Language", "")) else "en",
+            language,
             reads,
-            _outline(context) if reads else "",
+            _outline(context, language if sample else "") if reads else "",
             demo=status.cluster == DEMO,
+            sample=sample,
         )
         policy = (
             "Content-Security-Policy",
@@ -308,15 +320,16 @@ def _preloads(context: RequestContext) -> tuple[str, ...]:
     return first_reads(services.replica.state, services.replica.now_ms())
 
 
-def _outline(context: RequestContext) -> str:
+def _outline(context: RequestContext, sample_language: str) -> str:
     """The top of the booking screen as `date_picker.js` will draw it: where the visitor is."""
     spaces = listed_spaces(context.services.replica.state)
     if not spaces:
         return ""
+    name = in_language(spaces[0].name, sample_language) if sample_language else spaces[0].name
     alone = " disabled" * (len(spaces) == 1)
     return (
         '<div id="outline" class="book-head" inert aria-hidden="true">'
-        f'<select class="book-space"{alone}><option>{escape(spaces[0].name)}</option></select></div>'
+        f'<select class="book-space"{alone}><option>{escape(name)}</option></select></div>'
     )
 
 

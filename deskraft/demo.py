@@ -420,7 +420,7 @@ def add_example(config: Config, password: str | None) -> None:
     assert sample is not None
     if password is None or config.bootstrap.spaces != sample.spaces:
         return
-    say("adding example bookings for a week")
+    say("adding a sample office with its members and bookings")
     servers = [f"http://{node.api}" for node in config.nodes.values()]
     try:
         asyncio.run(furnish(servers, config.bootstrap.admin_login, password))

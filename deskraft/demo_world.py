@@ -1,7 +1,8 @@
-"""Sample data for `deskraft demo`: a floor plan with seat attributes, a broken lamp, a closed day, a few users, a week of user and guest
-bookings, and a waitlist entry for the administrator.
+"""Sample data for `deskraft demo`: a 40-desk office on its floor plan, a small second space, invented members and guests with their
+bookings, a broken lamp, a closed day, and a waitlist entry for the administrator.
 
-Made through the public API, and marked as an example wherever people read a reason or a note.
+All of it is made through the public API. Usernames, a group and the bookings' notes mark it as a sample. The page translates the texts
+that `api/sample_texts.py` lists.
 """
 
 from __future__ import annotations
@@ -9,81 +10,169 @@ from __future__ import annotations
 import asyncio
 import random
 import secrets
-from collections.abc import Sequence
-from datetime import date, datetime, timedelta
-from itertools import cycle
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from datetime import date, datetime, time, timedelta
+from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from deskraft import AsyncClient
+from deskraft.api.sample_texts import SAMPLE_GROUP
 from deskraft.client.errors import Refused
-from deskraft.client.models import Outage
+from deskraft.client.models import Outage, Space
+from deskraft.demo_office import DESKS, DRAWING, ROOMS, WIDTH
+from deskraft.statemachine.versions import VERSION
 
-SPACE = "hq"  # of the sample
-EXAMPLE = "Пример · Example"
-SEED = 1
-DAYS = 7
+SPACE = "hq"  # the office with the drawing
+NOTE = "Sample booking"
+DAYS_BACK, DAYS_AHEAD = 28, 14
 CLOSED_AFTER_DAYS = 5
 BROKEN = "B8"
-SHARE = 0.6  # of the seats have a booking on a day
-FIRST_HOUR, LAST_HOUR = 8, 18  # when bookings begin
-ROW = 4  # seats; a plan so narrow stands beside the grid
-HALL_ROWS = 2
-PEOPLE = ("example-anna", "example-boris")  # nobody knows their passwords
-GUESTS = ("Анна Белова", "Борис Ким", "Vera Klein", "Глеб Орлов", "Dana Hill", "Егор Панов")
+ATTENDANCE = (0.65, 0.85, 0.9, 0.8, 0.5, 0.3, 0.2)  # the share of members who come, from Monday on
+OWN_DESK = 0.7  # how often a member takes their usual desk
+NAMES = (
+    "Anna Belova", "Boris Kim", "Vera Klein", "Gleb Orlov", "Dana Hill", "Egor Panov", "Zoya Lebedeva", "Ivan Sorokin",
+    "Kira Novak", "Lev Markov", "Maria Lopez", "Nikita Volkov", "Olga Reed", "Pavel Zimin", "Rita Chen", "Sam Carter",
+    "Timur Aliev", "Ulyana Frolova", "Felix Weber", "Yana Moroz", "Artem Gusev", "Dina Safina", "Mark Levin", "Nina Rossi",
+    "Oleg Titov", "Polina Ershova", "Roman Bell", "Sofia Park", "Alisa Grant", "Denis Rudenko", "Eva Lind", "Ilya Somov",
+)  # fmt: skip
+MEMBERS = {f"sample-{name.split()[0].lower()}": name for name in NAMES}  # nobody knows their passwords
+AT_SECOND_SPACE = 5  # the last members
+VISIBLE = 6  # the first members show where they sit; that takes a log-in each, which is slow on purpose
+GUESTS = ("Helen Moore", "Igor Savin", "Tom Becker", "Lena Karimova")
+
+
+class Visit(NamedTuple):
+    """A booking of a member, by username, or of a guest."""
+
+    space_id: str
+    seat_id: str
+    starts_at: datetime
+    ends_at: datetime
+    login: str
+    guest: str = ""
 
 
 async def furnish(servers: Sequence[str], login: str, password: str) -> None:
     """Make all of it, as the administrator. Raises `DeskraftError`."""
     async with AsyncClient(servers) as client:
         await client.login(login, password)
-        (space,) = [each for each in await client.spaces() if each.id == SPACE]
-        zone = ZoneInfo(space.timezone)
-        today = datetime.now(zone).date()
+        await _wait_for_current_rules(client)
+        spaces = {each.id: each for each in await client.spaces() if each.id in DESKS}
+        now = datetime.now(ZoneInfo(spaces[SPACE].timezone))
+        today = now.date()
+        user_ids, *_ = await asyncio.gather(
+            _add_members(client, servers), *(_arrange(client, space, today) for space in spaces.values())
+        )
+        members = list(MEMBERS)
+        regulars = {SPACE: [login, *members[:-AT_SECOND_SPACE]], "neva": members[-AT_SECOND_SPACE:]}
+        visits = [
+            visit
+            for days in range(-DAYS_BACK, DAYS_AHEAD)
+            for space in spaces.values()
+            if (space.id, days) != (SPACE, CLOSED_AFTER_DAYS)
+            for visit in _visits(space, today + timedelta(days), regulars[space.id], days)
+        ]
+        later = [each for each in visits if each.starts_at.date() > today]
+        await client.import_table("bookings", _table(later))
+        await asyncio.gather(
+            *(_book_today(client, each, user_ids, now) for each in visits if each.starts_at.date() == today)
+        )
+        wanted = next(each for each in later if each.guest)
+        await client.wait_for(wanted.space_id, wanted.seat_id, starts_at=wanted.starts_at)
 
-        def at(day: date, hour: int) -> datetime:
-            return datetime(day.year, day.month, day.day, hour, tzinfo=zone)
 
-        for number, seat in enumerate(space.seats):
-            column, row = number % ROW, number // ROW
-            outage = Outage(at(today, 0), at(today + timedelta(DAYS), 0), f"Лампа · Lamp ({EXAMPLE})")
-            await client.premises.revise_seat(
-                SPACE,
-                seat.id,
-                place=(column + column // 2, row + row // HALL_ROWS),
-                zone="Зал / Hall" if row < HALL_ROWS else "Лофт / Loft",
-                attributes=[
-                    *(["window"] if row < HALL_ROWS else ["quiet"]),
-                    *(["monitor"] if number % 3 == 1 else []),
-                    *(["accessible"] if number % (HALL_ROWS * ROW) == 0 else []),
-                ],
-                outages=[outage] if seat.id == BROKEN else None,
-            )
-        closed = today + timedelta(CLOSED_AFTER_DAYS)
-        await client.premises.set_days(SPACE, closed.isoformat(), reason=f"Уборка · Cleaning ({EXAMPLE})")
-        chance = random.Random(SEED)  # noqa: S311 - for looks, and always the same
-        wishes = [
-            (
-                seat.id,
-                at(today + timedelta(days), chance.randint(FIRST_HOUR, LAST_HOUR)),
-                chance.randint(1, 4),
-            )
-            for days in range(DAYS)
-            for seat in space.seats
-            if days != CLOSED_AFTER_DAYS and seat.id != BROKEN and chance.random() < SHARE
-        ]
-        ahead = [wish for wish in wishes if wish[1] > datetime.now(zone)]
-        people = [await client.register(name, secrets.token_urlsafe(16)) for name in PEOPLE]
-        whom: list[tuple[str | None, str | None]] = [
-            *((person.id, None) for person in people),
-            *((None, guest) for guest in GUESTS),
-        ]
-        made = [
-            client.book(SPACE, *wish, user_id=user_id, guest=guest, note=EXAMPLE)
-            for wish, (user_id, guest) in zip(ahead, cycle(whom))
-        ]
-        for outcome in await asyncio.gather(*made, return_exceptions=True):
-            # An hour may have begun meanwhile.
-            if isinstance(outcome, BaseException) and not isinstance(outcome, Refused):
-                raise outcome
-        seat_id, starts_at, slots = wishes[-1]
-        await client.wait_for(SPACE, seat_id, starts_at=starts_at, slots=slots)
+async def _wait_for_current_rules(client: AsyncClient) -> None:
+    """A new cluster starts with the first version of the rules, and raises it once all members have answered."""
+    for _ in range(200):
+        if (await client.cluster()).version >= VERSION:
+            return
+        await asyncio.sleep(0.05)
+
+
+async def _arrange(client: AsyncClient, space: Space, today: date) -> None:
+    known = {seat.id for seat in space.seats}
+    await client.premises.change_seats(
+        space.id,
+        add=[desk.fields() for desk in DESKS[space.id] if desk.id not in known],
+        change=[desk.fields() for desk in DESKS[space.id] if desk.id in known],
+    )
+    if space.id != SPACE:
+        return
+    await client.premises.set_picture(SPACE, DRAWING.read_bytes(), units=WIDTH // 100)
+    midnight = datetime.combine(today, time(), ZoneInfo(space.timezone))
+    outage = Outage(midnight, midnight + timedelta(7), "The lamp is broken")
+    await client.premises.revise_seat(SPACE, BROKEN, outages=[outage])
+    await client.premises.set_days(
+        SPACE, (today + timedelta(CLOSED_AFTER_DAYS)).isoformat(), reason="Deep cleaning"
+    )
+
+
+async def _add_members(client: AsyncClient, servers: Sequence[str]) -> dict[str, str]:
+    """Returns their ids by username."""
+
+    async def register(login: str) -> None:
+        async with AsyncClient(servers) as own:
+            password = secrets.token_urlsafe(16)
+            await own.register(login, password)
+            await own.login(login, password)
+            await own.people.set_visibility("everybody")
+            await own.logout()
+
+    await asyncio.gather(*map(register, list(MEMBERS)[:VISIBLE]))
+    await client.import_table("people", "\n".join(["login", *MEMBERS]))
+    ids = {
+        each.login: each.id async for each in client.people.users(search="sample-") if each.login in MEMBERS
+    }
+    await asyncio.gather(*(client.people.rename(ids[login], name) for login, name in MEMBERS.items()))
+    await client.groups.create(SAMPLE_GROUP, "Sample people")
+    await client.groups.change(SAMPLE_GROUP, add=list(ids.values()))
+    return ids
+
+
+def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> Iterator[Visit]:
+    """The bookings of one day: fewer at weekends, and fewer the further ahead it lies."""
+    chance = random.Random(f"{space.id} {day}")  # noqa: S311 - for looks, and the same for a date
+    midnight, opens = datetime.combine(day, time(), ZoneInfo(space.timezone)), int(space.opens[:2])
+    share = ATTENDANCE[day.weekday()] * (1 - max(0, days_ahead) / (1.3 * DAYS_AHEAD))
+    desks = [desk.id for desk in DESKS[space.id] if desk.zone != ROOMS and desk.id != BROKEN]
+    free = list(desks)
+
+    def visit(seat_id: str, after_hours: int, hours: int, login: str, guest: str = "") -> Visit:
+        start = midnight + timedelta(hours=opens + after_hours)
+        return Visit(space.id, seat_id, start, start + timedelta(hours=hours), login, guest)
+
+    present = [(number, login) for number, login in enumerate(logins) if chance.random() < share]
+    for number, login in present:
+        usual = desks[-1 - number * 4 % len(desks)]
+        seat_id = usual if usual in free and chance.random() < OWN_DESK else chance.choice(free)
+        free.remove(seat_id)
+        after_hours = chance.choice((0, 1, 1, 1, 2, 2, 3, 5, 6))
+        yield visit(seat_id, after_hours, chance.randint(4, 9 if after_hours < 5 else 7), login)
+    yield visit(chance.choice(free), chance.randint(2, 5), chance.randint(2, 4), "", chance.choice(GUESTS))
+    meetings = [(desk.id, hour) for desk in DESKS[space.id] if desk.zone == ROOMS for hour in (2, 4, 7, 9)]
+    for (seat_id, hour), (_, login) in zip(
+        chance.sample(meetings, len(meetings)), present[::2], strict=False
+    ):
+        yield visit(seat_id, hour, chance.randint(1, 2), login)
+
+
+def _table(visits: Iterable[Visit]) -> str:
+    rows = (
+        f"{each.space_id},{each.seat_id},{each.starts_at.isoformat()},{each.ends_at.isoformat()},{each.login},{each.guest},{NOTE}"
+        for each in visits
+    )
+    return "\n".join(["space_id,seat_id,starts_at,ends_at,login,guest,note", *rows])
+
+
+async def _book_today(client: AsyncClient, visit: Visit, user_ids: dict[str, str], now: datetime) -> None:
+    """Book what is left of a visit. Who has arrived is checked in."""
+    start = max(visit.starts_at, now.replace(minute=0, second=0, microsecond=0))
+    hours = (visit.ends_at - start) // timedelta(hours=1)
+    if hours < 1:
+        return
+    with suppress(Refused):  # another hour may have begun meanwhile
+        await client.book(
+            visit.space_id, visit.seat_id, start, hours,
+            user_id=user_ids.get(visit.login), guest=visit.guest or None, note=NOTE, here=start <= now,
+        )  # fmt: skip

@@ -144,7 +144,9 @@ async def test_pictures_that_are_not_taken(node: Node) -> None:
     ):
         await expect_problem(await node.put(HQ + "/picture", wrong, admin), 422, "invalid-body")
     await expect_problem(await node.put(HQ + "/picture", body(large * 2), admin), 413, "body-too-large")
-    await expect_problem(await node.put(HQ + "/picture", {"parts": [[]] * 2_000}, admin), 413, "body-too-large")
+    await expect_problem(
+        await node.put(HQ + "/picture", {"parts": [[]] * 2_000}, admin), 413, "body-too-large"
+    )
     whole = body(png(2, 3, chunk(b"IDAT", bytes(MAX_PICTURE_BYTES - 200))))
     assert (await node.put(HQ + "/picture", whole, admin)).status == 204
     await expect_problem(await node.post("/book", body(large), admin), 413, "body-too-large")

@@ -244,3 +244,22 @@ async def test_a_phone_shows_the_whole_plan_with_whole_labels_and_zooms(node, op
     await expect(desks.nth(3)).to_have_attribute("data-state", "taken")
     assert await page.evaluate("[...touched]") == ["3"], "a live update redraws one desk"
     assert await page.evaluate(OVERFLOWING) == []
+
+
+async def test_the_sample_texts_of_the_demo_follow_the_language(node, page):
+    admin = await office(node, ["Boardroom"], [{"x": 0, "y": 0, "zone": "Quiet room"}])
+    assert (
+        await node.post("/api/v1/admin/groups", {"id": "sample", "name": "Sample people"}, admin)
+    ).status == 201
+    assert "data-sample" not in await (await node.get("/")).text(), "only in a demo"
+    node.replica.cluster = "demo"
+    await page.evaluate("() => { localStorage.language = 'ru'; localStorage.tour = 'seen'; }")
+    await page.evaluate("(hash) => { location.hash = hash; }", f"#/book?space=plan&date={TUESDAY}")
+    await page.reload()
+    await expect(page.locator(".book-zones")).to_have_text("Тихая комната")
+    await expect(page.locator(".book-desk > g")).to_have_text("Конференц-зал")
+    await show(page, "space?id=plan&tab=plan")
+    await page.locator("[data-seat=D1]").press("Control+d")
+    await page.locator(".plan-top .main").click()
+    await expect(page.locator(".plan-top .main")).to_have_attribute("aria-disabled", "true")
+    assert (await stored(node))["zones"] == ["Quiet room"], "a translated zone is saved as the same zone"

@@ -18,8 +18,9 @@ import pytest
 import yaml
 
 from deskraft import Client
+from deskraft.api.sample_texts import SAMPLE_TEXTS
 from deskraft.demo import SAMPLE
-from deskraft.demo_world import CLOSED_AFTER_DAYS, EXAMPLE
+from deskraft.demo_world import CLOSED_AFTER_DAYS, NOTE
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.cluster.cluster import SPACES
@@ -148,14 +149,24 @@ def test_the_sample_has_something_to_see(launch: Launch) -> None:
     with Client([f"http://127.0.0.1:{port}" for port in launch.ports[1::2]]) as client:
         client.login("admin", PASSWORD)
         space = next(each for each in client.spaces() if each.id == "hq")
-        assert all(seat.x is not None and seat.attributes for seat in space.seats)
+        assert (len(space.seats), len(space.pictures)) == (40, 1)
+        assert all(seat.x is not None and seat.width for seat in space.seats)
+        texts = {
+            NOTE,
+            *(each.reason for each in space.special_days),
+            *(each.name for each in client.groups.all()),
+        }
+        for each in client.spaces():
+            texts |= {each.name, *each.zones, *(seat.label for seat in each.seats if seat.label != seat.id)}
+            texts |= {outage.reason for seat in each.seats for outage in seat.outages}
+        assert texts <= {text for pair in SAMPLE_TEXTS for text in pair}, "the page can translate them"
         (closed,) = space.special_days
         tomorrow = date.fromisoformat(closed.first) - timedelta(CLOSED_AFTER_DAYS - 1)
         booked = client.day("hq", tomorrow.isoformat()).items
         assert [each.position for each in client.waitings()] == [1]
     assert {each.guest is None for each in booked} == {True, False}, "people and guests"
-    assert len(booked) > len(space.seats) // 3
-    assert {each.note for each in booked} == {EXAMPLE}
+    assert all(each.user.display_name for each in booked if each.user and each.user.login != "admin")
+    assert {each.note for each in booked} == {NOTE}
 
 
 def test_a_port_in_use_is_one_line(launch: Launch) -> None:

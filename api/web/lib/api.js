@@ -10,6 +10,8 @@
 // Deskraft-Min-Index. The page may talk to other members only where their origins know it; behind one proxy
 // for all it has the one origin that it came from, and moving on is the proxy's part.
 
+import { translated } from "./sample_texts.js";
+
 const ATTEMPT_MS = 3_000; // a node answers within 2.5 s, if only with a 503
 const SLOW_FILE_MS = 30_000; // for a file over a slow network, once nobody was quicker
 const PATIENCE_MS = 12_000; // with one request: elections take less
@@ -161,7 +163,7 @@ async function askUntilAnswered(
   },
 ) {
   const repeatKey = method === "GET" ? null : key || newKey();
-  const text = body === undefined ? undefined : JSON.stringify(body);
+  const text = body === undefined ? undefined : JSON.stringify(translated(body, "en"));
   const giveUpAt = performance.now() + PATIENCE_MS;
   const who = signer.who();
   if (signed) await signer.fresh();
@@ -202,6 +204,7 @@ async function askUntilAnswered(
       // What only a majority can answer proves that there is one; an old state does not, nor what a node
       // tells of itself.
       if (answer.status < 400 && !stale && !ofNode(path)) tell("live");
+      answer.body = translated(answer.body);
       return settle(base, answer, members === origins);
     }
     // It may have arrived.

@@ -2,6 +2,7 @@
 
 import { ask } from "./api.js";
 import { follow, onReset } from "./event_stream.js";
+import { onLanguage } from "./i18n.js";
 import { onUser } from "./session.js";
 import { dayName, localText, spanName, useZones } from "./time.js";
 
@@ -15,6 +16,7 @@ follow(["deskraft.space", "deskraft.seat"], (told) => {
   if (told.type !== "deskraft.seat.state") again();
 });
 onReset(again);
+if (document.documentElement.dataset.sample) onLanguage(again);
 onUser(again); // some seats are shown to some people only
 
 /** All spaces, as GET /api/v1/spaces tells them. */

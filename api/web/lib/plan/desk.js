@@ -5,7 +5,8 @@
 import { svg } from "../dom.js";
 import { centreOf, SIDE, slant } from "./geometry.js";
 
-const FONT = 27; // the largest label of a usual desk
+const SQUARE_FONT = 27; // the largest label of a square desk
+const OBLONG_FONT = 37; // and of an oblong one, or a room
 const LINE = 1.15; // in em
 const MARK = 0.8; // in em: the line below the label, for the state or a name
 const FILL = 0.9; // of a desk's sides, for text
@@ -57,7 +58,7 @@ export function drawDesk(group, box, label, usual, withChair) {
   // The largest font at which an upright text of this many em stays inside the turned desk.
   const largest = (across, down) =>
     FILL * Math.min(width / (across * cos + down * sin), height / (across * sin + down * cos));
-  const most = FONT * Math.min(1, 1.3 * shrink);
+  const most = (width === height && !isRoom ? SQUARE_FONT : OBLONG_FONT) * shrink;
   let [lines, size] = [[label], 0];
   for (let count = 1; count <= MAX_LINES && size < 0.85 * most; count += 1) {
     const tried = count > 1 ? wrap(label, measure(label) / count) : [label];
@@ -74,7 +75,6 @@ export function drawDesk(group, box, label, usual, withChair) {
   );
   const transform = `rotate(${box.turn ?? 0})`;
   group.setAttribute("transform", transformOf(box));
-  group.classList.toggle("room", isRoom);
   group.replaceChildren(
     svg("rect", { x: -width / 2, y: -height / 2, width, height, rx: 14 * shrink, transform }),
     words,

@@ -174,7 +174,7 @@ export function tray(draft, canvas, gestures, tools) {
   let listed = "";
   const update = () => {
     const ids = draft.unplaced();
-    node.classList.toggle("empty", !ids.length);
+    node.classList.toggle("placed", !ids.length);
     heading.textContent = ids.length ? t("plan.unplaced", { count: ids.length }) : t("plan.allPlaced");
     if (ids.join() === listed) return;
     listed = ids.join();
