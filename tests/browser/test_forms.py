@@ -191,3 +191,12 @@ async def test_a_privacy_choice_that_was_not_stored_is_taken_back(page: Page) ->
     await choice.select_option("nobody")
     await expect(page.locator(".toast.bad")).to_be_visible()
     await expect(choice).to_have_value("everybody")
+
+
+async def test_special_days_in_the_wrong_order_keep_their_dialog(page: Page) -> None:
+    await show(page, "space?id=hq&tab=days")
+    await page.get_by_role("button", name="Add special days").click()
+    await page.locator("[name=first]").fill("2027-01-08")
+    await page.locator("[name=last]").fill("2027-01-01")
+    await send(page, "Add")
+    await expect(dialog(page).get_by_role("alert")).to_have_text("The end date is before the start date.")

@@ -162,6 +162,7 @@ async def test_a_colleague_books_and_tends_what_there_is(node: Node, open_page: 
     await bar(page).get_by_label("Who it’s for").select_option("For bob")
     await bar(page).get_by_role("button", name="Book", exact=True).click()
     await expect(cell(page, "Desk A3, 10:00", "taken")).to_be_visible()
+    await expect(bar(page)).to_contain_text("For bob ·")
     bob_id = await id_of(node, bob)
     await page.goto(str(node.client.make_url("/#/mine")))
     await page.get_by_label("Whose bookings").select_option("bob")

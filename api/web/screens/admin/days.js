@@ -15,6 +15,7 @@ import {
   form,
   hoursText,
   load,
+  Mistake,
   save,
   t,
 } from "./common.js";

@@ -11,6 +11,12 @@ import { only, wish } from "./requests.js";
 export const post = async (kind, id, action, body = {}) =>
   (await ask("POST", `/api/v1/${kind}/${encodeURIComponent(id)}/${action}`, { body })).body;
 
+/** "For Ada" when a booking or a waitlist entry is for someone whom the user represents; else undefined. */
+export function forOther(screen, { user_id: id = "" }) {
+  const person = screen.finder.represents.find((each) => each.id === id);
+  return person && say("book.for-other", { login: person.login });
+}
+
 export function showOwn(screen, booking) {
   const { bar } = screen;
   const whose = say(booking.status === "requested" ? "book.own-asked" : "book.own");
@@ -68,8 +74,9 @@ export async function joinWaitlist(screen, place, whom) {
       await post("waitlist", entry.id, "leave");
       toast(say("book.left"));
     });
-  if (entry.status !== "promoted")
-    toast(say("book.in-line", { what: screen.what(entry), ahead: entry.position - 1 }), { undo });
+  const [what, person] = [screen.what(entry), forOther(screen, body)];
+  const text = say(person ? "book.in-line-for" : "book.in-line", { what, person, ahead: entry.position - 1 });
+  if (entry.status !== "promoted") toast(text, { undo });
   if (screen.gone) return;
   screen.selection.release();
   await screen.feed.load();

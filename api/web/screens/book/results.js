@@ -9,7 +9,7 @@ import { labelOf, policyOf, spaceOf } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
 import { toCalendar } from "../../lib/to_calendar.js";
 import { busy, problemText, refusalText, toast } from "../../lib/ui.js";
-import { cancel, moveBack, post } from "./own_booking.js";
+import { cancel, forOther, moveBack, post } from "./own_booking.js";
 
 /** `answer` is a booking or a series; `moved` the booking as it was, if it was moved. */
 export function showAnswer(screen, answer, moved, isHere) {
@@ -30,7 +30,8 @@ export function showAnswer(screen, answer, moved, isHere) {
 
 function showConfirmation(bar, key, booking, isHere, undo) {
   const text = say(key, { what: bar.what(booking) });
-  const where = `${bar.when(booking)} · ${spaceOf(booking.space_id)?.name ?? booking.space_id}`;
+  const space = spaceOf(booking.space_id)?.name ?? booking.space_id;
+  const where = [forOther(bar.screen, booking), bar.when(booking), space].filter(Boolean).join(" · ");
   const isRequest = booking.status === "requested";
   const deadline = booking.check_in_by && say("book.check-in-by", { time: clock(booking.check_in_by) });
   const next = isRequest ? say("book.asked-hint") : deadline || (isHere && say("mine.checkInDone"));
