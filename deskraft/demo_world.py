@@ -61,9 +61,8 @@ async def furnish(servers: Sequence[str], login: str, password: str) -> None:
         spaces = {each.id: each for each in await client.spaces() if each.id in DESKS}
         now = datetime.now(ZoneInfo(spaces[SPACE].timezone))
         today = now.date()
-        user_ids, *_ = await asyncio.gather(
-            _add_members(client, servers), *(_arrange(client, space, today) for space in spaces.values())
-        )
+        await asyncio.gather(*(_arrange(client, space, today) for space in spaces.values()))
+        user_ids = await _add_members(client, servers)
         members = list(MEMBERS)
         regulars = {SPACE: [login, *members[:-AT_SECOND_SPACE]], "neva": members[-AT_SECOND_SPACE:]}
         visits = [

@@ -194,8 +194,10 @@ function traits({ space, retired, retired_seats: gone }) {
     );
   for (const each of space.special_days) found.set(datesText(each), hoursText(each));
   for (const seat of space.seats) {
-    const place =
-      seat.x === null ? "" : `${seat.floor ?? ""} ${seat.x} × ${seat.y} ${seat.turn || ""}`.trim();
+    const [x, y] = ["x", "y"].map((axis) => (100 * seat[axis] + (seat[`offset_${axis}`] ?? 0)) / 100);
+    const size = seat.width && `(${seat.width / 100} × ${seat.height / 100})`;
+    const parts = [seat.floor, `${x}; ${y}`, size, seat.turn && `${seat.turn}°`];
+    const place = seat.x === null ? "" : parts.filter(Boolean).join(" ");
     const outages = seat.outages.map(
       (each) => `${t("outOfService")} ${moment(each.starts_at)}–${moment(each.ends_at)}`,
     );
