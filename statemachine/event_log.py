@@ -29,6 +29,7 @@ from deskraft.statemachine.accounts.sessions.model import SessionEnded, SessionO
 from deskraft.statemachine.accounts.users.model import ERASED, AccountErased
 from deskraft.statemachine.booking.approval.model import BookingDeclined
 from deskraft.statemachine.booking.bookings.model import BookingCancelled
+from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.limits import FEED_EVENTS_KEPT
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.store.paged_list import Pages, View
@@ -217,7 +218,7 @@ def _anonymous(event: Event, user_id: str) -> Event:
         record = getattr(event, name, None)
         if record is not None and record.user_id == user_id:
             changes[name] = replace(record, user_id=ERASED)
-    if isinstance(event, BookingCancelled | BookingDeclined):
+    if isinstance(event, BookingCancelled | BookingDeclined | BookingMoved):
         changes["reason"] = ""
     return replace(event, **changes)
 

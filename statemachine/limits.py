@@ -198,6 +198,9 @@ MAX_TEXT_CHARS = 512  # logins, names, labels, password hashes
 MAX_ALTERNATIVES_SAME_SEAT = 3
 MAX_ALTERNATIVES_OTHER_SEATS = 3
 MAX_ALTERNATIVES_TRIED = 16  # free times of the seat that are checked against the policies
+MAX_PENDING_CHANGES_EXAMINED = (
+    1_000  # for a closure; with more, nobody is told that their approved place is closed
+)
 MAX_DECLINED_SEATS = 3  # of one waitlist entry; then it is offered no seat that needs approval
 ALTERNATIVES_REACH_CELLS = 3 * 288  # how far in time from the request a free slot is looked for
 MAX_SEATS_EXAMINED = 128  # neighbouring seats examined

@@ -260,6 +260,7 @@ SINCE: dict[str, int] = {
     "BookingReleased.freed": 3,
     "BookingApproved.freed": 3,
     "OpenRequest.approved": 3,
+    "OpenRequest.approved_closed": 3,
     "WaitlistEntry.slots_digest": 3,
     "WaitlistEntry.declined_seats": 3,
     "SetDisplayName": 3,

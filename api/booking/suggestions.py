@@ -20,7 +20,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookable import FOR_WHAT, bookable_seats, purpose_of
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.bookings.resolve import parse_time
-from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
+from deskraft.api.booking.moves import MOVE_PROBLEMS
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
@@ -44,7 +44,11 @@ MAX_SUGGESTED = 10
 MAX_SCANNED = 20_000  # seats, of all spaces together
 BOOKINGS_SCANNED = 50  # the last of a user, to know their habits
 HABIT = 2  # bookings of a seat that make it a usual one
-
+_OF_THE_PURPOSE = (
+    "forbidden",
+    "booking-not-found",
+    "invalid-parameter",
+)  # reported when every space gives them
 
 CALLS = Routes()
 
@@ -161,12 +165,9 @@ def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int
     access="optional",
     query=(DATE, TIME, SLOTS, PART, *FOR_WHAT, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),
     problems=(
-        "nonexistent-time",
-        "ambiguous-time",
         "invalid-body",
         "forbidden",
-        "booking-not-found",
-        *BOOK_PROBLEMS,
+        *MOVE_PROBLEMS,
     ),
 )
 async def suggest(context: RequestContext, _: None) -> web.Response:
@@ -190,18 +191,20 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     scanned = 0
     recent = await _recent(context.services.replica, reader_id)
     denial = None
-    for space in spaces:
+    refusals: list[Refusal] = []
+    for listed in spaces:
         if scanned >= MAX_SCANNED:
             break
-        scanned += len(space.seats)
+        scanned += len(listed.seats)
         await asyncio.sleep(0)  # others have their turn
+        if (space := state.spaces.by_id.get(listed.id)) is None:  # they may have changed or deleted it
+            continue
         try:
             purpose = purpose_of(state, query, reader_id, space)
             start_cell, slots = _time_in(context, state, space, now_ms, running=purpose.begun)
             wanted = wanted_in(query, state, space)
-        except Refusal:
-            if len(spaces) == 1:
-                raise
+        except Refusal as refusal:
+            refusals.append(refusal)
             continue  # it is closed then, or has no such part of the day, or seats without such fields
         habits = habits_of(state, reader_id, recent, start_cell)
         zone = zone_of(space.timezone)
@@ -227,6 +230,10 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
             found.append((distance, habits.rank(space.id, seat.id), extras, view))
         found.sort(key=lambda each: each[:3])  # stable: among equals, the order of spaces and seats
         del found[MAX_SUGGESTED:]
+    if len(refusals) == len(spaces) > 0 and (
+        len(spaces) == 1 or all(each.code in _OF_THE_PURPOSE for each in refusals)
+    ):
+        raise refusals[0]
     if denial is not None and not found and query.get("explain"):
         raise refusal_of(context, Outcome(denial[0], context.index, 0, denial[1]))
     return json_answer(SuggestionsView([view for *_, view in found]), context.index)

@@ -29,6 +29,11 @@ class RequestStore:
         self._users[booking_id] = user_id
         self.approved_by_user.setdefault(user_id, {})[booking_id] = place
 
+    @property
+    def approved_count(self) -> int:
+        """How many changes wait for approval."""
+        return len(self._users)
+
     def approved_of(self, user_id: str) -> Mapping[str, Alternative]:
         """The approved places that a user holds besides their bookings, by booking."""
         return self.approved_by_user.get(user_id, {})

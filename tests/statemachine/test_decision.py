@@ -9,15 +9,16 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
 from deskraft.statemachine.booking.approval.held_places import place_of
+from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.history import is_checked_in
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
+from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected, BookSeat, DayGrid
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.series.model import BookSeries
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from deskraft.statemachine.limits import MAX_DECLINED_SEATS
+from deskraft.statemachine.limits import MAX_CELL, MAX_DECLINED_SEATS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import (
@@ -25,12 +26,13 @@ from deskraft.statemachine.spaces.spaces.model import (
     Outage,
     Policy,
     PutSeat,
+    ReviseSpace,
     SeatDetails,
     SpaceRules,
     ZoneRules,
 )
 from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, SEATS, TODAY, World, new_space
-from tests.statemachine.test_approval import answer, at, sound, status
+from tests.statemachine.test_approval import answer, at, events, sound, status
 
 TEN = FREE_CELL  # it is 08:00
 MIDNIGHT = TODAY * CELLS_PER_DAY
@@ -246,6 +248,37 @@ def test_the_approved_place_counts_and_is_bound_by_the_cutoff() -> None:
     assert office.move(TEN, 3).result.status == "requested"
     assert office.cancel("b1").code == "too-late-to-cancel"
     sound(office)
+
+
+@pytest.mark.parametrize("lost", ["time", "seat", "other time"])
+def test_returning_to_a_place_that_was_closed_meanwhile_is_announced(lost: str) -> None:
+    office = an_approved_booking()
+    assert office.move(TEN + CELLS_PER_DAY, 2, "A2").ok
+    if lost == "seat":
+        office.put_seat("A1", retired=True)
+    else:
+        space, start = office.state.spaces.by_id["hq"], TEN + (HOUR if lost == "time" else 2 * HOUR)
+        terms = (
+            space.revision,
+            space.name,
+            space.timezone,
+            space.slot_minutes,
+            office.state.spaces.rules["hq"],
+        )
+        closing = ReviseSpace("hq", *terms, ((start, start + HOUR),), MAX_CELL, ChangeConsent("", "keep", ""))
+        assert office.do(closing, session="s-root").ok
+    sound(office)
+    assert answer(office, approved=False).ok
+    assert (BookingAffected in events(office)) == (lost != "other time")
+
+
+def test_erasure_removes_the_reason_of_a_declined_change() -> None:
+    office = an_approved_booking()
+    assert office.move(TEN, 4).ok
+    assert office.do(AnswerRequest("b1", False, "Ann is away"), session="s-bob").ok
+    assert "Ann is away" in repr(office.state.feed.after((0, 0), 100))
+    assert office.do(EraseAccount("hash-ann"), session="s-ann").ok
+    assert "Ann is away" not in repr(office.state.feed.after((0, 0), 100))
 
 
 def test_leaving_early_approves_nothing() -> None:

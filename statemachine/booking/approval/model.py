@@ -13,6 +13,7 @@ class OpenRequest(Record, frozen=True):
     due_ms: int
     restarted: bool = False
     approved: Alternative | None = None  # of a changed booking: the place that it returns to if declined
+    approved_closed: bool = False  # the space has been closed for some of that time since
 
 
 class AnswerRequest(Record, frozen=True, tag=76):

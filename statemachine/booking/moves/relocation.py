@@ -64,13 +64,17 @@ def relocate(
     tables.bookings.move(booking)
     context.verdicts.pop(booking.user_id, None)
     context.work += len(tables.bookings.by_user.get(booking.user_id, ())) // 32
+    request = tables.requests.open.get(booking.id)
+    closed = request is not None and request.approved_closed
     tables.requests.drop(booking.id)
     if due_ms:
         if kept is not None:  # nobody can use both places, nor stay beyond what is approved
             begun = kept.start_cell * CELL_MS <= context.now_ms
             due_ms = min(due_ms, (kept.end_cell if begun else kept.start_cell) * CELL_MS)
         tables.notifications.drop_reminder(booking.id)
-        ask_staff(tables, context, booking, OpenRequest(booking.id, due_ms, approved=kept))
+        ask_staff(
+            tables, context, booking, OpenRequest(booking.id, due_ms, approved=kept, approved_closed=closed)
+        )
     else:
         tables.notifications.remind(booking, context.now_ms)
         if not cause:
@@ -81,7 +85,7 @@ def relocate(
     _update_check_in(tables, context, before, booking, could_check_in=could_check_in)
     event = BookingMoved(booking, before, by_user_id, context.now_ms, cause, reason, besides, kept)
     position = context.record(event)
-    if cause == "declined" and _is_unavailable(tables, place):  # it was not listed when that was decided
+    if cause == "declined" and (closed or _is_unavailable(tables, place)):
         context.record(BookingAffected(booking, "", context.now_ms))
     offer_places(tables, context, (place_of(before), *besides))
     serve_again(tables, context, before.user_id)

@@ -27,6 +27,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive.settling import start_retention
+from deskraft.statemachine.booking.approval.closures import mark_closed
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
 from deskraft.statemachine.booking.policies import is_policy_sound
@@ -147,7 +148,10 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         before.id, command.name, command.timezone, opens, closes, command.slot_minutes, before.seats, context.revision
     )  # fmt: skip
     was = rules_of(tables, before.id)
-    lost = _lost_by_revision(tables, command)
+    lost = ranges, timetables = _lost_by_revision(tables, command)
+    mark_closed(
+        tables, context, space.id, lambda days: closed_around(*timetables, days) if timetables else ranges
+    )
     tables.put_space(space)
     tables.spaces.put_rules(command.rules)
     if command.rules.keep_history_months:

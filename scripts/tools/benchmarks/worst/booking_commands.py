@@ -132,10 +132,10 @@ def _series(office: Office) -> Command:
     )
 
 
-@command(BookSeries, "on a full day", by=REGULAR)
+@command(BookSeries, "on a full day", by=REGULAR, expect="seat-taken")
 def _taken_series(office: Office) -> Command:
     count = office.size.request(limits.MAX_SERIES_BOOKINGS)
-    items = tuple(office.want(f"new-{number}", 0, cell(0, number % 24)) for number in range(count))
+    items = tuple(office.want(f"new-{number}", 0, cell(0)) for number in range(count))
     return BookSeries("new", "FREQ=DAILY", False, items)
 
 
