@@ -79,13 +79,14 @@ class BookingStore:
         self.ids.append(booking_id)
         if booking.space_id in self._never_booked.by_space:
             self._never_booked.note_booking(booking.space_id, booking.seat_id)
-        days = _days(booking)
+        day = booking.start_cell // CELLS_PER_DAY
+        days = (day,) if booking.end_cell <= (day + 1) * CELLS_PER_DAY else _days(booking)
         self._note_change(booking, days)
         if booking.cancelled_at_ms:
             self._note_ended(booking)
         if user_id in NOBODY:  # nobody looks these up by their user
             if booking.status in LIVE:
-                self._note_seat(booking, booking.start_cell // CELLS_PER_DAY)
+                self._note_seat(booking, day)
             return
         of_user = self.by_user.get(user_id)
         if of_user is None:

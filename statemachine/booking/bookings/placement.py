@@ -133,7 +133,8 @@ def confirm(
         ask_staff(tables, context, booking, OpenRequest(booking.id, due_ms))
         context.record(BookingRequested(booking, now_ms, by_user_id))
         return booking
-    schedule_follow_ups(tables, context, booking)
+    if tables.check_ins.rules or tables.notifications.settings or tables.accounts.followers:
+        schedule_follow_ups(tables, context, booking)
     context.record(SeatBooked(booking, now_ms, by_user_id))
     return booking
 
@@ -155,8 +156,7 @@ def schedule_follow_ups(
         tables.check_ins.expect(booking)
     if tables.notifications.settings:
         tables.notifications.remind(booking, context.now_ms)
-    if tables.accounts.followers:
-        notify_colleagues(tables, context, booking)
+    notify_colleagues(tables, context, booking)
 
 
 def notify_colleagues(tables: Tables, context: ApplyContext, booking: Booking) -> None:
