@@ -16,10 +16,11 @@ from typing import Any
 
 from aiohttp import web
 
-from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import choice
+from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.responses import content_answer
+from deskraft.api.core.xlsx import workbook_of
 
 CSV_TYPE = "text/csv"
 XLSX_TYPE = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
@@ -36,8 +37,6 @@ _CELL_START = r"(^|[,;\t\r\n])"
 _FORMULA = r"""(?=[\s"']*+[=+\-@＝＋－＠])"""
 _UNGUARDED = re.compile(_CELL_START + _FORMULA)
 _GUARDED = re.compile(f"{_CELL_START}'{_FORMULA}")
-_WIDEST_COLUMN = 40  # characters
-_MEASURED_ROWS = 100
 
 
 def with_guards(text: str) -> str:
@@ -50,18 +49,18 @@ def without_guards(text: str) -> str:
     return _GUARDED.sub(r"\1", text) if "'" in text else text
 
 
-def wants_table(context: RequestContext) -> bool:
+def wants_table(context: HttpContext) -> bool:
     """Whether `FORMAT` asks for a file."""
     return context.query.get("format") in ("csv", "xlsx")
 
 
 async def table_answer(
-    context: RequestContext, name: str, columns: Sequence[str], rows: Iterable[Iterable[Any]]
+    context: HttpContext, name: str, columns: Sequence[str], rows: Iterable[Iterable[Any]]
 ) -> web.Response:
     """The rows below a header, as a file to save, by the parameters `format` and `delimiter`. Pauses as `paced` does."""
     if context.query.get("format") == "xlsx":
         table = [list(columns), *[list(row) async for row in paced(rows)]]
-        body, media_type, name = await asyncio.to_thread(_workbook, table), XLSX_TYPE, f"{name}.xlsx"
+        body, media_type, name = await asyncio.to_thread(workbook_of, table), XLSX_TYPE, f"{name}.xlsx"
     else:
         out = io.StringIO()
         writer = csv.writer(out, delimiter=";" if context.query.get("delimiter") == "semicolon" else ",")
@@ -73,33 +72,3 @@ async def table_answer(
     answer = content_answer(body, media_type, context.index, extra=disposition)
     answer.headers["Cache-Control"] = "no-store"
     return answer
-
-
-def _workbook(table: list[list[Any]]) -> bytes:
-    """Texts are text cells, which Excel neither runs nor turns into dates; numbers are numbers."""
-    from openpyxl import Workbook
-    from openpyxl.cell.cell import ILLEGAL_CHARACTERS_RE, WriteOnlyCell
-    from openpyxl.utils import get_column_letter
-
-    book = Workbook(write_only=True)
-    sheet = book.create_sheet("Deskraft")
-    sheet.freeze_panes = "A2"
-    for number, values in enumerate(zip(*table[:_MEASURED_ROWS], strict=True), 1):
-        widest = max(len(str(each)) for each in values)
-        sheet.column_dimensions[get_column_letter(number)].width = min(widest, _WIDEST_COLUMN) + 2
-
-    def cell(value: Any) -> Any:
-        if not isinstance(value, str):
-            return value
-        if not value:
-            return None
-        made = WriteOnlyCell(sheet, ILLEGAL_CHARACTERS_RE.sub(" ", str(value)))
-        made.data_type = "s"
-        made.number_format = "@"  # so that it stays text when it is edited
-        return made
-
-    for row in table:
-        sheet.append([cell(value) for value in row])
-    out = io.BytesIO()
-    book.save(out)
-    return out.getvalue()

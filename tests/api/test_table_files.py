@@ -229,7 +229,7 @@ async def test_closures_have_their_hours_and_last_day(node):
 @pytest.mark.parametrize("form", ["format=csv", "delimiter=semicolon", "format=xlsx"])
 async def test_an_export_has_no_formula_and_its_import_changes_nothing(node, form):
     admin = await node.admin()
-    odd = ["a;=1+1;b", 'a,"=1"', "'=1", "@a", " two  spaces\xa0here ", "007"]
+    odd = ["a;=1+1;b", 'a,"=1"', "'=1", "@a", " two  spaces\xa0here ", "007", "<a&b>_x0041_"]
 
     async def post(path, body):
         answer = await node.post("/api/v1/" + path, body, admin)

@@ -123,7 +123,7 @@ def _details(
 ) -> SeatDetails:
     """`spellings` are the zones and floors by their words: a stray space must not put a seat outside the rules of its zone."""
     is_new = not before.label
-    texts = {name: row.get(name) for name in ("zone", "floor") if name in row.cells}
+    texts: dict[str, str] = {name: row.get(name) for name in ("zone", "floor") if name in row.cells}
     if is_new or row.get("label"):
         texts["label"] = row.get("label") or _name(row)
     given: dict[str, Any] = {

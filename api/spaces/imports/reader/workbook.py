@@ -121,7 +121,7 @@ def _damage_refused() -> Iterator[None]:
 def _text(cell: Any) -> str:
     value = cell.value
     if value is None or isinstance(value, str):
-        return (value or "").replace("_x000D_", "")  # how Excel writes a carriage return
+        return (value or "").replace("_x000D_", "").replace("_x005F_", "_")  # Excel's escapes of CR and "_"
     if isinstance(value, datetime) and value.year > _EPOCH_YEAR:
         return DateCell((value + _HALF_SECOND).isoformat(" ", "seconds").removesuffix(" 00:00:00"))
     if isinstance(value, datetime | time | timedelta):

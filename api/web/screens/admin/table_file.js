@@ -52,6 +52,7 @@ export class TableFile {
   /** The members of a request that carry the file and its corrections. */
   async body() {
     const file = this.input.files?.[0];
+    if (!file) throw new Mistake(t("file.changed"));
     if (file.size > MAX_BYTES) throw new Mistake(t("line.file-too-large", { value: MAX_BYTES / 2 ** 20 }));
     const given = Object.entries(this.options).filter(([, value]) => value);
     return { file: await base64Of(file), ...Object.fromEntries(given) };
@@ -83,7 +84,7 @@ export class TableFile {
         Object.assign(this.options, change(node.value));
         this.corrected = true;
         await this.recheck();
-        around?.elements.namedItem(name)?.focus();
+        [...(around?.querySelectorAll("select") ?? [])].find((each) => each.name === name)?.focus();
       });
       return field(label, node);
     };
@@ -178,9 +179,8 @@ function rows(preview, title) {
       ? el(
           "td",
           {},
-          el("del", { text: word(name, before[name]) || "–" }),
-          " → ",
-          el("ins", { text: word(name, values[name]) || "–" }),
+          before[name] && [el("del", { text: word(name, before[name]) }), " "],
+          values[name] && el("ins", { text: word(name, values[name]) }),
         )
       : el("td", { text: word(name, values[name]) });
   const action = ({ action, reason }) => {

@@ -6,7 +6,7 @@ import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { say } from "../../lib/i18n.js";
 import { busy } from "../../lib/ui.js";
-import { button, choice, field, fill, frame, load, t } from "./common.js";
+import { button, choice, field, fill, frame, load, spaceChoices, t } from "./common.js";
 import { TableFile } from "./table_file.js";
 
 const IMPORT = "/api/v1/admin/import";
@@ -105,7 +105,7 @@ function exporting(spaces) {
   };
   return el(
     "section",
-    { class: "card" },
+    { class: "card table-report" },
     el("h2", { text: t("export") }),
     el("div", { class: "row admin-filters" }, field(t("table"), what), spaceField, ...ofBookings),
     el(
@@ -126,8 +126,8 @@ export default {
     const body = frame(container, "tables", t("tables"));
     load(body, async () => {
       const { items } = (await ask("GET", "/api/v1/admin/spaces")).body;
-      const spaces = items.map((each) => [each.space.id, each.space.name]);
-      fill(body, importing(spaces), exporting(spaces));
+      const spaces = items.map((each) => [each.space.id, each.space.name]); // retired ones still have a history
+      fill(body, importing(spaceChoices(items)), exporting(spaces));
     });
   },
 };
