@@ -269,11 +269,9 @@ class Premises:
 
         Raises Refused: "seat-exists", "too-many-seats", "in-use".
         """
-        body: dict[str, Any] = {
-            "add": [*map(dict, add)],
-            "change": [*map(dict, change)],
-            "delete": list(delete),
-        }
+        body = _given(
+            add=[*map(dict, add)] or None, change=[*map(dict, change)] or None, delete=[*delete] or None
+        )
         path = _path(space_id) + "/seat-changes"
         return await self._change("POST", path, body, reason, agreed, dry_run, if_match, key)
 

@@ -68,6 +68,26 @@ def good(result: Result) -> str:
                 "slot_minutes": 60, "seats": [{"id": "R1"}, {"id": "R2"}],
             },
         ),
+        (
+            ["create", "--name", "Крыша", "--timezone", "UTC", "--seats", "B2-4", "--list", "Стол 1-2"],
+            f"POST {ALL}",
+            {
+                "name": "Крыша", "timezone": "UTC", "opens": "08:00", "closes": "22:00", "slot_minutes": 60,
+                "seats": [{"id": "B2-4"}, {"label": "Стол 1"}, {"label": "Стол 2"}],
+            },
+        ),
+        (["seat", "add", "hq", "Стол 3"], f"POST {HQ}/seats", {"label": "Стол 3", "zone": "", "attributes": []}),
+        (
+            ["seat", "add-many", "hq", "Booth", "--zone", "attic"],
+            f"POST {HQ}/seat-changes",
+            {"add": [{"label": "Booth", "zone": "attic", "attributes": []}]},
+        ),
+        (
+            ["seat", "set-many", "hq", "A1-A2", "--retired"],
+            f"POST {HQ}/seat-changes",
+            {"change": [{"id": "A1", "retired": True}, {"id": "A2", "retired": True}]},
+        ),
+        (["seat", "delete", "hq", "A1", "Booth"], f"POST {HQ}/seat-changes", {"delete": ["A1", "Booth"]}),
         (["rename", "hq", "Home"], f"PATCH {HQ}", {"name": "Home"}),
         (["retire", "hq", "--reason", "moved"], f"PATCH {HQ}", {"retired": True, "reason": "moved"}),
         (["restore", "hq"], f"PATCH {HQ}", {"retired": False}),

@@ -150,6 +150,8 @@ def _rows(state: State, tallies: list[tuple[Space, Tally]], first: date, by: str
             return [_row(name, name, count) for name, count in zip(names, tally.days, strict=True)]
         case "seat":
             labels = {seat.id: seat.label for seat in space.seats}
+            known = (state.spaces.details_of(space.id, each) for each in tally.seats if each not in labels)
+            labels |= {each.seat_id: each.label for each in known if each is not None}  # retired seats
             return [
                 _row(seat_id, labels.get(seat_id, seat_id), count) for seat_id, count in tally.seats.items()
             ]

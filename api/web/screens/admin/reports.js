@@ -117,7 +117,10 @@ function counted(rows, by) {
   );
 }
 
-function bars(rows, by) {
+function bars(all, by) {
+  // A retired desk is never open; it is shown only for days on which it was used.
+  const isUsable = (row) => row.open_minutes > 0 || row.taken_minutes > 0;
+  const rows = by === "seat" && all.some(isUsable) ? all.filter(isUsable) : all;
   return el(
     "table",
     { class: "admin-bars" },

@@ -119,7 +119,7 @@ export class DayFeed {
     if (type === "deskraft.waitlist.promoted" && isOwn)
       toast(say("book.promoted", { what: screen.what(data) }));
     if (Number(event.id.split(".")[0]) <= screen.day.index) return;
-    if (type.startsWith("deskraft.space.") || type === "deskraft.seat.revised") {
+    if (type.startsWith("deskraft.space.") || /^deskraft\.seat\.(revised|deleted)$/.test(type)) {
       if (data.space_id === screen.space.id) this.reload(DEBOUNCE_MS, "space", () => this.loadSpace());
       return;
     }

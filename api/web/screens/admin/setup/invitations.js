@@ -8,7 +8,7 @@ import { button, copyField, fill, t } from "../common.js";
 const DAYS_VALID = 14;
 const MAX_USES = 1000;
 
-/** A kind of invitation. Its link is kept in `links`, because the cluster shows it only once. */
+/** A kind of invitation. Its links are kept in `links`, so that they are still there after a step back. */
 function invitation(links, kind, drawing, terms) {
   const place = el("div", { class: "setup-link" });
   const title = t(`setup.invite.${kind}`);
