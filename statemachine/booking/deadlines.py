@@ -58,6 +58,11 @@ def restart_approval(tables: Tables, booking_id: str) -> bool:
     if not due_ms:  # approval is no longer required there, but this request still needs its answer
         last_cell = booking.start_cell if booking.start_cell * CELL_MS > tables.now_ms else booking.end_cell
         due_ms = min(tables.now_ms + request.due_ms - placed_at_ms(tables, booking), last_cell * CELL_MS)
+    if (approved := request.approved) is not None and approved.start_cell != booking.start_cell:
+        # Nobody can check in until the change is answered, so it must not outlast the start of the approved place.
+        due_ms = min(due_ms, approved.start_cell * CELL_MS)
+        if due_ms <= tables.now_ms:
+            return False
     tables.requests.put(replace(request, due_ms=due_ms, restarted=True))
     return True
 

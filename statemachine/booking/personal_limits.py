@@ -277,17 +277,22 @@ CHECKS: tuple[Callable[[Change], Breach | None], ...] = (
 def date_of(grid: DayGrid, cell: int) -> Range:
     """The local date of a cell, so that bookings kept outside today's hours count too.
 
-    Midnights are counted from the start of the grid's week. In a week whose clocks change before Sunday they are an hour off, but never
-    reach into the opening hours of another date.
+    Midnights are counted from the nearest edge of the grid's week, which an alternative may lie outside. Where clocks change in between
+    they are an hour off, but never reach into the opening hours of another date.
     """
     windows = [(first, first + count * grid.slot_cells) for first, count in grid.windows]
     opens, closes = next(((first, end) for first, end in windows if first <= cell < end), (cell, cell + 1))
     monday, next_monday = grid.week
-    if not monday <= cell < next_monday:
+    if monday >= next_monday:  # a grid that names no week
         return opens, closes
-    weekday = min(((opens + closes) // 2 - monday) // CELLS_PER_DAY, DAYS_OF_WEEK - 1)
-    midnight = monday + weekday * CELLS_PER_DAY
-    following = next_monday if weekday == DAYS_OF_WEEK - 1 else midnight + CELLS_PER_DAY
+    middle = (opens + closes) // 2
+    if monday <= cell < next_monday:
+        weekday = min((middle - monday) // CELLS_PER_DAY, DAYS_OF_WEEK - 1)
+        midnight = monday + weekday * CELLS_PER_DAY
+        following = next_monday if weekday == DAYS_OF_WEEK - 1 else midnight + CELLS_PER_DAY
+    else:
+        midnight = middle - (middle - (monday if cell < monday else next_monday)) % CELLS_PER_DAY
+        following = midnight + CELLS_PER_DAY
     earlier = [end for _, end in windows if end <= opens]
     later = [first for first, _ in windows if first >= closes]
     return min(opens, max([midnight, *earlier])), max(closes, min([following, *later]))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Iterable
+from heapq import nsmallest
 from itertools import chain
 from typing import NamedTuple
 
@@ -38,11 +39,15 @@ class WaitlistStore:
         self.queues: dict[str, dict[int, list[Queued]]] = {}
         # By space and UTC day: how many waiting entries reach from it into the next day.
         self.overnight: Counter[tuple[str, int]] = Counter()
+        # By space: promoted entries that wait again if their request is declined. No space has an empty one.
+        self.provisional: dict[str, dict[str, None]] = {}
 
     def put(self, waiter: WaitlistEntry) -> None:
         """Add or replace a waitlist entry. A replacement is for the same time, and for the same seat unless it is promoted."""
         before = self.by_id.get(waiter.id)
         self.by_id[waiter.id] = waiter
+        if waiter.slots_digest:
+            self.provisional.setdefault(waiter.want.space_id, {})[waiter.id] = None
         if before is None:
             self.by_user.setdefault(waiter.user_id, {})[waiter.id] = None
             self._timers.set(WAITER_DUE + waiter.id, waiter.begins_ms)
@@ -57,7 +62,11 @@ class WaitlistStore:
         if waiter.status == "waiting":
             self._dequeue(waiter)
         self.drop_postponed(waiter.id)
-        del self.by_id[waiter.id]
+        if self.by_id.pop(waiter.id).slots_digest:
+            provisional = self.provisional[waiter.want.space_id]
+            del provisional[waiter.id]
+            if not provisional:
+                del self.provisional[waiter.want.space_id]
         self._timers.cancel(WAITER_DUE + waiter.id)
         mine = self.by_user[waiter.user_id]
         del mine[waiter.id]
@@ -115,6 +124,12 @@ class WaitlistStore:
         return [
             self.by_id[each.waiter_id] for each in self.queued_on(space_id, days_of(start_cell, end_cell))
         ]
+
+    def first_provisional(self, space_id: str, most: int) -> list[str]:
+        """The ids of the oldest `provisional` entries of a space: the same on every member, whether it has loaded a snapshot or not."""
+        return nsmallest(
+            most, self.provisional.get(space_id, ()), key=lambda each: self.by_id[each].place_in_line
+        )
 
     def count_in(self, space_id: str) -> int:
         """How many wait in a space; an entry counts once for each UTC day that it touches."""

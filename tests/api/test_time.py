@@ -14,10 +14,20 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from deskraft.api.core.local_time import cell_of_local, first_instant, grid_for, parse_date, window_of
+from deskraft.api.core.local_time import (
+    cell_of_local,
+    first_instant,
+    grid_for,
+    parse_date,
+    periods_of,
+    window_of,
+    zone_of,
+)
 from deskraft.api.core.problems import Refusal
+from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.statemachine.booking.bookings.placement import validate_slots
 from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.closing import periods_at
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from tests.api.conftest import Node, expect_problem
 
@@ -279,3 +289,12 @@ async def test_spaces_as_the_contract_shows_them(node: Node) -> None:
     assert expected == {name: hq[name] for name in expected}
     assert hq["seats"][0].items() >= {"id": "A1", "label": "Desk A1"}.items()
     assert listed[1]["closes"] == "24:00"
+
+
+@pytest.mark.parametrize("name", ["Europe/Berlin", "America/Santiago", "Asia/Kolkata", "Pacific/Auckland"])
+def test_the_state_machine_finds_the_same_weeks_and_months_as_the_api(name: str) -> None:
+    zone = zone_of(name)
+    first = int(datetime(2027, 1, 1, tzinfo=UTC).timestamp()) // CELL_SECONDS
+    for cell in range(first, first + 800 * 288, 131):
+        day = datetime.fromtimestamp(cell * CELL_SECONDS, zone).date()
+        assert periods_at(offsets_of(zone), cell) == periods_of(name, day), day

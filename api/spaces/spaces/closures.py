@@ -16,7 +16,14 @@ from datetime import UTC, date, datetime, timedelta
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date, open_cells, window_of, zone_of
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.zone_offsets import offsets_of
-from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_CELL, MAX_CLOSING_RANGES, MAX_LINE_WINDOWS
+from deskraft.statemachine.keys import days_of
+from deskraft.statemachine.limits import (
+    MAX_BOOKING_CELLS,
+    MAX_CELL,
+    MAX_CLOSING_RANGES,
+    MAX_LINE_WINDOWS,
+    MAX_REFITTED_AT_ONCE,
+)
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Hours, Offsets, Space, SpaceRules, hours_on, seat_name
 from deskraft.statemachine.spaces.spaces.rules import without
@@ -75,7 +82,10 @@ def closing_of(
 def windows_of_line(state: State, space: Space, after: SpaceRules) -> tuple[tuple[int, int], ...]:
     """The new slots of the days with waitlist entries, only the earliest days if there are very many. `space` is the revised one."""
     days: set[date] = set()
-    waited = sorted(state.waitlist.queues.get(space.id, ()))
+    waitlist = state.waitlist
+    provisional = map(waitlist.by_id.__getitem__, waitlist.first_provisional(space.id, MAX_REFITTED_AT_ONCE))
+    their_days = (day for each in provisional for day in days_of(each.want.start_cell, each.end_cell))
+    waited = sorted({*waitlist.queues.get(space.id, ()), *their_days})
     for utc_day in waited[:MAX_LINE_WINDOWS]:
         day = local_date(space, utc_day * CELLS_PER_DAY) - timedelta(days=1)
         last = local_date(space, (utc_day + 1) * CELLS_PER_DAY) + timedelta(days=1)

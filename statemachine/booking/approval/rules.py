@@ -18,7 +18,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import deadlines, policies
+from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.held_places import approved_place, may_check_in, vacate_approved
 from deskraft.statemachine.booking.approval.model import AnswerRequest, BookingApproved
 from deskraft.statemachine.booking.bookings import history
@@ -76,11 +76,7 @@ def answer_request(
         offer_places(tables, context, freed)
         serve_again(tables, context, booking.user_id)
     if booking.start_cell * CELL_MS <= context.now_ms and not start_was_approved:
-        if request.restarted and history.placed_at_ms(tables, booking) < booking.start_cell * CELL_MS:
-            # It began during an outage, so nobody has been seen at the seat.
-            deadlines.grant_grace(tables, booking)
-        else:
-            checkin.arrive(tables, context, booking, actor_id)
+        checkin.admit(tables, context, booking, actor_id)
     return Outcome("ok", context.index, position, booking)
 
 

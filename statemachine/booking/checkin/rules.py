@@ -10,6 +10,7 @@ entry. Earlier bookings keep the rules they were made under; clearing the grace 
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import deadlines
 from deskraft.statemachine.booking.approval.held_places import may_check_in
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, release, why_not_found
@@ -76,6 +77,15 @@ def arrive(tables: Tables, context: ApplyContext, booking: Booking, by_user_id: 
     tables.changes.note(booking.user_id)
     history.note(tables, context, booking, booking, "checked-in", by_user_id)
     return context.record(BookingCheckedIn(booking, by_user_id, context.now_ms))
+
+
+def admit(tables: Tables, context: ApplyContext, booking: Booking, by_user_id: str) -> None:
+    """Staff has confirmed a request that has begun. One made at the seat is checked in; one that began during an outage gets a grace period."""
+    made_ahead = history.placed_at_ms(tables, booking) < booking.start_cell * CELL_MS
+    if made_ahead and tables.version >= deadlines.RESTARTS_VERSION:
+        deadlines.grant_grace(tables, booking)
+    else:
+        arrive(tables, context, booking, by_user_id)
 
 
 def nobody_came(tables: Tables, context: ApplyContext, booking_id: str) -> None:

@@ -110,8 +110,7 @@ def _update_check_in(
     if not may_check_in(tables, booking) or history.is_checked_in(tables, booking):
         return
     if same_start and pending is not None:
-        if pending.due_ms < booking.end_cell * CELL_MS:
-            check_ins.put_expected(pending)
+        check_ins.put_expected(pending)  # even beyond its end, since it may be extended again
     elif not (same_start and could_check_in and booking.end_cell <= before.end_cell):
         check_ins.expect(booking)
         pending = check_ins.expected.get(booking.id)

@@ -26,7 +26,7 @@ from deskraft.statemachine.booking.approval.held_places import (
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import end_of, end_waits
-from deskraft.statemachine.booking.checkin.rules import arrive
+from deskraft.statemachine.booking.checkin.rules import admit
 from deskraft.statemachine.booking.moves import deprecated
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
 from deskraft.statemachine.booking.moves.relocation import relocate
@@ -78,7 +78,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     )
     audit.record_for_another(tables, context, position, actor_id, "booking-moved", booking)
     if is_waiting_at_seat and booking.status == "confirmed":
-        arrive(tables, context, booking, actor_id)
+        admit(tables, context, booking, actor_id)
     return Outcome("ok", context.index, position, booking)
 
 

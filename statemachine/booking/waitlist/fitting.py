@@ -11,7 +11,8 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking.bookings.model import DayGrid
 from deskraft.statemachine.booking.bookings.placement import validate_slots
 from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
-from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.statemachine.spaces.spaces.closing import periods_at
+from deskraft.statemachine.spaces.spaces.model import Offsets, Space
 from deskraft.statemachine.store.tables import Tables
 
 Windows = Sequence[tuple[int, int]]  # (start cell, slots), in order
@@ -30,7 +31,16 @@ def fitted(tables: Tables, waiter: WaitlistEntry) -> WaitlistEntry:
     space = tables.spaces.by_id[refit.space_id]
     if _place_of(waiter.want.grid.rules_revision) >= _place_of(refit.same_slots_since):
         return restamped(waiter, space)
+    waiter = in_zone(waiter, refit.offsets)
     return on_new_slots(waiter, space, refit.windows) or waiter
+
+
+def in_zone(waiter: WaitlistEntry, offsets: Offsets) -> WaitlistEntry:
+    """The entry with the week and month of a new time zone, for the quotas. Without `offsets` it keeps its own."""
+    if not offsets:
+        return waiter
+    week, month = periods_at(offsets, waiter.want.start_cell)
+    return replace(waiter, want=replace(waiter.want, grid=replace(waiter.want.grid, week=week, month=month)))
 
 
 def restamped(waiter: WaitlistEntry, space: Space) -> WaitlistEntry:
@@ -45,7 +55,6 @@ def on_new_slots(waiter: WaitlistEntry, space: Space, windows: Windows) -> Waitl
     slots, rest = divmod(waiter.end_cell - want.start_cell, step)
     first = max(0, bisect_right(windows, want.start_cell, key=itemgetter(0)) - 1)
     last = bisect_right(windows, waiter.end_cell - 1, key=itemgetter(0))
-    # In another zone a week begins some hours earlier or later: a request keeps the one in which it was made.
     grid = DayGrid(space.revision, step, tuple(windows[first:last]), want.grid.week, want.grid.month)
     if rest or validate_slots(grid, space.slot_minutes, want.start_cell, slots) is not None:
         return None

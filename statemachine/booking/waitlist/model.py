@@ -68,12 +68,13 @@ class Recheck(Record, frozen=True):
 
 class PendingRefit(Record, frozen=True):
     """A space has changed, and its rechecks fit each waitlist entry to it when they reach it. The slots are the same since the revision
-    `same_slots_since`; `windows` are the present ones, as in `ReviseSpace`.
+    `same_slots_since`; `windows` are the present ones, as in `ReviseSpace`; `offsets` those of the time zone, if that has changed.
     """
 
     space_id: str
     same_slots_since: str
     windows: tuple[tuple[int, int], ...]
+    offsets: tuple[tuple[int, int], ...] = ()
 
 
 class JoinWaitlist(Record, frozen=True, tag=35):

@@ -17,14 +17,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from deskraft.statemachine.booking.waitlist import rechecks
-from deskraft.statemachine.booking.waitlist.fitting import Windows, is_fit, on_new_slots, restamped
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking.waitlist import rechecks, requeue
+from deskraft.statemachine.booking.waitlist.fitting import Windows, in_zone, is_fit, on_new_slots, restamped
 from deskraft.statemachine.booking.waitlist.model import PendingRefit, WaitlistEntry
 from deskraft.statemachine.booking.waitlist.rules import serve
 from deskraft.statemachine.booking.waitlist.seat_offers import Freed, SeatOffers
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.limits import MAX_CELL, MAX_LINE_WINDOWS, MAX_REFITTED_AT_ONCE, MAX_WINDOW_SLOTS
-from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
+from deskraft.statemachine.spaces.spaces.model import Offsets, Space, SpaceRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 REFIT_WORK = 4  # of one entry
@@ -47,9 +49,12 @@ def are_windows_sound(windows: Windows) -> bool:
 
 
 def refit(
-    tables: Tables, context: ApplyContext, before: Space, was: SpaceRules, windows: Windows
+    tables: Tables, context: ApplyContext, before: Space, was: SpaceRules, windows: Windows, offsets: Offsets
 ) -> list[WaitlistEntry]:
-    """Refit the waitlist of a revised space. Returns the entries that may have become eligible and are not deferred, in queue order."""
+    """Refit the waitlist of a revised space. Returns the entries that may have become eligible and are not deferred, in queue order.
+
+    `offsets` are those of the time zone if it has changed, else empty.
+    """
     space, rules = tables.spaces.by_id[before.id], tables.spaces.rules[before.id]
     same_slots = (before.timezone, before.slot_minutes, was.week, was.special_days) == (
         space.timezone, space.slot_minutes, rules.week, rules.special_days,
@@ -60,13 +65,14 @@ def refit(
         rules.group_policies,
     )
     anew = []
-    for waiter in _line_to_refit(tables, context, before, windows, same_slots=same_slots):
-        was_fit = is_fit(waiter, before)
+    if not same_slots:
+        _refit_provisional(tables, context, space, windows, offsets)
+    for stored in _line_to_refit(tables, context, before, windows, offsets, same_slots=same_slots):
+        was_fit, waiter = is_fit(stored, before), in_zone(stored, offsets)
         fitted = restamped(waiter, space) if was_fit and same_slots else on_new_slots(waiter, space, windows)
-        if fitted is not None:
-            tables.waitlist.put(fitted)
-            if reopened or not was_fit:
-                anew.append(fitted)
+        tables.waitlist.put(fitted or waiter)
+        if fitted is not None and (reopened or not was_fit or offsets):
+            anew.append(fitted)
     if was.policy.one_seat_everywhere and not rules.policy.one_seat_everywhere:
         # Users booked here may now have a seat elsewhere too.
         too_many = tables.version >= BOUNDED_VERSION and len(tables.waitlist.by_id) > MAX_REFITTED_AT_ONCE
@@ -79,16 +85,37 @@ def refit(
     return anew
 
 
+def _refit_provisional(
+    tables: Tables, context: ApplyContext, space: Space, windows: Windows, offsets: Offsets
+) -> None:
+    """Refit the promoted entries that may have to wait again (`requeue.py`). Beyond the first MAX_REFITTED_AT_ONCE they would be outdated."""
+    waitlist = tables.waitlist
+    if space.id not in waitlist.provisional:
+        return
+    digest = requeue.slots_digest(tables, context, space.id)
+    for waiter_id in waitlist.first_provisional(space.id, MAX_REFITTED_AT_ONCE):
+        context.work += REFIT_WORK
+        waiter = in_zone(waitlist.by_id[waiter_id], offsets)
+        fitted = on_new_slots(waiter, space, windows)
+        waitlist.put(waiter if fitted is None else replace(fitted, slots_digest=digest))
+
+
 def rebase_waiters(tables: Tables, context: ApplyContext, before: Space) -> None:
     """Restamp the entries' grids with the space's new revision after a seat-only change."""
     space = tables.spaces.by_id[before.id]
-    for waiter in _line_to_refit(tables, context, before, (), same_slots=True):
+    for waiter in _line_to_refit(tables, context, before, (), (), same_slots=True):
         if is_fit(waiter, before):
             tables.waitlist.put(restamped(waiter, space))
 
 
 def _line_to_refit(
-    tables: Tables, context: ApplyContext, before: Space, windows: Windows, *, same_slots: bool
+    tables: Tables,
+    context: ApplyContext,
+    before: Space,
+    windows: Windows,
+    offsets: Offsets,
+    *,
+    same_slots: bool,
 ) -> list[WaitlistEntry]:
     """The entries of a changed space that are to be refitted now: all of them, or none when that is left to later log entries."""
     pending = tables.waitlist.refits.get(before.id)
@@ -99,11 +126,12 @@ def _line_to_refit(
         context.work += count * REFIT_WORK
         return line_of(tables, before.id)
     if not same_slots:
-        refit = PendingRefit(before.id, tables.spaces.by_id[before.id].revision, tuple(windows))
+        offsets = offsets or (pending.offsets if pending else ())
+        refit = PendingRefit(before.id, tables.spaces.by_id[before.id].revision, tuple(windows), offsets)
     elif pending is None:
         refit = PendingRefit(before.id, before.revision, tuple(windows))
     else:
-        refit = PendingRefit(before.id, pending.same_slots_since, tuple(windows) or pending.windows)
+        refit = replace(pending, windows=tuple(windows) or pending.windows)
     rechecks.defer_space(tables, context, before.id)
     tables.waitlist.put_refit(refit)
     return []

@@ -24,7 +24,7 @@ _UUID_TIME_CHARS = 14  # of a UUIDv7, before its version
 
 
 def slots_digest(tables: Tables, context: ApplyContext, space_id: str) -> bytes:
-    """A hash of all that decides the slots of a space. Promoted entries are not refitted, so it tells later whether one still fits."""
+    """A hash of all that decides the slots of a space. It tells later whether a promoted entry still fits them."""
     space, rules = tables.spaces.by_id[space_id], tables.spaces.rules.get(space_id) or SpaceRules(space_id)
     context.work += 3 + len(rules.special_days) // 2
     hours = [(each.opens_minutes, each.closes_minutes) for each in rules.week]

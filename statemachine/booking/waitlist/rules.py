@@ -290,10 +290,12 @@ def drop_promoted(tables: Tables, booking: Booking) -> WaitlistEntry | None:
 
 
 def keep_position(tables: Tables, context: ApplyContext, promoted: WaitlistEntry, declined: Booking) -> None:
-    """The booking of a dropped entry was declined: a wait for any seat goes on, unless its user has such a seat by now."""
-    if promoted.slots_digest and not _holds(
-        tables, promoted.user_id, replace(promoted, want=with_seat(promoted.want, ""))
-    ):
+    """The booking of a dropped entry was declined: a wait for any seat goes on, unless the booking had been moved to another time, or its
+    user has such a seat by now.
+    """
+    if not promoted.slots_digest or not policies.covers(declined, promoted.want):
+        return
+    if not _holds(tables, promoted.user_id, replace(promoted, want=with_seat(promoted.want, ""))):
         requeue.wait_again(tables, context, promoted, declined)
         context.deferred_users.discard(promoted.user_id)
 

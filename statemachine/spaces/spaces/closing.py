@@ -47,6 +47,24 @@ def offset_at(offsets: Offsets, cell: int) -> int:
     return offsets[max(0, bisect_right(offsets, cell, key=_since_cell) - 1)][1]
 
 
+def periods_at(offsets: Offsets, cell: int) -> tuple[tuple[int, int], tuple[int, int]]:
+    """The local week from Monday, and the month, that a cell lies in."""
+    day = (cell + offset_at(offsets, cell)) // CELLS_PER_DAY
+    monday, first = day - (day + EPOCH_DAY - 1) % DAYS_OF_WEEK, _first_of_month(day)
+    days = monday, monday + DAYS_OF_WEEK, first, _first_of_month(first + 31)
+    edges = [_first_cell(offsets, each * CELLS_PER_DAY) for each in days]
+    return (edges[0], edges[1]), (edges[2], edges[3])
+
+
+def _first_of_month(day: int) -> int:
+    """In days since 1970-01-01. The Gregorian calendar repeats every 400 years; years are counted from March, so leap days come last."""
+    of_era = (day + 719_468) % 146_097
+    year = (of_era - of_era // 1_460 + of_era // 36_524 - of_era // 146_096) // 365
+    of_year = of_era - (365 * year + year // 4 - year // 100)
+    month = (5 * of_year + 2) // 153
+    return day - of_year + (153 * month + 2) // 5
+
+
 def timetable_of(space: Space, rules: SpaceRules, offsets: Offsets) -> Timetable:
     """The opening hours of a space under these rules."""
     week = rules.week or (Hours(space.opens_minutes, space.closes_minutes),) * DAYS_OF_WEEK

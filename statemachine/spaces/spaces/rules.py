@@ -158,7 +158,8 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         start_retention(tables)
     if command.rules.seat_fields != was.seat_fields:
         _refit_values(tables, command.rules)
-    anew = refit(tables, context, before, was, command.windows)
+    new_zone = command.offsets[1] if command.offsets and space.timezone != before.timezone else ()
+    anew = refit(tables, context, before, was, command.windows, new_zone)
     pending.begin(tables, context, actor, command.consent, (space.id, ""), *lost)
     position = context.record(SpaceRevised(space, command.rules, actor, context.now_ms))
     retired = command.rules.retired
