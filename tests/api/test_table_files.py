@@ -58,12 +58,13 @@ async def test_bookings_get_the_time_and_seat_that_the_file_means(node):
         '"Пользователь","Помещение","Начало","Конец","Реферальный номер"\n"Нина","a2","19/03/2031 10:00","19/03/2031 12:00","7"',
         '"User","Resource","Title","Begin","End",\n"Нина","A2","The "new" team","20/03/2031 10:00","20/03/2031 12:00",',
         "seat;begin;end;guest;created by\nA2;21.03.2031 10:00;12:00;Нина;admin",
+        "seat;begin;end;guest;time zone\nA2;22.03.2031 8:00;10:00;Нина;Europe/Berlin",
     ]
     for file in files:
         assert (await upload(node, "bookings", file))["added"] == 1, file
     assert sorted(await stored(node, "bookings", "starts_at", "ends_at", "seat_id", "guest", "note")) == [
         (f"2031-03-{day}T10:00", f"2031-03-{day}T12:00", "A2", "Нина", 'The "new" team' * (day == 20))
-        for day in range(10, 22)
+        for day in range(10, 23)
     ]
 
 
@@ -165,6 +166,21 @@ async def test_seats_of_other_systems_can_be_imported_twice(node):
         (5, "seat-exists", "seat"),
         (6, "missing-value", "seat"),
     ]
+
+
+async def test_doubtful_rows_are_not_passed_over_in_silence(node):
+    view = await upload(node, "seats", "Room,Desk\nNorth,7\nSouth,7\nSouth Total,1", dry=True)
+    assert codes(view["lines"]) == [(3, "seat-exists", "Desk")] and view["skipped"] == 1
+    table = f"seat;date;begin;end;guest\nA1;11.03.2031;{TIMES};Nina\nA2;;10:00;12:00;Nina"
+    view = await upload(node, "bookings", table, dry=True)
+    assert codes(view["warnings"] + view["lines"]) == [
+        (2, "date-ignored", "date"),
+        (3, "invalid-time", "date"),
+    ]
+    view = await upload(
+        node, "bookings", "seat;date;time;guest\nA1;10.03.2031;2-4 PM;N\nA2;10.03.2031;11-1 PM;N", dry=True
+    )
+    assert [each["values"]["starts"][-5:] for each in view["preview"]] == ["14:00", "11:00"]
 
 
 async def test_a_stray_space_makes_no_second_zone(node):

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta, tzinfo
 from typing import get_args
 
 from deskraft.api.core.local_time import (
     FIRST_YEAR,
     LAST_YEAR,
+    UnknownZoneError,
     cell_of_instant,
     cell_of_local,
     grid_for,
@@ -21,7 +22,7 @@ from deskraft.api.spaces.imports.directory import Directory, user_by_login
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Row, tidy
-from deskraft.api.spaces.imports.reader.times import Clock, split_range
+from deskraft.api.spaces.imports.reader.times import Clock, parse, split_range
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import BookSeat
@@ -85,6 +86,8 @@ def start_of(row: Row) -> datetime:
         clock = clock or clock_of_date
         if clock is None and "starts" in row.table.header.fields:
             raise row.invalid_time("starts")
+        if day is None and "date" in row.table.header.fields:
+            raise row.invalid_time("date")
     return _moment(row, "starts" if row.get("starts") or not row.get("date") else "date", day, clock)
 
 
@@ -148,7 +151,26 @@ def _word(row: Row, name: str) -> str | None:
 def _moment(row: Row, column: str, day: date | None, clock: Clock | None) -> datetime:
     if day is None or not FIRST_YEAR <= day.year <= LAST_YEAR:
         raise row.invalid_time(column)
-    return (clock or _MIDNIGHT).on(day)
+    moment = (clock or _MIDNIGHT).on(day)
+    if moment.tzinfo is not None or not row.get("timezone"):
+        return moment
+    moment = moment.replace(tzinfo=_zone(row))
+    if moment.utcoffset() != moment.replace(fold=1).utcoffset():  # the clocks skip or repeat it
+        raise row.invalid_time(column)
+    return moment
+
+
+def _zone(row: Row) -> tzinfo:
+    name = row.get("timezone")[:100]
+    written = parse(f"00:00 {name}")
+    if written is not None and written.clock is not None and written.clock.zone is not None:
+        return written.clock.zone
+    try:
+        return zone_of(name)
+    except UnknownZoneError:
+        raise row.error(
+            "timezone", "unknown-zone", f"{name!r} is no time zone such as Europe/Moscow or UTC+3"
+        ) from None
 
 
 def _has_begun(state: State, row: Row, directory: Directory, starts: datetime, now_ms: int) -> bool:
@@ -173,6 +195,13 @@ def _booking(
         raise row.error("seat", "unknown-seat", f"{space.id} has no seat {row.get('seat')[:100]}")
     user, guest = owner_of(state, row, directory)
     note = note_of(row, ledger)
+    if (written := parse(row.get("date"))) and written.dates and starts.date() not in written.dates.values():
+        ledger.warn(
+            row,
+            "date",
+            "date-ignored",
+            f"the start has a date of its own, so {row.get('date')} has no effect",
+        )
     values = {
         "space": space.id, "seat": seat_id, "starts": _local(space, start_cell), "ends": _local(space, end_cell),
         "login": user.login if user else "", "guest": guest, "note": note,

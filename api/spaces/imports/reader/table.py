@@ -187,7 +187,7 @@ class Table:
         """The records that are neither empty, nor a ruled line, nor the header again."""
         heading = list(self.header.record.cells)
         for line, cells in self.records():
-            if "".join(cells).strip(_PADDING + _RULING) and (len(heading) == 1 or list(cells) != heading):
+            if "".join(cells).strip(_PADDING + _RULING) and list(cells) != heading:
                 self._filled.update(at for at in self._unnamed if at < len(cells) and cells[at].strip())
                 yield line, cells
 
@@ -281,7 +281,11 @@ def _is_total(record: Sequence[str]) -> bool:
     """Whether a row has a word such as "Total", and nothing else but figures."""
     texts = filter(None, (each[:100].strip() for each in record))
     first = next(texts, "")
-    return bool(_TOTAL.fullmatch(first)) and all(_FIGURE.fullmatch(each) for each in texts)
+    is_subtotal = first.endswith((" Total", " Итог", " Ergebnis"))  # as Excel labels them
+    if not is_subtotal and not _TOTAL.fullmatch(first):
+        return False
+    rest = list(texts)
+    return all(_FIGURE.fullmatch(each) for each in rest) and bool(rest or not is_subtotal)
 
 
 def _empty() -> LineError:

@@ -51,6 +51,7 @@ _IN_WORDS = (
 _WORD = re.compile(r",? ?\(?([^\W\d]+)\.?\)?,?(?: den)?(?: |$)")
 _YEAR_WORD = re.compile(r" ?(?:года|г\.?)")
 _BEFORE_CLOCK = re.compile(r"t|,? (?:(?:at|в|um|@|[-–]) )?|")
+_AFTERNOON = re.compile(r"(\d\d?)(?:[:.]\d\d)?-(\d\d?)(?:[:.]\d\d)? ?p\.? ?m\.?")
 _RANGE = re.compile(r" ?[–—] ?| (?:-|to|до|по|bis) |\.\.")
 
 
@@ -136,7 +137,13 @@ def split_range(text: str) -> tuple[str, str] | None:
     parts = _RANGE.split(text)
     if len(parts) == 1:
         parts = text.split("-")
-    return (parts[0].strip(), parts[1].strip()) if len(parts) == 2 else None
+    if len(parts) != 2:
+        return None
+    first, last = map(str.strip, parts)
+    hours = _AFTERNOON.fullmatch(f"{first}-{last}")
+    if hours and int(hours[1]) % 12 <= int(hours[2]) % 12 and int(hours[1]) <= 12:
+        first += " pm"  # in "2-4 PM" it stands for both
+    return first, last
 
 
 @lru_cache(maxsize=4096)
