@@ -29,6 +29,7 @@ SEARCH = Parameter(
     _parse_search,
 )
 ROLE = choice("role", ("user", "admin"), "Only users with this role.")
+STAFF = choice("staff", ("yes", "no"), "Only users who are staff of some space, or of none.")
 BLOCKED = choice("blocked", ("yes", "no"), "Only users who are blocked, or are not.")
 SUBJECT = Parameter(
     "subject",

@@ -13,6 +13,7 @@ import {
   isKnown,
   logInBy,
   logOut,
+  nameOf,
   needLogIn,
   onUser,
   renew,
@@ -204,9 +205,14 @@ function themeButton(kind, named) {
 function accountMenu() {
   const button = el(
     "button",
-    { type: "button", class: "quiet", id: "account", "aria-label": `${say("app.account")}: ${user().login}` },
+    {
+      type: "button",
+      class: "quiet",
+      id: "account",
+      "aria-label": `${say("app.account")}: ${nameOf(user())}`,
+    },
     icon("user"),
-    el("span", { id: "who", text: user().login }),
+    el("span", { id: "who", text: nameOf(user()) }),
   );
   const own = el("div", { class: "links" });
   const out = el(

@@ -29,7 +29,7 @@ async def read(node: Node, path: str, token: str):
     [
         ("  Maria \u00a0 Lopez ", "Maria Lopez"),
         ("Семе\u0308н", "Семён"),
-        ("Ann\u202e Lee", "Ann Lee"),
+        ("Ann\u200b Lee\ufeff", "Ann Lee"),
         ("علی\u200cرضا", "علی\u200cرضا"),
         (" \u200d", None),
         (None, None),
@@ -84,6 +84,8 @@ async def test_staff_find_members_by_any_part_of_their_names(node: Node) -> None
     assert await search("Lee") == ["lee", "jlee", "ashlee"]
     assert await search("lee jen") == await search("jl") == ["jlee"]
     assert await search("семен") == ["semen"]
+    staff = await read(node, "/api/v1/admin/users?staff=yes", admin)
+    assert [each["login"] for each in staff["items"]] == ["clerk"]
     assert await search("%20") == []
     await expect_problem(await node.get("/api/v1/people?search=lee", tokens["jlee"]), 403, "forbidden")
 

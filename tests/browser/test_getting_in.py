@@ -23,6 +23,7 @@ async def test_an_administrator_closes_the_door_and_invites_somebody(node: Node,
     await page.locator("[name=registration]").select_option("invitation")
     await page.get_by_role("button", name="Save").click()
     await expect(page.locator(".toast")).to_be_visible()
+    await page.get_by_role("link", name="Invite people").click()
     await page.get_by_role("button", name="Invite", exact=True).click()
     await page.get_by_role("dialog").get_by_role("button", name="Invite", exact=True).click()
     link = await page.get_by_role("dialog").locator("input.secret").input_value()

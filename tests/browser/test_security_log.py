@@ -40,6 +40,7 @@ async def test_a_browser_proves_work_and_its_account_is_deleted(
     node: Node, page: Page, open_page: OpenPage
 ) -> None:
     await show(page, "registration")
+    await page.get_by_text("Spam protection").click()
     await page.get_by_label("Proof of work").fill("12")
     await page.get_by_role("button", name="Save").click()
     await expect(page.locator(".toast")).to_be_visible()

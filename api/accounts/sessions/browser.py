@@ -40,6 +40,8 @@ from deskraft.statemachine.accounts.sessions.model import RotateSession, Session
 from deskraft.statemachine.limits import SESSION_MS
 from deskraft.wire.accounts import PageTokenView
 
+# The page sets this cookie when "Keep me logged in" is off. A cookie reaches every way of logging in, a provider's redirect too.
+SHARED_COMPUTER = "deskraft-shared"
 PROLONG_SHARE = (
     14  # the idle timeout is renewed after this fraction of it: a day, or some minutes for administrators
 )
@@ -84,7 +86,7 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
     return _session_response(
         context,
         session,
-        set_cookie(cookie_name(cookies.session_name, secure), cookies.issue(session.id), SESSION_MS, secure),
+        set_session_cookie(context, session, secure),
         set_cookie(cookie_name(cookies.device_name, secure), device_token, DEVICE_MS, secure),
     )
 
@@ -117,8 +119,15 @@ async def token(context: RequestContext, _: EmptyBody) -> web.Response:
     if session is None:
         index = context.index or context.services.replica.applied_index
         return empty_answer(index, extra=[set_cookie(name, "", 0, secure)])
-    return await token_answer(
-        context, session, set_cookie(name, cookies.issue(session.id), SESSION_MS, secure)
+    return await token_answer(context, session, set_session_cookie(context, session, secure))
+
+
+def set_session_cookie(context: RequestContext, session: Session, secure: bool) -> tuple[str, str]:
+    """The header that stores a session: for its whole life or, on a shared computer, until the browser is closed."""
+    cookies = context.services.browser_cookies
+    lifetime_ms = None if SHARED_COMPUTER in context.request.cookies else SESSION_MS
+    return set_cookie(
+        cookie_name(cookies.session_name, secure), cookies.issue(session.id), lifetime_ms, secure
     )
 
 
@@ -184,8 +193,9 @@ def cookie_name(name: str, secure: bool) -> str:
 
 
 def set_cookie(
-    name: str, value: str, lifetime_ms: int, secure: bool, same_site: str = "Strict"
+    name: str, value: str, lifetime_ms: int | None, secure: bool, same_site: str = "Strict"
 ) -> tuple[str, str]:
-    """The header for a cookie that no script can read."""
-    kept = f"Max-Age={lifetime_ms // 1000}; Path=/; HttpOnly; SameSite={same_site}"
+    """The header for a cookie that no script can read. Without a lifetime, the browser drops it when it is closed."""
+    age = "" if lifetime_ms is None else f"Max-Age={lifetime_ms // 1000}; "
+    kept = f"{age}Path=/; HttpOnly; SameSite={same_site}"
     return "Set-Cookie", f"{name}={value}; {kept}{'; Secure' if secure else ''}"

@@ -20,7 +20,7 @@ from urllib.parse import urlencode
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.accounts.sessions.browser import cookie_name, set_cookie
+from deskraft.api.accounts.sessions.browser import cookie_name, set_cookie, set_session_cookie
 from deskraft.api.accounts.sessions.routes import tokens_answer
 from deskraft.api.accounts.sso.claims import claims_of, identifier, needs_userinfo
 from deskraft.api.accounts.sso.relying_party import (
@@ -48,7 +48,6 @@ from deskraft.statemachine.accounts.display_names.model import DISPLAY_NAMES_VER
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.sso.model import Claims, LinkIdentity, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import Provider
-from deskraft.statemachine.limits import SESSION_MS
 from deskraft.wire.accounts import TokensView
 
 PATH = "/api/v1/auth/oidc"
@@ -203,13 +202,8 @@ async def callback(context: RequestContext, _: None) -> web.Response:
             await _link(context, flow, claims)
             location = "/#/account"
         else:
-            session, ours = (
-                await _log_in(context, flow.state, claims, EmptyBody(), None),
-                services.browser_cookies,
-            )
-            cookies.append(
-                set_cookie(cookie_name(ours.session_name, secure), ours.issue(session.id), SESSION_MS, secure)
-            )
+            session = await _log_in(context, flow.state, claims, EmptyBody(), None)
+            cookies.append(set_session_cookie(context, session, secure))
             location = f"/{flow.route}"
     except (Refusal, *_FAILURES) as error:
         if isinstance(error, Refusal) and error.code == "factor-needed":

@@ -25,7 +25,8 @@ from deskraft.api.core.paging import MAX_SCANNED, cursor_position, next_link
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
+from deskraft.api.core.serializers import staff_of
+from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, STAFF, is_wanted
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.spaces.patch import narrow_policy
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
@@ -55,7 +56,7 @@ CALLS = Routes()
     "/api/v1/admin/users",
     "Users, in the order in which they registered",
     {200: ProfilesView},
-    query=(SEARCH, ROLE, BLOCKED, LIMIT, CURSOR),
+    query=(SEARCH, ROLE, STAFF, BLOCKED, LIMIT, CURSOR),
     problems=("forbidden",),
 )
 async def users(context: RequestContext, _: None) -> web.Response:
@@ -72,6 +73,8 @@ async def users(context: RequestContext, _: None) -> web.Response:
             break
         scanned += 1
         user = state.accounts.users[user_id]
+        if "staff" in query and bool(staff_of(state, user_id)) != (query["staff"] == "yes"):
+            continue
         if is_wanted(user, state, query.get("search"), query.get("role"), query.get("blocked")):
             items.append(profile_view(state, user))
     position += scanned

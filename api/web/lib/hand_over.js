@@ -4,7 +4,7 @@
 // Browsers have such keys for pages by HTTPS and from this machine. Elsewhere one logs in again.
 
 import { ask, origins } from "./api.js";
-import { askHome, BROWSER, handOverBy, home, onUser, PAGE, user } from "./session.js";
+import { askHome, BROWSER, handOverBy, home, isRemembered, onUser, PAGE, user } from "./session.js";
 
 const ECDSA = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const STORE = "hand-over";
@@ -32,7 +32,7 @@ async function stored(use) {
 /** A session that is not new gets no grant, and keeps the one it has. */
 async function bind() {
   const id = user()?.id;
-  if (!id) return;
+  if (!id || !isRemembered()) return; // a key would outlast the closing of the browser
   const { publicKey, privateKey } = await crypto.subtle.generateKey(ECDSA, false, ["sign"]);
   const { body } = await askHome(`${BROWSER}/key`, {
     public_key: hex(await crypto.subtle.exportKey("raw", publicKey)),

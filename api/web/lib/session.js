@@ -11,6 +11,8 @@ const EARLY_MS = 30_000; // a token is renewed so long before it runs out
 export const BROWSER = "/api/v1/auth/browser";
 const LAST = "last-user"; // in this tab
 const WHO = "who"; // in this browser, until they log out
+const SHARED = "deskraft-shared";
+const COOKIE_SECONDS = 400 * 24 * 3600; // the longest that browsers allow
 
 const listeners = new Set();
 const others = new BroadcastChannel("session");
@@ -27,8 +29,19 @@ others.addEventListener("message", () => {
   renew().catch(ignoreProblem);
 });
 
-/** {id, login, role, staff_of, groups} of who is logged in, or null. */
+/** {id, login, display_name, role, staff_of, groups} of who is logged in, or null. */
 export const user = () => who;
+
+/** What to call somebody: their display name, or else their login. */
+export const nameOf = (person) => person.display_name || person.login;
+
+/** "Keep me logged in": a choice of this browser, in a cookie that the nodes read (api/accounts/sessions/browser.py). */
+export const isRemembered = () => !document.cookie.split("; ").includes(`${SHARED}=1`);
+
+export function remember(on) {
+  // biome-ignore lint/suspicious/noDocumentCookie: the Cookie Store API needs HTTPS
+  document.cookie = `${SHARED}=1; Path=/; SameSite=Lax; Max-Age=${on ? 0 : COOKIE_SECONDS}`;
+}
 
 /**
  * Be told whenever that changes, and whether the person wanted the end of the session. Returns how to stop.
@@ -131,7 +144,8 @@ function enter(given) {
   if (last && (now ? now.id !== last : ending)) forgetPending();
   if (now) {
     sessionStorage.setItem(LAST, now.id);
-    localStorage.setItem(WHO, JSON.stringify(now));
+    if (isRemembered()) localStorage.setItem(WHO, JSON.stringify(now));
+    else remember(false); // the choice must not expire under a session
   } else if (ending) sessionStorage.removeItem(LAST);
   who = now;
   if (changed) for (const listener of listeners) listener(now, ending);
@@ -169,8 +183,13 @@ export const askProven = (path, body) =>
 export const logIn = (login, password) => signIn(BROWSER, { login, password });
 
 /** Make an account, with the code of an invitation where one is needed, and log in; throws Problem. */
-export async function register(login, password, invitation = undefined) {
-  await askProven("/api/v1/auth/register", { login, password, invitation });
+export async function register(login, password, name = "", invitation = undefined) {
+  await askProven("/api/v1/auth/register", {
+    login,
+    password,
+    invitation,
+    display_name: name.trim() || undefined,
+  });
   await logIn(login, password);
 }
 

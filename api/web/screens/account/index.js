@@ -16,6 +16,7 @@ import { busy, confirmDialog, dialog, problemText, toast } from "../../lib/ui.js
 import { factorsCard } from "../factors/card.js";
 import { hasPassword, showIdentities } from "./identities.js";
 import { messagesCard } from "./messages.js";
+import { nameCard } from "./name.js";
 import { passwordCard, passwordField } from "./password.js";
 import { colleaguesCard, deputiesCard } from "./people.js";
 import { lookCard } from "./preferences.js";
@@ -42,6 +43,7 @@ function show(container) {
     el(
       "div",
       { class: "panels" },
+      nameCard(),
       sessionsCard(sessions),
       passwordCard(() => loadSessions(sessions)),
       factorsCard(() => {

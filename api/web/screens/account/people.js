@@ -4,6 +4,7 @@ import { ask } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { nameOf } from "../../lib/session.js";
 import { busy, toast } from "../../lib/ui.js";
 
 /** Who may book for one. */
@@ -62,18 +63,18 @@ function draw(body, chosen, others, told, set) {
     el(
       "ul",
       { class: "items" },
-      logins.map((each) => {
+      chosen.map((each) => {
         const remove = el("button", {
           type: "button",
           class: "danger",
-          "aria-label": `${say("deputies.remove")}: ${each}`,
+          "aria-label": `${say("deputies.remove")}: ${nameOf(each)}`,
           text: say("deputies.remove"),
-          on: { click: () => busy(remove, () => set(logins.filter((other) => other !== each))) },
+          on: { click: () => busy(remove, () => set(logins.filter((other) => other !== each.login))) },
         });
         return el(
           "li",
           { class: "item" },
-          el("strong", { text: each }),
+          el("strong", { text: nameOf(each) }),
           el("div", { class: "acts" }, remove),
         );
       }),
@@ -92,6 +93,6 @@ function draw(body, chosen, others, told, set) {
       labelled(say("deputies.login"), login),
       add,
     ),
-    others.length ? el("p", { text: told(others.map((each) => each.login).join(", ")) }) : "",
+    others.length ? el("p", { text: told(others.map(nameOf).join(", ")) }) : "",
   );
 }

@@ -8,16 +8,24 @@ import { user } from "../../lib/session.js";
 import { localMoment } from "../../lib/time.js";
 import { busy, confirmDialog, toast } from "../../lib/ui.js";
 
+/** Names are not unique, so a log shows the login too. */
+const both = (name, login) => (name ? `${name} (${login})` : login);
+
 const PATH = "/api/v1/me/security-log";
 
 /** Where a record or a session came from. */
 export const originText = (each) => [each.device, each.address, each.provider].filter(Boolean).join(" · ");
 
-function title({ what, actor, actor_login, subject, subject_login }) {
+function title(record) {
+  const { what, actor, subject } = record;
   if (knows(`security.what.${what}`)) return say(`security.what.${what}`);
-  const who = actor_login || (actor ? say("security.somebody") : "Deskraft");
+  const who =
+    both(record.actor_display_name, record.actor_login) || (actor ? say("security.somebody") : "Deskraft");
   return knows(`admin.did.${what}`)
-    ? say(`admin.did.${what}`, { who, subject: subject_login || subject })
+    ? say(`admin.did.${what}`, {
+        who,
+        subject: both(record.subject_display_name, record.subject_login) || subject,
+      })
     : what;
 }
 

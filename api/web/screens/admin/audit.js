@@ -21,8 +21,13 @@ const GROUPS = {
 function line(each) {
   const key = `did.${each.what}`;
   const values = {
-    who: (each.actor_login || "—") + (each.token ? ` (${each.token_name ?? each.token})` : ""),
-    subject: each.subject === "guest" ? t("guest") : each.subject_login || each.subject.replace("/", " · "),
+    who:
+      (each.actor_display_name || each.actor_login || "—") +
+      (each.token ? ` (${each.token_name ?? each.token})` : ""),
+    subject:
+      each.subject === "guest"
+        ? t("guest")
+        : each.subject_display_name || each.subject_login || each.subject.replace("/", " · "),
     what: each.what,
   };
   return el(

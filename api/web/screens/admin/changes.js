@@ -11,6 +11,7 @@
 
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
+import { nameOf } from "../../lib/session.js";
 import { fieldsOf } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 import { check, field, form, t } from "./forms.js";
@@ -156,7 +157,7 @@ async function loginsOf(bookings) {
   await Promise.all(
     wanted.map(async (id) => {
       try {
-        logins.set(id, (await ask("GET", `/api/v1/admin/users/${encodeURIComponent(id)}`)).body.login);
+        logins.set(id, nameOf((await ask("GET", `/api/v1/admin/users/${encodeURIComponent(id)}`)).body));
       } catch (problem) {
         if (problem.status !== 404) throw problem;
         logins.set(id, "—"); // an account that was erased
@@ -235,7 +236,7 @@ async function tellDifferences(before, now, title) {
     content: [
       el("p", {
         text: last
-          ? t("changedBy", { who: last.actor_login || "—", when: here(last.at) })
+          ? t("changedBy", { who: last.actor_display_name || last.actor_login || "—", when: here(last.at) })
           : t("changedBySomebody"),
       }),
       changed.length ? el("ul", { class: "admin-list" }, ...rows) : el("p", { text: t("changedBack") }),

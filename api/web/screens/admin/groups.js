@@ -2,6 +2,7 @@
 
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
+import { nameOf } from "../../lib/session.js";
 import { button, field, fill, folded, form, frame, href, load, t } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
@@ -87,7 +88,7 @@ function group(container, id) {
         el(
           "li",
           {},
-          el("a", { href: href("people", { id: who.id }), text: who.login }),
+          el("a", { href: href("people", { id: who.id }), text: nameOf(who) }),
           button(
             t("takeAway"),
             async () => {
@@ -95,7 +96,7 @@ function group(container, id) {
               await draw();
             },
             "quiet",
-            { "aria-label": `${t("takeAway")}: ${who.login}` },
+            { "aria-label": `${t("takeAway")}: ${nameOf(who)}` },
           ),
         ),
       );

@@ -24,9 +24,9 @@ async function saveReceipt() {
   saveFile(JSON.stringify((await ask("GET", `${PATH}/receipt`)).body), "application/json", "receipt.json");
 }
 
-const person = ({ subject, subject_login }) =>
+const person = ({ subject, subject_login, subject_display_name: name }) =>
   subject_login
-    ? el("a", { class: "button", href: href("security", { user_id: subject }), text: subject_login })
+    ? el("a", { class: "button", href: href("security", { user_id: subject }), text: name || subject_login })
     : null;
 
 function show(container, { user_id = "", what = "", address = "" }) {

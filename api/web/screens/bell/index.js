@@ -7,7 +7,7 @@ import { ask } from "../../lib/api.js";
 import { byId, clear, el, icon } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { knows, say } from "../../lib/i18n.js";
-import { onUser, user } from "../../lib/session.js";
+import { nameOf, onUser, user } from "../../lib/session.js";
 import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
 import { menu } from "../../lib/ui.js";
@@ -97,7 +97,7 @@ async function take(told) {
   if (type === "user.colleague-booked") {
     // Events name nobody.
     const { colleagues } = (await ask("GET", "/api/v1/me/colleagues")).body;
-    told.data.who = colleagues.find((each) => each.id === told.data.colleague_id)?.login;
+    told.data.who = colleagues.filter((each) => each.id === told.data.colleague_id).map(nameOf)[0];
     if (!told.data.who) return; // one has thought better of it
   }
   kept.items = [{ type, data: told.data, at: told.time }, ...kept.items].slice(0, KEPT);

@@ -4,7 +4,7 @@
 import { byId, clear, el, find, icon } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
-import { user } from "../../lib/session.js";
+import { nameOf, user } from "../../lib/session.js";
 import { isApproved } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
@@ -199,8 +199,12 @@ export class ActionBar {
       "select",
       { "aria-label": say("book.for") },
       el("option", { value: "", text: say("book.for-me") }),
-      people.map(({ id, login }) =>
-        el("option", { value: id, selected: id === chosen, text: say("book.for-other", { login }) }),
+      people.map((each) =>
+        el("option", {
+          value: each.id,
+          selected: each.id === chosen,
+          text: say("book.for-other", { login: nameOf(each) }),
+        }),
       ),
     );
   }

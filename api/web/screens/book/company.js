@@ -3,6 +3,7 @@
 import { ask, Problem } from "../../lib/api.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { nameOf } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
@@ -10,8 +11,6 @@ import { busy, toast } from "../../lib/ui.js";
 const DEBOUNCE_MS = 5_000; // events that come together cause one read
 const PAGE = 30;
 const COLLEAGUES = "/api/v1/me/colleagues";
-
-const nameOf = (person) => person.login;
 
 export class Company {
   timer = 0;

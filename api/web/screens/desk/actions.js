@@ -6,25 +6,15 @@ import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { isLive, placeName, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
-import { choice, field, form, Mistake } from "../admin/forms.js";
-import { durationText, slotsOf } from "../mine/labels.js";
+import { choice, field, form } from "../admin/forms.js";
+import { slotsOf } from "../mine/labels.js";
 import { openMove } from "../mine/move.js";
+import { extend, hasSlotsLeft, leaveEarly } from "../mine/running.js";
 import { seriesAnswers } from "./plans.js";
 
 const EARLY_MS = 15 * 60_000; // before the start, from when on one can check in: the state machine's own rule
-// Limits, told to who has none.
-const OF_THE_PERSON = [
-  "too-many-live",
-  "too-many-that-day",
-  "seated-elsewhere",
-  "seated-in-another-space",
-  "too-close",
-  "too-much-that-day",
-  "too-much-that-week",
-  "too-much-that-month",
-];
 
-const path = (item, what = "") => `/api/v1/bookings/${encodeURIComponent(item.id)}${what}`;
+export const path = (item, what = "") => `/api/v1/bookings/${encodeURIComponent(item.id)}${what}`;
 
 /** The spaces whose front desk one tends. */
 export async function tended() {
@@ -33,7 +23,7 @@ export async function tended() {
 }
 
 /** Whose booking it is; a dash for somebody who was forgotten. */
-export const nameOf = ({ user, guest }) => user?.login || guest?.name || "—";
+export const nameOf = ({ user, guest }) => user?.display_name || user?.login || guest?.name || "—";
 
 /** Whether a booking has, or had, its seat at its time. */
 export const isTaking = (item) => isLive(item) || item.status === "completed";
@@ -73,6 +63,10 @@ export function deeds(view, item) {
   const all = [
     !item.checked_in &&
       now >= from - EARLY_MS && { name: "here", kind: "main", act: () => checkIn(view, item) },
+    begun && { name: "extend", kind: "", act: () => whileRunning(view, item, extend) },
+    begun &&
+      item.checked_in &&
+      hasSlotsLeft(item) && { name: "leave", kind: "", act: () => whileRunning(view, item, leaveEarly) },
     { name: "note", kind: "", act: () => writeNote(view, item) },
     { name: "move", kind: "", act: () => (begun ? anotherSeat(view, item) : move(view, item)) },
     { name: end, kind: "danger", act: () => giveUp(view, item, end) },
@@ -83,9 +77,15 @@ export function deeds(view, item) {
 }
 
 /** Then the day is read anew, whether the cluster agreed or knew better. */
-const done = (view, work) => work.finally(view.again);
+export const done = (view, work) => work.finally(view.again);
 
 const checkIn = (view, item) => done(view, ask("POST", path(item, "/checkin"), { body: {} }));
+
+/** Open one of the owner's own dialogs for a running booking. */
+async function whileRunning(view, item, open) {
+  const { body } = await ask("GET", path(item));
+  await open({ reload: view.again }, body, null);
+}
 
 async function approve(view, item) {
   await done(view, ask("POST", path(item, "/approve"), { body: {} }));
@@ -152,95 +152,4 @@ async function giveUp(view, item, why) {
   toast(say("mine.cancelled", { what: `${nameOf(item)}, ${placeName(item)}` }), {
     actions: again.slots && (user || guest) ? [{ text: say("mine.takeBack"), act: takeBack }] : [],
   });
-}
-
-/** Book for a guest, or for somebody with an account; `at` is a slot of the day, `seat` the id of a seat. */
-export async function bookFor(view, at = -1, seat = "") {
-  const { day, space } = view;
-  const open = day.slots.map((slot, number) => ({ ...slot, number })).filter((slot) => slot.to > Date.now());
-  if (!open.length) {
-    toast(say("book.shut"), { kind: "bad" });
-    return;
-  }
-  const who = el("input", {
-    name: "who",
-    required: true,
-    maxlength: 100,
-    autocomplete: "off",
-    autofocus: true,
-  });
-  const kind = choice(
-    [
-      ["guest", say("desk.guest")],
-      ["user", say("desk.account")],
-    ],
-    "guest",
-    { name: "kind" },
-  );
-  const start = choice(
-    open.map((slot) => [String(slot.number), slot.name]),
-    String(at < 0 ? open[0].number : at),
-    { name: "start" },
-  );
-  const [length, where] = [choice([], "", { name: "slots" }), choice([], "", { name: "seat" })];
-  const note = el("input", { name: "note", maxlength: 200, autocomplete: "off" });
-  const refill = (select, options, chosen) =>
-    select.replaceChildren(
-      ...options.map(([value, text]) => el("option", { value, text, selected: value === chosen })),
-    );
-  const fit = () => {
-    const first = Number(start.value);
-    const left = day.slots.slice(first).map((_, number) => number + 1);
-    refill(
-      length,
-      left.map((slots) => [String(slots), durationText(slots * space.slot_minutes)]),
-      length.value || "1",
-    );
-    const last = day.slots[first + Number(length.value || 1) - 1];
-    refill(
-      where,
-      seatsFree(view, day.slots[first].from, last.to).map((each) => [each.id, each.label]),
-      where.value || seat,
-    );
-  };
-  for (const each of [start, length]) each.addEventListener("change", fit);
-  fit();
-  const made = await form({
-    title: say("desk.book"),
-    content: [
-      field(say("desk.who"), kind),
-      field(say("desk.name"), who),
-      field(say("mine.time"), start),
-      field(say("mine.length"), length),
-      field(say("mine.seat"), where),
-      field(say("desk.note"), note),
-    ],
-    send: say("book.confirm"),
-    work: () =>
-      reserve(kind.value, who.value.trim(), {
-        space_id: space.id,
-        seat_id: where.value,
-        starts_at: day.slots[Number(start.value)].starts_at,
-        slots: Number(length.value),
-        note: note.value.trim(),
-      }),
-  });
-  view.again();
-  if (made)
-    toast(say("book.done", { what: `${who.value.trim()}, ${placeName(made)}` }), {
-      undo: () => done(view, ask("POST", path(made, "/cancel"), { body: {} })),
-    });
-}
-
-async function reserve(kind, name, place) {
-  try {
-    const whom =
-      kind === "guest"
-        ? { guest: { name } }
-        : { user_id: (await ask("GET", `/api/v1/people/${encodeURIComponent(name)}`)).body.id };
-    return (await ask("POST", "/api/v1/bookings", { body: { ...place, ...whom } })).body;
-  } catch (problem) {
-    if (OF_THE_PERSON.includes(problem.code)) throw new Mistake(say("desk.limit"));
-    throw problem;
-  }
 }

@@ -16,7 +16,8 @@ import { busy, empty, problemText, toast } from "../../lib/ui.js";
 import { Day } from "../book/day.js";
 import { saveTable } from "../history/csv.js";
 import { dayTitle } from "../mine/labels.js";
-import { bookFor, deeds, nameOf, tended } from "./actions.js";
+import { deeds, nameOf, tended } from "./actions.js";
+import { bookFor } from "./new_booking.js";
 import { openPlans } from "./plans.js";
 import { seatsAndHours } from "./seats.js";
 
@@ -44,6 +45,7 @@ async function show(container, parameters) {
     items: [],
     requests: [],
     turn: 0,
+    showsPast: false,
   };
   view.layout = LAYOUTS.find((each) => each === parameters.as) || LAYOUTS[Number(innerWidth < 640)];
   view.body = el("div", { class: "desk" }, placeholder(4));
@@ -53,6 +55,7 @@ async function show(container, parameters) {
     return undefined;
   }
   view.again = () => read(view);
+  view.draw = () => draw(view);
   const timers = { soon: 0, minute: setInterval(() => view.day && draw(view), MINUTE_MS) };
   const soon = () => {
     clearTimeout(timers.soon);
@@ -182,7 +185,7 @@ function draw(view) {
   const held = view.body.contains(at) && at.dataset.name;
   const wanted = view.search.value.trim().toLowerCase();
   const matches = (each) =>
-    [nameOf(each), each.note || "", labelOf(space.id, each.seat_id)].some((text) =>
+    [nameOf(each), each.user?.login || "", each.note || "", labelOf(space.id, each.seat_id)].some((text) =>
       text.toLowerCase().includes(wanted),
     );
   view.isWanted = (each) => wanted && matches(each);
@@ -202,7 +205,9 @@ function draw(view) {
       role: "status",
       text: say("desk.sum", { all: items.length, here: count("here"), late: count("late") }),
     }),
-    view.day.slots.length ? seatsAndHours(view) : el("p", { class: "desk-seats", text: say("book.shut") }),
+    ...(view.day.slots.length
+      ? seatsAndHours(view)
+      : [el("p", { class: "desk-seats", text: say("book.shut") })]),
     shown.length
       ? el("ul", { class: "items" }, ...shown.map((each) => row(view, each)))
       : el("p", { class: "items empty", text: say("desk.nobody") }),

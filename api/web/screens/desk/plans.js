@@ -4,12 +4,14 @@
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, hoursName } from "../../lib/time.js";
 import { confirmDialog, dialog, toast } from "../../lib/ui.js";
 import { button, choice, clockInput, field, fill, form, load } from "../admin/forms.js";
 import { allPages } from "../mine/data.js";
 import { durationText, slotsOf } from "../mine/labels.js";
+import { personPicker } from "./person_picker.js";
 
 const RULES = {
   weekly: "FREQ=WEEKLY",
@@ -52,25 +54,18 @@ export function seriesAnswers(view, item, who) {
 
 /** Ask whose, then show that person's series and waitlist entries. */
 export async function openPlans(view) {
-  const login = el("input", {
-    name: "who",
-    required: true,
-    maxlength: 64,
-    autocomplete: "off",
-    autocapitalize: "none",
-    autofocus: true,
-  });
+  const who = personPicker({ guests: false });
   const person = await form({
     title: words("title"),
-    content: [field(words("username"), login)],
+    content: [who.node],
     send: words("show"),
-    work: async () => (await ask("GET", `/api/v1/people/${encodeURIComponent(login.value.trim())}`)).body,
+    work: who.read,
   });
   if (!person) return;
   const body = el("div", { class: "desk-plans", tabindex: -1 });
   const plans = { ...view, person, redraw: () => load(body, () => draw(body, plans)) };
   await plans.redraw();
-  dialog({ title: person.display_name || person.login, content: body }).addEventListener("close", view.again);
+  dialog({ title: nameOf(person), content: body }).addEventListener("close", view.again);
 }
 
 async function draw(body, plans) {

@@ -5,18 +5,24 @@ import { el, findAll } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hoursName } from "../../lib/time.js";
 import { busy, dialog } from "../../lib/ui.js";
-import { bookFor, deeds, isTaking, nameOf, seatsFree } from "./actions.js";
+import { deeds, isTaking, nameOf, seatsFree } from "./actions.js";
+import { bookFor } from "./new_booking.js";
 
 const STEPS = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0] };
 const ROW = 1_000; // more than there are slots: the next row is nearer than any other
 
-/** The rows of `view`. */
+/** The grid of `view`. While the day runs, its past hours are folded away behind a button. */
 export function seatsAndHours(view) {
   const { day, items } = view;
   const now = Date.now();
   const free = day.slots.map((slot) =>
     slot.to > now ? new Set(seatsFree(view, slot.from, slot.to).map((each) => each.id)) : new Set(),
   );
+  const past = Math.max(
+    0,
+    day.slots.findIndex((slot) => slot.to > now),
+  );
+  const from = view.showsPast ? 0 : past;
   const holding = Map.groupBy(items.filter(isTaking), (each) => each.seat_id);
   const box = el(
     "div",
@@ -25,21 +31,36 @@ export function seatsAndHours(view) {
       "div",
       { class: "desk-row", "aria-hidden": "true" },
       el("b"),
-      day.slots.map((slot, at) => placed(el("span", { text: slot.name }), 0, at, at)),
+      day.slots.slice(from).map((slot, at) => placed(el("span", { text: slot.name }), 0, at, at)),
     ),
     day.rows.map(({ seat }, number) =>
       el(
         "div",
         { class: "desk-row", role: "group", "aria-label": seat.label },
         el("b", { text: seat.label }),
-        day.slots.map((slot, at) => free[at].has(seat.id) && vacant(view, seat, slot, number + 1, at)),
-        (holding.get(seat.id) || []).map((each) => seated(view, each, number + 1)),
+        day.slots.map(
+          (slot, at) =>
+            free[at].has(seat.id) && placed(vacant(view, seat, slot, at), number + 1, at - from, at - from),
+        ),
+        (holding.get(seat.id) || []).map((each) => seated(view, each, number + 1, from)),
       ),
     ),
   );
-  box.style.setProperty("--slots", String(day.slots.length));
+  box.style.setProperty("--slots", String(day.slots.length - from));
   findAll(box, "button")[0]?.setAttribute("tabindex", "0");
-  return box;
+  const toggle = el("button", {
+    type: "button",
+    class: "desk-past no-print",
+    text: say(view.showsPast ? "desk.hidePast" : "desk.showPast"),
+    data: { name: "past" },
+    on: {
+      click: () => {
+        view.showsPast = !view.showsPast;
+        view.draw();
+      },
+    },
+  });
+  return past ? [toggle, box] : [box];
 }
 
 function placed(cell, row, first, last) {
@@ -48,7 +69,7 @@ function placed(cell, row, first, last) {
   return cell;
 }
 
-function vacant(view, seat, slot, row, at) {
+function vacant(view, seat, slot, at) {
   const cell = el("button", {
     type: "button",
     tabindex: "-1",
@@ -57,12 +78,12 @@ function vacant(view, seat, slot, row, at) {
     "aria-label": `${seat.label}, ${slot.name}: ${say("book.state.free")}`,
     on: { click: () => busy(cell, () => bookFor(view, at, seat.id)) },
   });
-  return placed(cell, row, at, at);
+  return cell;
 }
 
-function seated(view, item, row) {
+function seated(view, item, row, from) {
   const columns = view.day.columns(item);
-  if (!columns) return null; // outside the hours of today's rules
+  if (!columns || columns[1] < from) return null; // outside the hours that are shown
   const cell = el("button", {
     type: "button",
     tabindex: "-1",
@@ -73,7 +94,7 @@ function seated(view, item, row) {
     "aria-label": `${nameOf(item)}, ${hoursName(item.starts_at, item.ends_at)}`,
     on: { click: () => open(view, item) },
   });
-  return placed(cell, row, ...columns);
+  return placed(cell, row, Math.max(0, columns[0] - from), columns[1] - from);
 }
 
 function open(view, item) {

@@ -8,7 +8,7 @@ import { ask, origins, Problem } from "../../lib/api.js";
 import { chip, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { seesCluster, user } from "../../lib/session.js";
+import { nameOf, seesCluster, user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dayName, hoursName, momentName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
@@ -21,7 +21,7 @@ export async function storyOf(booking, box) {
       ask("GET", `/api/v1/bookings/${encodeURIComponent(booking.id)}/history`),
       ask("GET", "/api/v1/me/deputies"),
     ]);
-    const names = new Map(people.body.deputies.map(({ id, login }) => [id, login]));
+    const names = new Map(people.body.deputies.map((each) => [each.id, nameOf(each)]));
     clear(box).append(
       el(
         "ol",
@@ -35,7 +35,7 @@ export async function storyOf(booking, box) {
   }
 }
 
-/** `names` are the logins of those who may book for one, by id. */
+/** `names` are the names of those who may book for one, by id. */
 function line(step, before, names) {
   const kind = step.kind === "confirmed" && before ? "approved" : step.kind;
   const placed = ["requested", "confirmed", "promoted", "moved", "ended", "change-declined"].includes(kind);

@@ -6,15 +6,18 @@ import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { apiLanguage, say } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
-import { askProven, register, user } from "../../lib/session.js";
+import { askProven, nameOf, register, user } from "../../lib/session.js";
+import { spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
 import { formCard } from "./form.js";
 
+const MAX_NAMED = 3; // spaces
+
 function show(container, { invitation = "" }) {
   const body = el("div", { class: "panels" });
   container.append(el("h1", { text: say("join.title") }), body);
-  if (user()) body.append(card("join", user().login, el("p", { text: say("join.already") })));
+  if (user()) body.append(card("join", nameOf(user()), el("p", { text: say("join.already") })));
   else if (invitation) body.append(accountCard(invitation));
   else load(body);
 }
@@ -44,11 +47,27 @@ function accountCard(invitation) {
     autocapitalize: "none",
     spellcheck: "false",
   });
+  const name = el("input", { name: "display_name", maxlength: 100, autocomplete: "name" });
   const password = passwordField("new-password", { name: "new", minlength: 8, maxlength: 128 });
+  const place = el("p", { class: "quiet", text: say("join.hint") });
+  spaces().then(
+    (all) => {
+      if (all.length)
+        place.textContent = say("join.hintAt", {
+          spaces: all
+            .slice(0, MAX_NAMED)
+            .map((each) => each.name)
+            .join(", "),
+        });
+    },
+    () => {}, // the form works without the names
+  );
   return formCard(
     "join",
     say("join.invited"),
     [
+      place,
+      labelled(say("app.fullNameOptional"), name),
       labelled(say("app.login"), login),
       labelled(
         say("app.newPassword"),
@@ -58,8 +77,8 @@ function accountCard(invitation) {
     ],
     say("app.register"),
     async () => {
-      await register(login.value, password.value(), invitation);
-      toast(say("app.registered", { login: login.value }));
+      await register(login.value, password.value(), name.value, invitation);
+      toast(say("app.registered", { login: nameOf(user()) }));
       go("book");
     },
   );

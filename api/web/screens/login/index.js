@@ -6,7 +6,7 @@ import { el, find } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { others } from "../../lib/others.js";
 import { go } from "../../lib/route.js";
-import { Dismissed, logIn, register } from "../../lib/session.js";
+import { Dismissed, isRemembered, logIn, nameOf, register, remember, user } from "../../lib/session.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
 
 const MIN_LOGIN = 3;
@@ -50,6 +50,14 @@ export function openLogIn(reason = "") {
       type: "password",
       required: true,
       maxlength: MAX_PASSWORD,
+    });
+    const name = el("input", { name: "display_name", maxlength: 100, autocomplete: "name" });
+    const nameLabel = el("label", {}, el("span", { text: say("app.fullNameOptional") }), name);
+    const keep = el("input", {
+      type: "checkbox",
+      name: "remember",
+      checked: isRemembered(),
+      on: { change: () => remember(keep.checked) },
     });
     const why = reason && el("p");
     const wrong = el("p", { class: "bad", role: "alert", hidden: true });
@@ -103,7 +111,9 @@ export function openLogIn(reason = "") {
         on: {
           submit: (event) => {
             event.preventDefault();
-            busy(submit, () => enter((registering ? register : logIn)(login.value, password.value)));
+            busy(submit, () =>
+              enter((registering ? register : logIn)(login.value, password.value, name.value)),
+            );
           },
         },
       },
@@ -112,6 +122,8 @@ export function openLogIn(reason = "") {
       el("label", {}, passwordLabel, password),
       el("label", { class: "tick" }, visible, say("app.showPassword")),
       rule,
+      nameLabel,
+      el("label", { class: "tick" }, keep, say("app.remember")),
       wrong,
       submit,
       turn,
@@ -145,6 +157,7 @@ export function openLogIn(reason = "") {
       password.autocomplete = registering ? "new-password" : "current-password";
       password.minLength = registering ? MIN_PASSWORD : 1;
       rule.hidden = !registering;
+      nameLabel.hidden = !registering;
       forgot.hidden = registering;
       passkey.hidden = registering;
       wrong.hidden = true;
@@ -165,7 +178,7 @@ export function openLogIn(reason = "") {
         return;
       }
       done = true;
-      if (registering) toast(say("app.registered", { login: login.value }));
+      if (registering) toast(say("app.registered", { login: nameOf(user()) }));
       box.close();
     }
 

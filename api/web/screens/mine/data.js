@@ -1,6 +1,7 @@
 // What the screen of one's own bookings is drawn from: one reading of everything, as maps by id.
 
 import { ask } from "../../lib/api.js";
+import { isRemembered } from "../../lib/session.js";
 import { isLive, spaceOf, spaces } from "../../lib/spaces.js";
 
 const PAGE = 200; // the most that a node gives at once
@@ -63,6 +64,7 @@ export async function loadMine(whose = "") {
 
 /** Keep what comes next for when the page is opened without a network. */
 export function keepMine(user, { bookings }) {
+  if (!isRemembered()) return; // the next person at this computer could read them
   const kept = bookings
     .slice(0, MAX_KEPT)
     .map((each) => ({ ...each, space_name: spaceOf(each.space_id)?.name }));

@@ -12,7 +12,7 @@ import { clear, el, icon } from "../../lib/dom.js";
 import { followOwn, onReset } from "../../lib/event_stream.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
-import { user } from "../../lib/session.js";
+import { nameOf, user } from "../../lib/session.js";
 import { dateOf, nearMoment } from "../../lib/time.js";
 import { empty, problemText, toast } from "../../lib/ui.js";
 import { openAway } from "./away.js";
@@ -100,7 +100,9 @@ function chooser(view, people, away) {
     "select",
     { "aria-label": say("mine.whose") },
     el("option", { value: "", text: say("mine.ofMine") }),
-    people.map(({ id, login }) => el("option", { value: id, text: say("mine.ofOther", { login }) })),
+    people.map((each) =>
+      el("option", { value: each.id, text: say("mine.ofOther", { login: nameOf(each) }) }),
+    ),
   );
   select.addEventListener("change", () => {
     view.whose = select.value;

@@ -1,0 +1,290 @@
+// One person: name, role, access, limits and bookings.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { nameOf, user } from "../../lib/session.js";
+import { spaceOf, spaces } from "../../lib/spaces.js";
+import { toast } from "../../lib/ui.js";
+import {
+  button,
+  check,
+  field,
+  fill,
+  form,
+  frame,
+  here,
+  href,
+  limitsText,
+  load,
+  sent,
+  showOnce,
+  span,
+  t,
+} from "./common.js";
+import { askForPolicy } from "./limits.js";
+
+const pathOf = (id, act = "") => `/api/v1/admin/users/${encodeURIComponent(id)}${act && `/${act}`}`;
+
+export const chips = (who) => [
+  who.role === "admin" && el("span", { class: "chip", text: `★ ${t("administrator")}` }),
+  who.blocked_at && el("span", { class: "chip bad", text: `✕ ${t("blocked")}` }),
+  who.staff_of.length > 0 &&
+    el("span", {
+      class: "chip",
+      text: t("staffOf", { spaces: who.staff_of.map((id) => spaceOf(id)?.name ?? id).join(", ") }),
+    }),
+  who.groups.length > 0 &&
+    el("span", { class: "chip", text: `${t("groups")}: ${who.groups.map((each) => each.name).join(", ")}` }),
+  who.password_change_needed && el("span", { class: "chip warn", text: `! ${t("oneTime")}` }),
+];
+
+async function erase({ id, login }) {
+  const done = await form({
+    title: say("account.eraseTitle"),
+    content: [el("p", { text: t("eraseHint", { login }) })],
+    send: say("account.eraseDo"),
+    danger: true,
+    work: () => ask("DELETE", pathOf(id)),
+  });
+  if (done) location.hash = href("people");
+}
+
+export async function person(container, id) {
+  const body = frame(
+    container,
+    "people",
+    "…",
+    el("a", { class: "button", href: href("audit", { subject: id }), text: t("audit") }),
+    el("a", { class: "button", href: href("security", { user_id: id }), text: t("security") }),
+  );
+  const draw = () =>
+    load(body, async () => {
+      const [{ body: who }, { body: page }] = await Promise.all([
+        ask("GET", pathOf(id)),
+        ask("GET", `${pathOf(id, "bookings")}?when=upcoming&status=confirmed&limit=200`),
+        spaces(),
+      ]);
+      fill(container.querySelector("h1"), nameOf(who), chips(who));
+      const values = {
+        login: who.display_name ? `${who.display_name} (${who.login})` : who.login,
+        sessions: t("sessions_", { count: who.sessions }),
+        bookings: t("bookings_", { count: page.items.length }),
+      };
+      const act = (name, work, danger, more = []) =>
+        button(
+          t(name),
+          async () => {
+            const done = await form({
+              title: t(`${name}Title`, values),
+              content: [el("p", { text: t(`${name}Hint`, values) }), ...more],
+              send: t(name),
+              danger,
+              work,
+            });
+            if (done) {
+              if (typeof done === "object")
+                await showOnce(t("oneTimeTitle"), t("oneTimeHint", values), done.one_time_password);
+              else toast(t("saved"));
+            }
+            await draw();
+          },
+          danger ? "danger" : "",
+        );
+      const own = who.role === "admin" ? null : await limits(who, draw);
+      const post = (name) => async () => (await ask("POST", pathOf(id, name))).body || true;
+      const cancels = el("input", { type: "checkbox" });
+      const block = async () => {
+        await post("block")();
+        if (cancels.checked) await cancelUpcoming(id);
+        return true;
+      };
+      fill(
+        body,
+        el(
+          "section",
+          { class: "card" },
+          el("p", { text: `${say("app.login")}: ${who.login}` }),
+          el("p", { text: t("since", { when: here(who.created_at), ...values }) }),
+          el(
+            "div",
+            { class: "row" },
+            button(t("renamePerson"), () => rename(who, draw), ""),
+            !who.blocked_at &&
+              button(t(who.staff_of.length ? "changeStaff" : "makeStaff"), () => desks(who, draw), ""),
+            act("reset", post("reset-password")),
+            who.factors > 0 && user()?.id !== id && act("resetFactors", post("reset-factors")),
+            who.role === "admin" ? act("demote", post("demote")) : act("promote", post("promote")),
+            who.sessions > 0 && act("endSessions", post("end-sessions")),
+            who.blocked_at
+              ? act("unblock", post("unblock"))
+              : act("block", block, true, [check(t("blockCancels"), cancels)]),
+            user()?.id !== id && button(say("account.eraseTitle"), () => erase(who), "danger"),
+          ),
+          user()?.id === id && el("p", { class: "warn", text: t("yourself") }),
+        ),
+        own,
+        el(
+          "section",
+          { class: "card" },
+          el("h2", { text: t("bookings") }),
+          page.items.length
+            ? el("ul", { class: "admin-list" }, ...page.items.map((each) => booking(each, who, draw)))
+            : el("p", { text: t("noBookings") }),
+        ),
+      );
+    });
+  await draw();
+}
+
+/** Cancel all of a user's upcoming bookings, those that wait for approval too. */
+async function cancelUpcoming(id) {
+  const live = [];
+  let cursor = "";
+  do {
+    const after = cursor ? `&cursor=${encodeURIComponent(cursor)}` : "";
+    const { body } = await ask("GET", `${pathOf(id, "bookings")}?when=upcoming&limit=200${after}`);
+    live.push(...body.items.filter((each) => ["confirmed", "requested"].includes(each.status)));
+    cursor = body.next;
+  } while (cursor);
+  for (const each of live) await ask("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`);
+}
+
+/** What somebody may take of each space instead of what others may, and when they cannot have a seat. */
+async function limits(who, draw) {
+  const all = await spaces();
+  const set = async (wish) => {
+    const { policies, barred } = { ...who.limits, ...wish };
+    const body = { policies: policies.map((each) => ({ ...each, policy: sent(each.policy) })), barred };
+    await ask("POST", pathOf(who.id, "limits"), { body });
+    return true;
+  };
+  const edit = async (space) => {
+    const others = who.limits.policies.filter((each) => each.space_id !== space.id);
+    const known = who.limits.policies.find((each) => each.space_id === space.id);
+    const policy = await askForPolicy(`${nameOf(who)} · ${space.name}`, known?.policy ?? space.policy);
+    if (policy === undefined) return;
+    await set({ policies: policy ? [...others, { space_id: space.id, policy }] : others });
+    await draw();
+  };
+  const days = ["from", "to"].map((name) => el("input", { type: "date", name, "aria-label": t(name) }));
+  const { barred } = who.limits;
+  return el(
+    "section",
+    { class: "card" },
+    el("h2", { text: t("personLimits") }),
+    el(
+      "ul",
+      { class: "admin-list" },
+      ...all.map((each) =>
+        el(
+          "li",
+          { data: { space: each.id } },
+          el("b", { text: each.name }),
+          el("span", {
+            text: limitsText(who.limits.policies.find(({ space_id: id }) => id === each.id)?.policy),
+          }),
+          button(t("edit"), () => edit(each), "quiet", { "aria-label": `${t("edit")}: ${each.name}` }),
+        ),
+      ),
+    ),
+    el("p", {
+      text: barred
+        ? t("barredFrom", { from: here(barred.starts_at), to: here(barred.ends_at) })
+        : t("notBarred"),
+    }),
+    el(
+      "div",
+      { class: "row" },
+      barred
+        ? button(t("unbar"), async () => {
+            await set({ barred: null });
+            await draw();
+          })
+        : button(t("bar"), async () => {
+            const done = await form({
+              title: t("bar"),
+              send: t("bar"),
+              danger: true,
+              content: [
+                el("p", { text: t("barHint") }),
+                ...days.map((each) => {
+                  each.required = true;
+                  return field(t(each.name), each);
+                }),
+              ],
+              work: () => {
+                const [first, last] = days.map((each) => new Date(`${each.value}T00:00`));
+                last.setDate(last.getDate() + 1); // to the end of that day, by the clocks here
+                return set({ barred: { starts_at: first.toISOString(), ends_at: last.toISOString() } });
+              },
+            });
+            if (done) await draw();
+          }),
+    ),
+  );
+}
+
+async function rename(who, draw) {
+  const name = el("input", {
+    name: "display_name",
+    maxlength: 100,
+    value: who.display_name ?? "",
+    autofocus: true,
+  });
+  const done = await form({
+    title: t("renamePerson"),
+    content: [field(t("displayName"), name)],
+    send: t("save"),
+    work: () => ask("PUT", pathOf(who.id, "display-name"), { body: { display_name: name.value } }),
+  });
+  if (done) await draw();
+}
+
+/** Choose whose front desk somebody tends. */
+async function desks(who, draw) {
+  const all = await spaces();
+  const ticks = all.map((each) =>
+    el("input", { type: "checkbox", value: each.id, checked: who.staff_of.includes(each.id) }),
+  );
+  const chosen = () => ticks.filter((each) => each.checked).map((each) => each.value);
+  const done = await form({
+    title: t("staffTitle", { login: nameOf(who) }),
+    content: [el("p", { text: t("staffHint") }), ...all.map((each, at) => check(each.name, ticks[at]))],
+    send: t("save"),
+    work: async () => {
+      await ask("POST", pathOf(who.id, "staff"), { body: { staff_of: chosen() } });
+      return true;
+    },
+  });
+  if (done) await draw();
+}
+
+function booking(each, who, draw) {
+  const values = { login: nameOf(who), seat: each.seat_label, when: span(each) };
+  const cancel = async () => {
+    const why = el("input", { maxlength: 200, autofocus: true });
+    const done = await form({
+      title: t("cancelBooking"),
+      danger: true,
+      send: t("cancelBooking"),
+      content: [el("p", { text: t("cancelHint", values) }), field(t("reason"), why, t("reasonHint"))],
+      work: async () =>
+        (
+          await ask("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`, {
+            body: { reason: why.value },
+          })
+        ).body,
+    });
+    if (done) await draw();
+  };
+  return el(
+    "li",
+    { data: { booking: each.id } },
+    el("b", { text: `${spaceOf(each.space_id)?.name ?? each.space_id} · ${each.seat_label}` }),
+    el("span", { text: values.when }),
+    button(t("cancelBooking"), cancel, "quiet", {
+      "aria-label": `${t("cancelBooking")}: ${each.seat_label}, ${values.when}`,
+    }),
+  );
+}

@@ -1,0 +1,101 @@
+// A new booking at the front desk, for a member or a guest.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { placeName } from "../../lib/spaces.js";
+import { toast } from "../../lib/ui.js";
+import { choice, field, form, Mistake } from "../admin/forms.js";
+import { durationText } from "../mine/labels.js";
+import { done, nameOf, path, seatsFree } from "./actions.js";
+import { personPicker } from "./person_picker.js";
+
+// Refusals whose usual text addresses the owner of the booking.
+const OF_THE_PERSON = [
+  "too-many-live",
+  "too-many-that-day",
+  "seated-elsewhere",
+  "seated-in-another-space",
+  "too-close",
+  "too-much-that-day",
+  "too-much-that-week",
+  "too-much-that-month",
+];
+
+/** Book for a guest, or for somebody with an account; `at` is a slot of the day, `seat` the id of a seat. */
+export async function bookFor(view, at = -1, seat = "") {
+  const { day, space } = view;
+  const open = day.slots.map((slot, number) => ({ ...slot, number })).filter((slot) => slot.to > Date.now());
+  if (!open.length) {
+    toast(say("book.shut"), { kind: "bad" });
+    return;
+  }
+  const who = personPicker({ guests: true });
+  const start = choice(
+    open.map((slot) => [String(slot.number), slot.name]),
+    String(at < 0 ? open[0].number : at),
+    { name: "start" },
+  );
+  const [length, where] = [choice([], "", { name: "slots" }), choice([], "", { name: "seat" })];
+  const note = el("input", { name: "note", maxlength: 200, autocomplete: "off" });
+  const refill = (select, options, chosen) =>
+    select.replaceChildren(
+      ...options.map(([value, text]) => el("option", { value, text, selected: value === chosen })),
+    );
+  const fit = () => {
+    const first = Number(start.value);
+    const left = day.slots.slice(first).map((_, number) => number + 1);
+    refill(
+      length,
+      left.map((slots) => [String(slots), durationText(slots * space.slot_minutes)]),
+      length.value || "1",
+    );
+    const last = day.slots[first + Number(length.value || 1) - 1];
+    refill(
+      where,
+      seatsFree(view, day.slots[first].from, last.to).map((each) => [each.id, each.label]),
+      where.value || seat,
+    );
+  };
+  for (const each of [start, length]) each.addEventListener("change", fit);
+  fit();
+  const made = await form({
+    title: say("desk.book"),
+    content: [
+      who.node,
+      el("div", { class: "desk-pair" }, field(say("mine.time"), start), field(say("mine.length"), length)),
+      field(say("mine.seat"), where),
+      field(say("desk.note"), note),
+    ],
+    send: say("book.confirm"),
+    work: async () =>
+      reserve(await who.read(), {
+        space_id: space.id,
+        seat_id: where.value,
+        starts_at: day.slots[Number(start.value)].starts_at,
+        slots: Number(length.value),
+        note: note.value.trim(),
+      }),
+  });
+  view.again();
+  if (made)
+    toast(
+      say("book.done", {
+        what: `${nameOf(made)}${made.guest ? ` (${say("desk.guest")})` : ""}, ${placeName(made)}`,
+      }),
+      {
+        undo: () => done(view, ask("POST", path(made, "/cancel"), { body: {} })),
+      },
+    );
+}
+
+async function reserve(person, place) {
+  const guest = person.guest ? { name: person.guest } : undefined;
+  try {
+    const { body } = await ask("POST", "/api/v1/bookings", { body: { ...place, guest, user_id: person.id } });
+    return { ...body, user: guest ? null : person };
+  } catch (problem) {
+    if (OF_THE_PERSON.includes(problem.code)) throw new Mistake(say("desk.limit"));
+    throw problem;
+  }
+}

@@ -1,0 +1,79 @@
+// One search field for staff. It offers members first and then, where guests are allowed, "add as guest".
+// An option is preselected only when the text is a member's username, or when it is the only one.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { nameOf } from "../../lib/session.js";
+import { field, Mistake, told } from "../admin/forms.js";
+
+const PAUSE_MS = 150; // after the last key
+const MAX_SEARCH = 64; // the API's limit
+
+const find = async (text) =>
+  (await ask("GET", `/api/v1/people?search=${encodeURIComponent(text.slice(0, MAX_SEARCH))}`)).body.items;
+
+function option(value, checked, title, detail = "") {
+  return el(
+    "label",
+    { data: { person: value } },
+    el("input", { type: "radio", name: "person", value, checked }),
+    el("span", { text: title }),
+    detail && el("small", { text: detail }),
+  );
+}
+
+/** `read()` resolves with a member {id, login, display_name} or with {guest: name}; it throws Mistake. */
+export function personPicker({ guests }) {
+  const input = el("input", {
+    type: "search",
+    name: "who",
+    required: true,
+    maxlength: 100,
+    autocomplete: "off",
+    spellcheck: "false",
+    autofocus: true,
+  });
+  const list = el("div", { class: "desk-people", role: "radiogroup", "aria-label": say("desk.matches") });
+  const status = el("p", { class: "quiet", role: "status" });
+  let shown = { text: "", members: [] };
+  let timer = 0;
+
+  async function search() {
+    clearTimeout(timer);
+    const text = input.value.trim();
+    if (text === shown.text) return;
+    const members = text ? await find(text) : [];
+    if (text !== input.value.trim() || text === shown.text) return;
+    shown = { text, members };
+    const isOnly = members.length + Number(guests) === 1;
+    const isMeant = (each) => isOnly || each.login.toLowerCase() === text.toLowerCase();
+    list.replaceChildren(
+      ...members.map((each) => option(each.id, isMeant(each), nameOf(each), each.display_name && each.login)),
+      ...(guests && text ? [option("guest", isOnly, say("desk.asGuest", { name: text }))] : []),
+    );
+    status.textContent = text && !members.length ? say("desk.noMember") : "";
+  }
+
+  input.addEventListener("input", () => {
+    clearTimeout(timer);
+    const report = (problem) => {
+      status.textContent = told(problem);
+    };
+    timer = setTimeout(() => search().catch(report), PAUSE_MS);
+  });
+
+  async function read() {
+    await search();
+    const chosen = list.querySelector(":checked")?.getAttribute("value");
+    const member = shown.members.find((each) => each.id === chosen);
+    if (member) return member;
+    if (chosen) return { guest: shown.text };
+    throw new Mistake(say(shown.members.length ? "desk.choose" : "desk.checkName"));
+  }
+
+  return {
+    node: el("div", { class: "desk-picker" }, field(say("desk.who"), input, say("desk.name")), status, list),
+    read,
+  };
+}
