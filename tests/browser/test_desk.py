@@ -28,7 +28,7 @@ WORDS: dict[str, Any] = {
 
 
 ASKED = {
-    "en": ("Staff has to approve", "Waiting for approval", "not approved"),
+    "en": ("needs staff approval", "Waiting for approval", "not approved"),
     "ru": ("должен подтвердить", "Ждёт подтверждения", "не подтверждена"),
 }
 
