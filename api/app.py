@@ -63,6 +63,7 @@ from deskraft.api.cluster import (
     receipts,
     reload,
     settings,
+    setup,
     upgrades,
 )
 from deskraft.api.cluster.members import routes as members
@@ -88,7 +89,7 @@ from deskraft.api.delivery.notifications import routes as notifications
 from deskraft.api.delivery.sinks import routes as sinks
 from deskraft.api.delivery.sinks import webhooks
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
-from deskraft.api.spaces import kiosks, now, qr_codes, setup
+from deskraft.api.spaces import kiosks, now, qr_codes
 from deskraft.api.spaces.closing_days import routes as closing_days
 from deskraft.api.spaces.imports import exports
 from deskraft.api.spaces.imports import routes as imports

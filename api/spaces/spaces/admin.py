@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from aiohttp import web
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from deskraft.api.auth.handlers import execute_resolved, refusal_of, require_admin
 from deskraft.api.auth.request_context import RequestContext
@@ -152,7 +152,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
 async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
     """Make a space."""
     _sound_zone(body.timezone, "/timezone")
-    if body.id is None:
+    if body.id is UNSET:
         await require_admin(context)  # the id is chosen from an up-to-date list
     outcome = await execute_resolved(
         context, body, lambda state: CreateSpace(new_space(body, state)), "not-found"
@@ -209,7 +209,7 @@ async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
 )
 async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
     """Add a seat."""
-    if body.id is None:
+    if body.id is UNSET:
         await require_admin(context)  # the id is chosen from an up-to-date list, and a refusal shows a name
     space_id = _space_id(context)
     base_of = await base_revision(context)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from msgspec import UNSET
+
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.names import NameIndex, name_key, seat_ids_for
@@ -32,7 +34,7 @@ def named_seats(
     derived: list[str] = []
     for number, body in enumerate(bodies):
         where = pointer.format(number)
-        if body.id is not None:
+        if body.id is not UNSET:
             if body.id in given:
                 raise Refusal("invalid-body", errors=[(f"{where}/id", "stands there more than once")])
             given.add(body.id)
@@ -45,7 +47,7 @@ def named_seats(
         names.add(name_key(label))
         derived.append(label)
     fresh = map(Seat, seat_ids_for(derived, (*taken, *given)), derived)
-    return [next(fresh) if body.id is None else Seat(body.id, body.label or body.id) for body in bodies]
+    return [next(fresh) if body.id is UNSET else Seat(body.id, body.label or body.id) for body in bodies]
 
 
 def seat_matches(space: Space, typed: str) -> list[str]:

@@ -66,7 +66,7 @@ def new_space(body: NewSpaceBody, state: State) -> NewSpace:
     seats = tuple(named_seats(body.seats, (), (), "/seats/{}"))
     _refuse_slot(body.slot_minutes, [hours])
     spaces, name = state.spaces.by_id, name_key(body.name)
-    if body.id is None:
+    if body.id is msgspec.UNSET:
         if not name:
             raise _wrong("/name", "is blank")
         for each in spaces.values():

@@ -85,7 +85,7 @@ AffectedToken = Annotated[
 class NewSeatBody(Body, frozen=True, omit_defaults=True):
     """A desk. `label` is what people read on it; its id when left out. Without an `id`, one is derived from the label."""
 
-    id: SeatId | None = None
+    id: SeatId | UnsetType = UNSET
     label: Title | None = None
     zone: Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS)] = ""
     attributes: Attributes = ()
@@ -103,14 +103,17 @@ class NewSeatBody(Body, frozen=True, omit_defaults=True):
 class PlainSeatBody(Body, frozen=True, omit_defaults=True):
     """A desk of a new space: an `id`, a `label` or both."""
 
-    id: SeatId | None = None
+    id: SeatId | UnsetType = UNSET
     label: Title | None = None
 
 
 class NewSpaceBody(Body, frozen=True, kw_only=True):
-    """A coworking with the same hours on every day of the week; other hours, zones and attributes are given to it afterwards."""
+    """A coworking with the same hours on every day of the week; other hours, zones and attributes are given to it afterwards.
 
-    id: Annotated[SpaceId | None, Meta(description="Derived from the name when left out.")] = None
+    Without an `id`, one is derived from the name.
+    """
+
+    id: SpaceId | UnsetType = UNSET
     name: Title
     timezone: Annotated[str, Meta(description="IANA name.", examples=["Europe/Moscow"])]
     opens: Clock

@@ -335,7 +335,7 @@ def _change_seats(office: Office) -> Command:
 
 def _unbooked_space(office: Office) -> str:
     """Make a space of the largest size; its revision."""
-    office.prepare(_create_space(office))
+    office.prepare(CreateSpace(NewSpace("new", "New", "UTC", 0, 1440, 60, seats(office.size.seats))))
     return office.state.spaces.by_id["new"].revision
 
 
