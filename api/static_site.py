@@ -66,7 +66,6 @@ _READER = ("docs.js", "docs.css")  # the reader's alone; the page does without
 # The other styles come with `others.js`.
 _FIRST_STYLES = (
     "base.css",
-    "screens/bell/style.css",
     *(f"screens/book/{name}.css" for name in ("bar", "grid", "list", "plan", "style")),
 )
 _ADMIN = "screens/admin/"  # its styles come with `admin.js`, except those that other screens share

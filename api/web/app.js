@@ -6,7 +6,7 @@ import { onConnection, onRefusal, origin, preloaded } from "./lib/api.js";
 import { byId, clear, el, icon, nextTask } from "./lib/dom.js";
 import { beginToFollow, follow } from "./lib/event_stream.js";
 import { language, languages, onLanguage, recall, say, switchLanguage } from "./lib/i18n.js";
-import { others } from "./lib/others.js";
+import { late, others } from "./lib/others.js";
 import { keepUpToDate } from "./lib/renewal.js";
 import { go, hash, route } from "./lib/route.js";
 import {
@@ -23,7 +23,6 @@ import {
 } from "./lib/session.js";
 import { isDark, onTheme, useTheme } from "./lib/theme.js";
 import { busy, mayLeave, menu, onNavigation, toast } from "./lib/ui.js";
-import { bell } from "./screens/bell/index.js";
 import book from "./screens/book/index.js";
 import { openLogIn } from "./screens/login/index.js";
 
@@ -58,6 +57,7 @@ const complete = () =>
   busy(null, async () => {
     if (views === AT_FIRST) views = [book, ...(await others())];
     if (partOf(route()) === "admin") views = [...new Set([...views, ...(await others("admin"))])];
+    byId("bell-place")?.replaceWith(late.bell());
     if (showing.view) drawNav();
   });
 
@@ -184,7 +184,9 @@ function drawHeader() {
     on: { click: () => needLogIn().catch(() => {}) },
   });
   clear(byId("tools")).append(
-    ...(user() ? [bell(), tongue, accountMenu()] : [themeButton("quiet only", false), tongue, logInButton]),
+    ...(user()
+      ? [late.bell?.() ?? el("span", { id: "bell-place" }), tongue, accountMenu()]
+      : [themeButton("quiet only", false), tongue, logInButton]),
   );
 }
 

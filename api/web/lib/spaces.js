@@ -127,10 +127,16 @@ export const labelOf = (spaceId, seatId) =>
  * "A3, 1 дек. 2026 г., 10:00–12:00 (Москва, UTC+3)" of anything with space_id, seat_id, starts_at, ends_at: a
  * booking, an alternative, the data of an event.
  */
-export function placeName({ space_id: spaceId, seat_id: seatId, starts_at: from, ends_at: to }) {
+export function placeName({
+  space_id: spaceId,
+  seat_id: seatId,
+  seat_label: label = "",
+  starts_at: from,
+  ends_at: to,
+}) {
   const zone = spaceOf(spaceId)?.timezone || "UTC";
   const [begin, end] = [from, to].map((each) =>
     each.endsWith("Z") ? localText(Date.parse(each), zone) : each,
   ); // events are told in UTC
-  return `${labelOf(spaceId, seatId)}, ${dayName(begin)}, ${spanName(begin, end, zone)}`;
+  return `${seatId ? labelOf(spaceId, seatId) : label}, ${dayName(begin)}, ${spanName(begin, end, zone)}`;
 }

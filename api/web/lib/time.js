@@ -2,7 +2,7 @@
 // where the browser's differs. What the API tells carries the space's own offset, so its wall clock stands in the
 // text itself; only what is told in UTC (events) and what lies beyond a day that is shown is reckoned here.
 
-import { language, locale } from "./i18n.js";
+import { language, locale, say } from "./i18n.js";
 
 const DAY_MS = 24 * 3600 * 1000;
 const CITIES = {
@@ -94,6 +94,12 @@ export function hoursName(startsAt, endsAt) {
 export function spanName(startsAt, endsAt, zone) {
   const name = foreignZone(zone, startsAt);
   return `${hoursName(startsAt, endsAt)}${name && ` (${name})`}`;
+}
+
+/** A number of minutes in words: "1 h 30 min". */
+export function durationName(all) {
+  const [hours, minutes] = [Math.floor(all / 60), all % 60];
+  return say(`book.duration-${!hours ? "minutes" : minutes ? "both" : "hours"}`, { hours, minutes });
 }
 
 /** An instant, in milliseconds, by the clocks of a zone, as the API would write it. */

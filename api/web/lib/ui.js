@@ -4,7 +4,7 @@ import { Problem } from "./api.js";
 import { byId, el, find, findAll, icon } from "./dom.js";
 import { knows, say } from "./i18n.js";
 import { Dismissed } from "./session.js";
-import { localMoment } from "./time.js";
+import { durationName, localMoment } from "./time.js";
 import { guardFields, unsavedIn } from "./unsaved.js";
 
 const TOAST_MS = 6_000;
@@ -148,7 +148,8 @@ export function refusalText(code, body) {
   const { limit, left, until, next_start: next, groups = [], detail, title } = body;
   if (!knows(key)) return detail || title || say("problem.page");
   const whose = groups.map((each) => each.name).join(", ");
-  const said = say(key, { limit, left, groups: whose, until: until ? localMoment(until) : "" });
+  const times = { limitTime: durationName(limit ?? 0), leftTime: durationName(left ?? 0) };
+  const said = say(key, { limit, ...times, left, groups: whose, until: until ? localMoment(until) : "" });
   if ((limit === undefined && !whose) || !(until || next)) return said;
   return `${said} ${until ? say("problem.again-from", { when: localMoment(until) }) : say("problem.next-start", { when: localMoment(next) })}`;
 }

@@ -85,7 +85,7 @@ class Asker:
 def compose(method: str, path: str, body: bytes, header: bytes) -> bytes:
     """The bytes of a request. `header` is whole lines."""
     head = f"{method} {path} HTTP/1.1\r\nHost: bench\r\n".encode() + header
-    if method == "POST":
+    if method in {"POST", "PATCH"}:
         head += b"Content-Type: application/json\r\nContent-Length: %d\r\n" % len(body)
     return head + b"\r\n" + body
 

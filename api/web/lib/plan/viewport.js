@@ -100,10 +100,10 @@ export class Viewport {
     this.node.scrollBy(after.left + (x - before.left) * grown - x, after.top + (y - before.top) * grown - y);
   }
 
-  /** Pan until an element of the drawing is in view, without scrolling the page. */
-  reveal(element) {
+  /** Pan until the rectangle of the window that `where()` returns is in view, without scrolling the page. */
+  reveal(where) {
     if (this.zoom === 1) return;
-    const [view, it] = [this.node, element].map((each) => each.getBoundingClientRect());
+    const [view, it] = [this.node.getBoundingClientRect(), where()];
     const beyond = (low, high) => Math.min(0, it[low] - view[low]) || Math.max(0, it[high] - view[high]);
     this.node.scrollBy(beyond("left", "right"), beyond("top", "bottom"));
   }

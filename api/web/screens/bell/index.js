@@ -109,7 +109,7 @@ async function take(told) {
 
 /** @type {(() => void) | null} */
 let stop = null;
-onUser((now) => {
+function begin(now) {
   stop?.();
   const before = JSON.parse(sessionStorage.getItem(PLACE) || "null");
   kept = now && before?.user === now.id ? before : { user: now?.id ?? null, items: [], unread: 0 };
@@ -121,4 +121,6 @@ onUser((now) => {
   // What is kept is named anew once the spaces are known; until then by ids.
   if (kept.items.length) spaces().then(draw, () => {});
   remember();
-});
+}
+onUser(begin);
+if (user()) begin(user());

@@ -27,12 +27,12 @@ export class BookingActions {
     this.sending = null; // {row, first, last}: the cells of what is on its way
   }
 
-  /** Start or stop moving a booking. Limits on new bookings are not shown meanwhile. */
+  /** Start or stop moving a booking. Other limits apply to that than to a new one. */
   setMoving(booking) {
     const { day, stage } = this.screen;
     this.moving = booking;
-    if (!day || day.isMoving === Boolean(booking)) return;
-    day.isMoving = Boolean(booking);
+    if (!day || day.moving === booking) return;
+    day.moving = booking;
     if (day.refusals.some(Boolean) || day.maxMinutes < Infinity) stage.render();
   }
 

@@ -9,13 +9,15 @@ import { clock, dateOf, daysAfter, offsetOf } from "../../lib/time.js";
 const MAX_NEAR = 3; // free places offered of each kind, as many as a node offers
 // Limits that concern every slot of a booking; the others are decided by its first slot.
 const PER_SLOT = ["seated-elsewhere", "seated-in-another-space", "too-close", "barred"];
+/** Limits that do not depend on the user's other bookings, and so hold for the slots that a move gains too. */
+export const TIME_LIMITS = ["too-late-to-book", "beyond-horizon", "barred"];
 const NIGHT_ENDS = "08:00"; // how much of the next morning is shown where the night is open
 
 export class Day {
   /** The slot that is running and can still be taken by sitting down; -1 if there is none. */
   running = -1;
-  /** While a booking is being moved, the limits on new bookings do not apply. */
-  isMoving = false;
+  /** @type {any} The booking that is being moved; `refusals` are about new ones. */
+  moving = null;
   /** Who has a cell, as far as they let the user see it; by "row.column". */
   people = new Map();
   /** The cells that the user is on the waitlist for. */
@@ -77,7 +79,11 @@ export class Day {
 
   /** Why the user may not book these slots on any desk: {code, limit, …} as in a problem, {maxMinutes}, or null. */
   refusal(first, last) {
-    if (this.isMoving) return null;
+    if (this.moving) {
+      const [from, to] = this.columns(this.moving) ?? [0, -1];
+      const gains = (at) => at >= first && at <= last && (at < from || at > to);
+      return this.refusals.find((each, at) => gains(at) && TIME_LIMITS.includes(each?.code)) ?? null;
+    }
     for (let column = first; column <= last; column += 1) {
       const found = this.refusals[column];
       if (found && (column === first || PER_SLOT.includes(found.code))) return found;
@@ -215,8 +221,6 @@ export class Day {
     const same =
       this.ahead === other.ahead &&
       this.running === other.running &&
-      JSON.stringify([this.refusals, this.maxMinutes]) ===
-        JSON.stringify([other.refusals, other.maxMinutes]) &&
       this.rows.length === other.rows.length &&
       this.slots.length === other.slots.length &&
       this.rows.every(
@@ -225,11 +229,18 @@ export class Day {
       this.slots.every((slot, at) => slot.starts_at === other.slots[at].starts_at);
     if (!same) return null;
     this.index = other.index;
+    const limited = this.slots.map(
+      (_, at) =>
+        this.refusals[at]?.code !== other.refusals[at]?.code ||
+        (at === this.ahead && this.maxMinutes !== other.maxMinutes),
+    );
+    this.refusals = other.refusals;
+    this.maxMinutes = other.maxMinutes;
     const changed = [];
     for (const [row, mine] of this.rows.entries()) {
       for (const [column, state] of mine.states.entries()) {
         const now = other.rows[row].states[column];
-        if (state === now) continue;
+        if (state === now && !limited[column]) continue;
         mine.states[column] = now;
         changed.push([row, column]);
       }

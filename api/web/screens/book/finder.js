@@ -82,8 +82,9 @@ export class Finder {
 
   /** The cluster knows habits and favourites. This only helps, so a failure is no suggestion. */
   suggestions(first, last, spaceId = "", near = "") {
-    const { day, filters } = this.screen;
-    return requests.best(day.place(0, first, last), filters.having(), spaceId, near).catch(() => []);
+    const { actions, day, filters } = this.screen;
+    const scope = { space_id: spaceId, near, booking_id: actions.moving?.id ?? "" };
+    return requests.best(day.place(0, first, last), filters.having(), scope).catch(() => []);
   }
 
   /** The button for the usual desk. It comes with a day and stays, so that nothing shifts. */

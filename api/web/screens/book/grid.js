@@ -6,6 +6,7 @@
 
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { user } from "../../lib/session.js";
 import { isLow } from "./desk_list.js";
 import { featuresOf } from "./labels.js";
 
@@ -87,7 +88,7 @@ export class Grid {
     this.table.replaceChildren();
     const states = ["free", "chosen", "mine", "taken", "closed"];
     if (day.space.zone_rules.length) states.push("reserved");
-    if (day.refusals.some(Boolean)) states.push("blocked");
+    if (user()) states.push("blocked");
     this.legend.replaceChildren(
       el(
         "ul",

@@ -154,7 +154,7 @@ class Screen {
     const place = this.selection.cells && this.actions.place;
     const isSameDate = this.day?.space === day.space && this.day.date === day.date;
     this.day = day;
-    day.isMoving = Boolean(this.actions.moving);
+    day.moving = this.actions.moving;
     this.selection.reset(isSameDate);
     this.datePicker.draw(this.spaces, this.space, this.date, user(), day.slots[0]);
     this.filters.draw(this.space, day.rows.length);

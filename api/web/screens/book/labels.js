@@ -3,7 +3,7 @@
 
 import { say } from "../../lib/i18n.js";
 import { fieldTexts, labelOf, spaceOf } from "../../lib/spaces.js";
-import { dateOf, dayName, hoursName, localText, spanName } from "../../lib/time.js";
+import { dateOf, dayName, durationName, hoursName, localText, spanName } from "../../lib/time.js";
 import { refusalText } from "../../lib/ui.js";
 import { dayInWords } from "./date_picker.js";
 
@@ -28,19 +28,14 @@ export function placeOf(space, date, place, short = false) {
 export function whenOf(space, { starts_at: from, ends_at: to }, dayOnly = false) {
   const day = dayInWords(dateOf(local(from, space)));
   if (dayOnly) return day;
-  return `${day} · ${durationOf(Math.round((Date.parse(to) - Date.parse(from)) / 60_000))}`;
+  return `${day} · ${durationName(Math.round((Date.parse(to) - Date.parse(from)) / 60_000))}`;
 }
 
-function durationOf(all) {
-  const [hours, minutes] = [Math.floor(all / 60), all % 60];
-  return say(`book.duration-${!hours ? "minutes" : minutes ? "both" : "hours"}`, { hours, minutes });
-}
-
-/** A result of `Day.refusal` in words. */
+/** A result of `Day.refusal` in words. The screen itself shows which start would work. */
 export const reasonOf = (refusal) =>
   refusal.code
-    ? refusalText(refusal.code, refusal)
-    : say("book.at-most", { time: durationOf(refusal.maxMinutes) });
+    ? refusalText(refusal.code, { ...refusal, next_start: null })
+    : say("book.at-most", { time: durationName(refusal.maxMinutes) });
 
 /** What a desk offers: "Hall · monitor · Screen: 27 in". */
 export const featuresOf = (space, seat) =>

@@ -7,18 +7,14 @@
 import { el, findAll, svg } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { drawDesk, hasChair } from "../../lib/plan/desk.js";
-import {
-  boundsOf,
-  boxesOf,
-  isPlaced,
-  pictureBox,
-  rectOf,
-  usualSide,
-  withMargin,
-} from "../../lib/plan/geometry.js";
+import { boundsOf, boxesOf, isPlaced, pictureBox, usualSide, withMargin } from "../../lib/plan/geometry.js";
 import { Viewport } from "../../lib/plan/viewport.js";
 import { floorsOf, pictureOf } from "../../lib/spaces.js";
+import { Overview, outlineOf } from "./plan_overview.js";
 
+const MAX_DETAILED = 200; // a floor with more desks is an overview, with labelled desks only where one zooms in
+const READABLE_PIXELS = 28; // a desk's side from which it gets its label there
+const SETTLE_MS = 120;
 const ZONE_COLOURS = 6; // then they repeat
 const GLYPHS = { free: "", taken: "×", mine: "●", reserved: "/" };
 
@@ -46,7 +42,18 @@ export class Plan {
       if (seat) choose(Number(seat.dataset.row));
       // A finger that misses the small desks of a fitted plan gets a closer look.
       else if (event.pointerType === "touch" && this.view.zoom === 1) this.view.zoomBy(2.5, event);
+      else if (this.overview && !this.desks.firstChild) this.view.zoomBy(2.5, event);
     });
+    this.desks = svg("g");
+    /** @type {Overview | null} */
+    this.overview = null;
+    let timer = 0;
+    this.moved = () => {
+      clearTimeout(timer);
+      if (this.overview) timer = setTimeout(() => this.detail(), SETTLE_MS);
+    };
+    this.view.node.addEventListener("scroll", this.moved);
+    new ResizeObserver(this.moved).observe(this.view.sheet);
   }
 
   /** Draw where the desks stand. Another day of the same plan keeps the drawing and its zoom. */
@@ -84,6 +91,7 @@ export class Plan {
       button.setAttribute("aria-pressed", String(button.dataset.floor === floor));
     this.width = this.lay();
     if (this.drawn) this.paint(...this.drawn);
+    this.moved();
   }
 
   lay() {
@@ -93,33 +101,71 @@ export class Plan {
     const cells = boxes.map((box) => withMargin(box, usual));
     const picture = pictureOf(this.day.space, this.floor);
     const names = [...new Set(here.map(({ seat }) => seat.zone).filter(Boolean))].sort();
-    // Rectangles that touch become one shape, since the group is translucent as a whole.
+    // Cells that touch become one shape.
     const areas = names.map((name, number) =>
-      svg(
-        "g",
-        { class: "book-zone-area", "data-zone": number % ZONE_COLOURS },
-        here.map(
-          ({ seat }, at) => seat.zone === name && svg("rect", { ...rectOf(cells[at]), rx: usual / 4 }),
-        ),
-      ),
+      svg("path", {
+        class: "book-zone-area",
+        "data-zone": number % ZONE_COLOURS,
+        d: cells
+          .filter((_, at) => here[at].seat.zone === name)
+          .map(outlineOf)
+          .join(""),
+      }),
     );
     this.zones.replaceChildren(
       ...names.map((name, number) => el("li", {}, el("i", { data: { zone: number % ZONE_COLOURS } }), name)),
     );
     const turned = boxes.some((box) => box.turn);
-    this.seats = new Map();
-    const desks = here.map(({ seat, row }, at) => {
-      const group = svg("g", { class: "book-desk", "data-row": row });
-      const mark = drawDesk(group, boxes[at], seat.label, usual, hasChair(boxes[at], turned, picture));
-      this.seats.set(row, { group, mark, title: group.appendChild(svg("title")), look: "" });
-      return group;
-    });
-    this.view.drawing.replaceChildren(...areas, ...desks);
+    this.seats = new Map(
+      here.map(({ seat, row }, at) => {
+        const build = () => {
+          const group = svg("g", { class: "book-desk", "data-row": row });
+          const mark = drawDesk(group, boxes[at], seat.label, usual, hasChair(boxes[at], turned, picture));
+          return { group, mark, title: group.appendChild(svg("title")), look: "" };
+        };
+        return [row, { box: boxes[at], build, desk: here.length > MAX_DETAILED ? null : build() }];
+      }),
+    );
+    this.overview = here.length > MAX_DETAILED ? new Overview(boxes) : null;
+    this.desks.replaceChildren(...[...this.seats.values()].flatMap(({ desk }) => desk?.group ?? []));
+    this.view.drawing.replaceChildren(...areas, this.overview?.node ?? "", this.desks);
     if (!here.length) return 0;
     if (picture) this.view.drawing.prepend(svg("image", { href: picture.address, ...pictureBox(picture) }));
     const bounds = boundsOf(picture ? [...cells, pictureBox(picture)] : cells);
     this.view.frame(bounds, usual);
     return bounds.width / usual;
+  }
+
+  /** Over an overview, draw the desks that are in view, if they are large enough to read. */
+  detail() {
+    const [view, sheet] = [this.view.node, this.view.sheet].map((each) => each.getBoundingClientRect());
+    const isReadable = sheet.width / this.width >= READABLE_PIXELS;
+    for (const seat of this.seats.values()) {
+      const it = isReadable && this.onScreen(seat.box, sheet);
+      const isSeen =
+        it && it.right > view.left && it.left < view.right && it.bottom > view.top && it.top < view.bottom;
+      if (isSeen && !seat.desk) {
+        seat.desk = seat.build();
+        this.desks.append(seat.desk.group);
+      } else if (!isSeen && seat.desk) {
+        seat.desk.group.remove();
+        seat.desk = null;
+      }
+    }
+    if (this.drawn) this.paint(...this.drawn);
+  }
+
+  /** Where a box is in the window. */
+  onScreen(box, sheet = this.view.sheet.getBoundingClientRect()) {
+    const all = this.view.drawing.viewBox.baseVal;
+    const { x, y, width, height } = boundsOf([box]);
+    const scale = sheet.width / all.width;
+    return new DOMRect(
+      sheet.left + (x - all.x) * scale,
+      sheet.top + (y - all.y) * scale,
+      width * scale,
+      height * scale,
+    );
   }
 
   /** Show the desks' states during these hours. A newly chosen desk is brought into view, on its floor. */
@@ -129,15 +175,18 @@ export class Plan {
     const chosen = chosenRow !== before && this.placed.find(({ row }) => row === chosenRow);
     if (chosen && (chosen.seat.floor ?? "") !== this.floor) this.show(chosen.seat.floor ?? "");
     else this.paint(hours, chosenRow, shown);
-    if (chosen) this.view.reveal(this.seats.get(chosenRow).group);
+    if (chosen) this.view.reveal(() => this.onScreen(this.seats.get(chosenRow).box));
   }
 
   /** Writes only to the desks whose look has changed. */
   paint({ first, last }, chosenRow, shown) {
-    for (const [row, desk] of this.seats) {
+    const looks = [];
+    for (const [row, { desk }] of this.seats) {
       const state = this.day.over(row, first, last);
-      const name = (state === "taken" && this.people.get(`${row}.${first}`)) || "";
       const [chosen, dim] = [row === chosenRow, !shown(row)];
+      looks.push(chosen ? "chosen" : dim ? "dim" : state);
+      if (!desk) continue;
+      const name = (state === "taken" && this.people.get(`${row}.${first}`)) || "";
       const look = `${state} ${chosen} ${dim} ${name}`;
       if (look === desk.look) continue;
       desk.look = look;
@@ -150,5 +199,6 @@ export class Plan {
       const words = [say(`book.state.${state}`), name].filter(Boolean).join(", ");
       desk.title.textContent = `${this.day.rows[row].seat.label}: ${words}`;
     }
+    this.overview?.paint(looks);
   }
 }

@@ -105,19 +105,18 @@ export async function send(late) {
   }
 }
 
-/** What a seat has to have, as it is asked for: without what nobody asks for. */
+/** The same parameters without the empty ones. */
 export const only = (having) =>
   Object.fromEntries(Object.entries(having).filter(([, wanted]) => wanted.length));
 
 /**
  * Free places for a place's time by the clocks of each space, the best first: those that one usually has or
- * likes. In one space, or in all of them; `near` somebody, by their login.
+ * likes. `scope` may name a `space_id`, a username to sit `near`, and the `booking_id` that is to move.
  */
-export async function best({ starts_at: from, slots, here }, having, spaceId = "", near = "") {
+export async function best({ starts_at: from, slots, here }, having, scope) {
   const asked = new URLSearchParams({
-    ...(spaceId ? { space_id: spaceId } : {}),
-    ...(near ? { near } : {}),
-    ...(here && spaceId ? { here: "true" } : {}),
+    ...only(scope),
+    ...(here && scope.space_id ? { here: "true" } : {}),
     date: from.slice(0, 10),
     time: from.slice(11, 16),
     slots: String(slots),

@@ -34,7 +34,8 @@ function showConfirmation(bar, key, booking, isHere, undo) {
   const where = [forOther(bar.screen, booking), bar.when(booking), space].filter(Boolean).join(" · ");
   const isRequest = booking.status === "requested";
   const deadline = booking.check_in_by && say("book.check-in-by", { time: clock(booking.check_in_by) });
-  const next = isRequest ? say("book.asked-hint") : deadline || (isHere && say("mine.checkInDone"));
+  const kept = booking.approved_place && say("mine.ifDeclined", { what: bar.what(booking.approved_place) });
+  const next = isRequest ? kept || say("book.asked-hint") : deadline || (isHere && say("mine.checkInDone"));
   bar.show(
     "done",
     el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),

@@ -112,7 +112,7 @@ export class Stage {
       };
       const pressed = String(name === layout);
       const attributes = { type: "button", "aria-pressed": pressed, data: { layout: name }, on: { click } };
-      return el("button", attributes, icon(drawing), text);
+      return el("button", attributes, icon(drawing), el("span", { text }));
     };
     this.tabs.hidden = !hasPlan;
     this.tabs.replaceChildren(
@@ -173,13 +173,23 @@ export class Stage {
     if (!hours) return;
     timePicker.draw(day, hours, selection.longest());
     this.view.select(cells, hours);
-    const refusal = day.refusal(hours.first, hours.last);
-    setText(this.notice, refusal ? reasonOf(refusal) : "");
+    setText(this.notice, this.noticeText());
     const free = this.matching.filter((row) => day.isVacant(row, hours.first, hours.last)).length;
     setText(this.count, say("book.free-of", { free, count: this.matching.length }));
     if (this.map.hidden) return;
     const matching = new Set(this.matching);
     this.plan.draw(hours, cells?.row ?? null, (row) => matching.has(row));
+  }
+
+  /** Why the hours cannot be booked. After a booking, the confirmation says all that there is to say. */
+  noticeText() {
+    const { bar, day, feed, selection } = this.screen;
+    const { first, last } = selection.hours;
+    const refusal = bar.mode !== "done" && day.refusal(first, last);
+    if (!refusal) return "";
+    const [own] = feed.ownDuring(first, last);
+    const isSeated = own && refusal.code === "seated-elsewhere";
+    return isSeated ? say("book.besides", { what: this.screen.what(own, true) }) : reasonOf(refusal);
   }
 
   /** Redraw cells, each [row, column]; `lit` draws attention to them. */

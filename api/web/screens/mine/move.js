@@ -9,9 +9,11 @@ import { ask } from "../../lib/api.js";
 import { labelled, placeholder } from "../../lib/components.js";
 import { clear, el, find } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { user } from "../../lib/session.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
+import { TIME_LIMITS } from "../book/day.js";
 import { durationText, slotsOf } from "./labels.js";
 
 const MAX_SLOTS = 12; // offered in the list of durations; a longer booking keeps what it has
@@ -115,6 +117,11 @@ function seatsAt(form, at) {
   const { booking, page, slots } = form;
   if (at + slots > page.slots.length) return [];
   const [from, to] = [Date.parse(booking.starts_at), Date.parse(booking.ends_at)];
+  const isOwn = booking.user_id === user()?.id; // the refusals are the reader's
+  const isRefused = (slot, step) =>
+    (Date.parse(slot.starts_at) < from || Date.parse(slot.starts_at) >= to) &&
+    TIME_LIMITS.includes(page.refusals?.[at + step]?.code);
+  if (isOwn && page.slots.slice(at, at + slots).some(isRefused)) return [];
   return page.seats.filter((seat) =>
     seat.slots.slice(at, at + slots).every((state, step) => {
       const begins = Date.parse(page.slots[at + step].starts_at);

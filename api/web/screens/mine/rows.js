@@ -50,6 +50,7 @@ function notes(view, booking) {
     checkInUntil(booking),
   ];
   const found = [booking.subject, booking.note].filter(Boolean);
+  if (booking.approved_place) found.push(say("mine.ifDeclined", { what: placeName(booking.approved_place) }));
   if (series)
     found.push(`↻ ${say("mine.ofSeries", { number: series.number, of: series.record.booking_ids.length })}`);
   if (until && !isHere(view, booking) && Date.now() < until && from - Date.now() < NEAR_MS) {
@@ -71,7 +72,9 @@ function status(view, booking) {
 
 function actions(view, booking) {
   const [now, from, until] = [Date.now(), checkInFrom(booking), checkInUntil(booking)];
-  const isRunning = booking.status === "confirmed" && Date.parse(booking.starts_at) <= now;
+  const isRunning =
+    (booking.status === "confirmed" || Boolean(booking.approved_place)) &&
+    Date.parse(booking.starts_at) <= now;
   const mustCheckIn = from <= now && now < until && !isHere(view, booking);
   const named = (name, kind, work) => {
     const text = say(`mine.${name}`);

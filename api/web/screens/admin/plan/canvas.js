@@ -50,7 +50,7 @@ export class Canvas {
   focus(id) {
     const node = this.desks.get(id)?.node;
     (node ?? this.view.node).focus({ preventScroll: true });
-    if (node) this.view.reveal(node);
+    if (node) this.view.reveal(() => node.getBoundingClientRect());
   }
 
   /** Until the draft is `settled`, the frame stays as it is, so that nothing shifts under the pointer. */

@@ -1,0 +1,34 @@
+// A floor with very many desks, drawn as one shape for each look. A thousand labelled desks take a phone a
+// fifth of a second for every frame, and nobody can read them until the plan is zoomed in.
+
+import { svg } from "../../lib/dom.js";
+import { centreOf } from "../../lib/plan/geometry.js";
+
+const LOOKS = ["taken", "free", "mine", "dim", "chosen"];
+
+/** SVG path data for the outline of a box. */
+export function outlineOf(box) {
+  const { x, y } = centreOf(box);
+  const angle = ((box.turn ?? 0) * Math.PI) / 180;
+  const [cos, sin] = [Math.cos(angle) / 2, Math.sin(angle) / 2];
+  const corner = (across, down) =>
+    `${Math.round(x + across * cos - down * sin)} ${Math.round(y + across * sin + down * cos)}`;
+  const { width, height } = box;
+  return `M${corner(-width, -height)} ${corner(width, -height)} ${corner(width, height)} ${corner(-width, height)}z`;
+}
+
+export class Overview {
+  constructor(boxes) {
+    this.outlines = boxes.map(outlineOf);
+    this.paths = LOOKS.map((look) => svg("path", { class: look }));
+    this.node = svg("g", { class: "book-overview" }, this.paths);
+  }
+
+  /** `looks` has one for each box; an unknown one is drawn as taken. Only shapes that change are written. */
+  paint(looks) {
+    const data = LOOKS.map(() => "");
+    for (const [at, look] of looks.entries()) data[Math.max(0, LOOKS.indexOf(look))] += this.outlines[at];
+    for (const [at, path] of this.paths.entries())
+      if (path.getAttribute("d") !== data[at]) path.setAttribute("d", data[at]);
+  }
+}

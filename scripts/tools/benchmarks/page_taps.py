@@ -1,0 +1,117 @@
+"""How fast the booking screen answers a tap: 1,000 desks with a floor plan, on a phone whose CPU is slowed four times.
+
+    .venv/bin/python -m scripts.tools.benchmarks.page_taps
+
+A tap is timed as Interaction to Next Paint is: from the input to the next frame, by the browser's Event Timing, in steps of 8 ms.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import tempfile
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from statistics import median
+
+from playwright.async_api import Page, async_playwright
+
+from scripts.tools.benchmarks.page import CHROMIUM, SETTLED, SPACE
+from scripts.tools.benchmarks.people import Asker, SetupFailedError
+from scripts.tools.benchmarks.processes import Nodes
+
+DESKS, DESKS_IN_A_ROW = 1_000, 40
+SLOWDOWN = 4
+ROUNDS = 8
+REPORTED_FROM_MS = 16  # Event Timing reports nothing faster
+PAUSE_MS = 500
+# What is tapped; each round takes the next match.
+TAPS = {
+    "a desk in the list": ".book-tile[data-state=free]",
+    "a part of the day": ".book-parts button",
+    "a filter": ".book-chip input",
+    "Find me a desk": ".book-find",
+    "another date": ".book-day:not(:has(:checked)) input >> nth=1",
+}
+OBSERVE = f"""globalThis.taps = [];
+new PerformanceObserver((list) => taps.push(...list.getEntries().filter((each) => each.interactionId).map((each) => each.duration)))
+    .observe({{ type: "event", durationThreshold: {REPORTED_FROM_MS} }});"""
+
+
+async def _furnish(asker: Asker, password: str, day: str) -> None:
+    """Place every desk on the plan, name two parts of the day, and book every third desk."""
+    _, tokens = await asker.ask("POST", "/api/v1/auth/login", {"login": "admin", "password": password})
+    header = f"Authorization: Bearer {tokens['access_token']}\r\n".encode()
+
+    async def call(method: str, path: str, body: dict[str, object]) -> None:
+        status, answer = await asker.ask(method, f"/api/v1/{path}", body, header)
+        if status >= 300:
+            raise SetupFailedError(f"{path}: {status} {answer}")
+
+    desks = [
+        {
+            "id": f"D{at}",
+            "x": at % DESKS_IN_A_ROW,
+            "y": at // DESKS_IN_A_ROW,
+            "attributes": ["monitor"] * (at % 2),
+        }
+        for at in range(DESKS)
+    ]
+    parts = [
+        {"name": "Morning", "starts": "08:00", "ends": "13:00"},
+        {"name": "Evening", "starts": "17:00", "ends": "22:00"},
+    ]
+    await call("POST", "admin/spaces/large/seat-changes", {"change": desks})
+    await call("PATCH", "admin/spaces/large", {"day_parts": parts})
+    for at in range(0, DESKS, 3):
+        starts_at = f"{day}T{8 + at % 10:02}:00:00+03:00"
+        await call(
+            "POST", "bookings", {"space_id": "large", "seat_id": f"D{at}", "starts_at": starts_at, "slots": 8}
+        )
+
+
+async def _tap(page: Page, selector: str, number: int) -> float:
+    targets = page.locator(selector)
+    target = targets.nth(number % await targets.count())
+    await target.evaluate("(node) => node.scrollIntoView({ block: 'center', inline: 'center' })")
+    await page.wait_for_timeout(PAUSE_MS)
+    await target.tap(force=True)
+    await page.evaluate(SETTLED)
+    await page.wait_for_timeout(PAUSE_MS)
+    return float(await page.evaluate(f"Math.max({REPORTED_FROM_MS}, ...taps.splice(0))"))
+
+
+async def measure(folder: Path) -> dict[str, list[float]]:
+    """Milliseconds of each tap, by what was tapped."""
+    space = {**SPACE, "slot_minutes": 30, "seats": [f"D{at}" for at in range(DESKS)]}
+    day = (datetime.now(UTC).date() + timedelta(days=2)).isoformat()
+    with Nodes(folder, [space]) as nodes:
+        asker = Asker(nodes.addresses[0])
+        await _furnish(asker, nodes.admin_password, day)
+        asker.close()
+        async with async_playwright() as playwright:
+            browser = await playwright.chromium.launch(
+                executable_path=CHROMIUM, chromium_sandbox=os.getuid() != 0
+            )
+            page = await browser.new_page(
+                viewport={"width": 390, "height": 844}, is_mobile=True, has_touch=True
+            )
+            await page.add_init_script(OBSERVE)
+            await page.goto("http://{}:{}/#/book?space=large&date={}".format(*nodes.addresses[0], day))
+            await page.locator(".book-tile").first.wait_for()
+            devtools = await page.context.new_cdp_session(page)
+            await devtools.send("Emulation.setCPUThrottlingRate", {"rate": SLOWDOWN})
+            return {
+                name: [await _tap(page, selector, at) for at in range(ROUNDS)]
+                for name, selector in TAPS.items()
+            }
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        for name, times in asyncio.run(measure(Path(folder))).items():
+            print(f"{name:20} median {median(times):4.0f} ms, slowest {max(times):4.0f} ms")
+
+
+if __name__ == "__main__":
+    main()

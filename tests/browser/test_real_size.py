@@ -1,0 +1,113 @@
+"""The booking screen at the size of a real office: what the first screen shows, and what a live update touches."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.async_api import expect
+
+from tests.api.conftest import Node
+from tests.browser.booking import bar, stage, tile
+from tests.browser.conftest import OpenPage
+from tests.browser.owners import SUNDAY, TUESDAY, called, own_screen
+from tests.browser.test_fits import at_home
+
+WINDOWS = {"desktop": (1280, 800), "phone": (390, 844)}
+WATCH = """() => {
+    globalThis.touched = new Set();
+    globalThis.mutations = 0;
+    new MutationObserver((records) => {
+        mutations += records.length;
+        for (const { target } of records) {
+            const node = target.closest?.(".book-tile, .book-row, .book-overview, .book-count") ?? target;
+            touched.add(node.getAttribute?.("class")?.split(" ")[0] ?? node.nodeName);
+        }
+    }).observe(document.querySelector("main"), { subtree: true, childList: true, attributes: true, characterData: true });
+}"""
+MAX_MUTATIONS = 15
+
+
+async def add_office(node: Node, desks: int, *, plan: bool) -> None:
+    admin = await node.admin()
+    ids = [f"D{number}" for number in range(1, desks + 1)]
+    hours = {"timezone": "Europe/Moscow", "opens": "08:00", "closes": "22:00", "slot_minutes": 30}
+    space = {"id": "hub", "name": "Hub", **hours, "seats": [{"id": each} for each in ids]}
+    await called(node, admin, "/api/v1/admin/spaces", space)
+    width = round((desks * 2.5) ** 0.5)
+    changes = [
+        {"id": each, "attributes": ["monitor"], **({"x": at % width, "y": at // width} if plan else {})}
+        for at, each in enumerate(ids)
+    ]
+    await called(node, admin, "/api/v1/admin/spaces/hub/seat-changes", {"change": changes})
+
+
+async def book(node: Node, token: str, seat_id: str, day: str) -> None:
+    place = {"space_id": "hub", "seat_id": seat_id, "starts_at": f"{day}T10:00:00+03:00", "slots": 2}
+    await called(node, token, "/api/v1/bookings", place)
+
+
+@pytest.mark.parametrize(("device", "plan"), [("desktop", False), ("phone", True)])
+async def test_desks_start_in_the_top_half(node: Node, open_page: OpenPage, device: str, plan: bool) -> None:
+    """With every control there is: the usual desk, filters, search, and a time zone that is not the browser's."""
+    await add_office(node, 40, plan=plan)
+    alice = await node.user("alice")
+    for day in ("2026-11-25", "2026-11-26"):
+        await book(node, alice, "D7", day)
+    page = await own_screen(
+        node, open_page, f"book?space=hub&date={TUESDAY}", device=device, language="ru", timezone="Asia/Omsk"
+    )
+    width, height = WINDOWS[device]
+    await page.set_viewport_size({"width": width, "height": height})
+    await expect(page.locator(".book-zone")).to_contain_text("UTC+3")
+    await expect(stage(page)).to_have_attribute("data-layout", "plan" if plan else "grid")
+    await expect(page.locator(".book-search")).to_be_visible()
+    box = await stage(page).bounding_box()
+    assert box is not None
+    assert box["y"] < height / 2
+    if not plan:  # all 28 slots fit
+        await expect(page.locator("[data-hour='21:30']").first).to_be_in_viewport(ratio=1)
+
+
+@pytest.mark.parametrize(("device", "plan"), [("desktop", False), ("phone", True)])
+async def test_a_live_update_touches_only_its_desk(
+    node: Node, open_page: OpenPage, device: str, plan: bool
+) -> None:
+    await add_office(node, 1000, plan=plan)
+    bob = await node.user("bob")
+    page = await at_home(node, open_page, "hub", TUESDAY, device=device)
+    await book(node, bob, "D1", TUESDAY)
+    await expect(page.locator(".book-count")).to_have_text("999 of 1000 desks free")  # events arrive
+    await expect(page.locator(".lit")).to_have_count(0)
+    await page.evaluate(WATCH)
+    await book(node, bob, "D2", TUESDAY)
+    await expect(page.locator(".book-count")).to_have_text("998 of 1000 desks free")
+    touched, mutations = await page.evaluate("[[...touched], mutations]")
+    assert set(touched) == {"book-count", *(("book-tile", "book-overview") if plan else ("book-row",))}
+    assert mutations <= MAX_MUTATIONS
+
+
+async def test_a_plan_has_a_list_for_the_keyboard(node: Node, open_page: OpenPage) -> None:
+    await add_office(node, 40, plan=True)
+    await node.register("alice")
+    page = await own_screen(node, open_page, f"book?space=hub&date={SUNDAY}")
+    await tile(page, "D1").focus()
+    await page.keyboard.press("Tab")
+    await page.keyboard.press("Enter")
+    await expect(tile(page, "D2")).to_have_attribute("aria-pressed", "true")
+    await expect(bar(page).locator(".main")).to_be_focused()
+    await page.keyboard.press("Escape")
+    await expect(tile(page, "D2")).to_be_focused()
+
+
+async def test_a_large_plan_has_labels_where_it_is_zoomed_in(node: Node, open_page: OpenPage) -> None:
+    await add_office(node, 1000, plan=True)
+    page = await at_home(node, open_page, "hub", TUESDAY)
+    desks = page.locator(".book-desk")
+    await expect(page.locator(".book-overview .free")).to_be_visible()
+    await expect(desks).to_have_count(0)
+    await page.locator(".plan-view svg").click(position={"x": 10, "y": 10})
+    await desks.filter(has=page.get_by_text("D2", exact=True)).click()
+    await expect(bar(page)).to_contain_text("D2 · 08:00–22:00")
+    assert await desks.count() < 300
+    await page.locator(".book-search").fill("D1000")
+    await tile(page, "D1000").click()  # the plan pans to it
+    await expect(page.locator(".book-desk.chosen")).to_contain_text("D1000")
