@@ -68,7 +68,8 @@ def relocate(
     closed = request is not None and request.approved_closed
     tables.requests.drop(booking.id)
     if due_ms:
-        if kept is not None:  # nobody can use both places, nor stay beyond what is approved
+        # Nobody can use both places, nor stay beyond what is approved, unless an outage has passed that by.
+        if kept is not None and kept.end_cell * CELL_MS > context.now_ms:
             begun = kept.start_cell * CELL_MS <= context.now_ms
             due_ms = min(due_ms, (kept.end_cell if begun else kept.start_cell) * CELL_MS)
         tables.notifications.drop_reminder(booking.id)
