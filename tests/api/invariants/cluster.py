@@ -1,0 +1,137 @@
+"""The system under test: a node in memory behind blocking calls, with a clock that the test moves."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from contextlib import AsyncExitStack
+from random import Random
+from types import SimpleNamespace
+from typing import NamedTuple
+from unittest.mock import patch
+
+from deskraft.api.auth.tokens import AccessTokens
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.limits import SESSION_MS
+from deskraft.statemachine.protocol import encode_batch
+from deskraft.statemachine.record import CELL_MINUTES
+from deskraft.statemachine.versions import VERSION
+from tests.api.conftest import CONFIG, SECRET, give_birth, serving
+from tests.api.fake_replica import FakeReplica
+from tests.api.invariants.model import ADMIN, GUEST, Booking, Place, instant
+
+MINUTE_MS = 60_000
+SESSION_MINUTES = 11 * 60  # an administrator's session lasts twelve hours
+MAX_DEFERRED_ENTRIES = 100
+
+
+class Answer(NamedTuple):
+    status: int
+    body: dict
+
+    @property
+    def ok(self):
+        return self.status < 300
+
+    @property
+    def code(self):
+        return "ok" if self.ok else self.body["type"].rpartition(":")[2]
+
+
+class Cluster:
+    def __init__(self, now, version=None):
+        self.replica = FakeReplica(instant(now))
+        self.state = self.replica.state
+        self.state.version = version or VERSION
+        self._runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
+        self._run = self._runner.get_loop().run_until_complete
+        self._stack = AsyncExitStack()
+        # Timers of one minute fire in the order of their ids, so a sequence repeats only if the ids do.
+        seeded = SimpleNamespace(urandom=Random(0).randbytes)
+        self._stack.enter_context(patch.multiple("deskraft.api.core.uuid7", os=seeded, _unused=[]))
+        self._run(give_birth(self.replica))
+        self._node = self._run(self._stack.enter_async_context(serving(self.replica, request_seconds=60)))
+        self._tokens = AccessTokens(SECRET, CONFIG.cluster)
+        self._sessions = {}
+        self.ids = {ADMIN: self.state.user_by_login_key(ADMIN).id}
+
+    def close(self):
+        self._run(self._stack.aclose())
+        self._runner.close()
+
+    @property
+    def now(self):
+        return self.replica.clock_ms // MINUTE_MS
+
+    def register(self, login):
+        self.ids[login] = self._run(self._node.register(login))
+
+    def request(self, login, method, path, body=None):
+        return self._run(self._request(login, method, path, body))
+
+    async def _request(self, login, method, path, body):
+        headers = {"Authorization": f"Bearer {await self._token(login)}"}
+        async with self._node.client.session.request(
+            method, self._node.client.make_url(path), json=body, headers=headers
+        ) as response:
+            text = await response.read()
+        assert response.status < 500 and response.status not in (400, 401, 429), text
+        return Answer(response.status, json.loads(text) if text else {})
+
+    async def _token(self, login):
+        session, opened = self._sessions.get(login, (None, 0))
+        if self.now - opened >= SESSION_MINUTES:
+            user = self.state.accounts.users[self.ids[login]]
+            command = OpenSession(uuid7(self.replica.now_ms()), user.id, user.password_hash, "", SESSION_MS)
+            outcome = await self.replica.execute(
+                command, scope=f"login:{login}", key=None, fingerprint=b"", session_id="", timeout_seconds=1.0
+            )
+            session = outcome.result
+            self._sessions[login] = session, self.now
+        return self._tokens.issue(session, self.replica.now_ms())
+
+    def next_timer(self):
+        """The minute at which the leader would next write an entry by itself, or None."""
+        due_ms = self.state.due_ms
+        return None if due_ms is None else -(-due_ms // MINUTE_MS)
+
+    def set_clock(self, minute):
+        self.replica.clock_ms = minute * MINUTE_MS
+        self._empty_entry()
+
+    def finish_deferred_work(self):
+        for _ in range(MAX_DEFERRED_ENTRIES):
+            if (due := self.next_timer()) is None or due > self.now:
+                return
+            self._empty_entry()
+        raise AssertionError("deferred work does not end")
+
+    def _empty_entry(self):
+        self.state.apply(self.state.index + 1, encode_batch(self.replica.now_ms(), []))
+        self.replica.receipts.note(self.state.index, self.state.digest)
+
+    def bookings(self):
+        """The stored bookings, in the order of their last change. Read from the tables: a request for each would be too slow."""
+        logins = {user_id: login for login, user_id in self.ids.items()}
+        rows = sorted(
+            self.state.bookings.by_id.values(), key=lambda row: [*map(int, row.revision.split("."))]
+        )
+        return [
+            Booking(row.id, logins.get(row.user_id, GUEST), _place(row), row.status, self._is_checked_in(row))
+            for row in rows
+        ]
+
+    def _is_checked_in(self, row):
+        for step in reversed(self.state.history_of(row)):
+            if step.start_cell != row.start_cell or step.kind == "checked-in":
+                return step.start_cell == row.start_cell
+        return False
+
+    def waitlist(self):
+        """The status of each waitlist entry, and the id that its booking has or would have."""
+        return {row.id: (row.status, row.want.booking_id) for row in self.state.waitlist.by_id.values()}
+
+
+def _place(row):
+    return Place(row.space_id, row.seat_id, row.start_cell * CELL_MINUTES, row.end_cell * CELL_MINUTES)

@@ -1,0 +1,114 @@
+"""Check-in, and the release of no-shows."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from hypothesis.stateful import precondition, rule
+
+from tests.api.invariants.machine import Cause, Invariant, Machine, pick_from, picks, roles
+
+EARLY = 15  # minutes before the start
+
+
+class Deadline(NamedTuple):
+    minute: float
+    restarted: bool = False
+
+
+EXEMPT = Deadline(float("inf"))
+
+
+def due(machine):
+    now = machine.model.now
+    return [
+        each for each in machine.model.current() if each.place.start - EARLY <= now and not each.checked_in
+    ]
+
+
+class CheckIn(Machine):
+    def prepare(self):
+        super().prepare()
+        # Of the bookings that wait for a check-in. If the grace period changed before a move that keeps the start, the manual leaves
+        # open which deadline holds, so there can be several.
+        self.deadlines = {}
+        self.arrived = {}  # by booking: the start for which its owner was seen
+
+    def check_in(self, actor, booking_id):
+        answer = self.call(actor, "POST", f"bookings/{booking_id}/checkin")
+        self.require(
+            answer.ok == (booking_id in self.deadlines), Invariant.CHECK_IN, f"check-in-{answer.code}"
+        )
+        self.reach("checked in", answer.ok)
+        self.conclude(answer, Cause("checkin", actor), [booking_id])
+
+    def check_change(self, change):
+        super().check_change(change)
+        old, new = change.old, change.new
+        same_start = old is not None and old.place.start == new.place.start
+        earlier = self.deadlines.pop(new.id, [])
+        if change.became("released"):
+            self._check_release(change, earlier)
+        if not new.live:
+            return
+        self._check_arrival(change, same_start)
+        # A pending change that keeps the approved start does not suspend the check-in.
+        approved = new.place if new.status == "confirmed" else old and self.model.approved_place(old)
+        if approved and approved.start == new.place.start and not new.checked_in:
+            kept = earlier if same_start else []
+            approved_late = (
+                not kept and new.place.start < self.model.now and change.cause.action in ("approve", "move")
+            )
+            self.deadlines[new.id] = [*kept, self._deadline(new.place, missed=approved_late)]
+
+    def _deadline(self, place, missed=False):
+        """A grace period that would be over already runs from now."""
+        now, grace = self.model.now, self.model.spaces[place.space].grace
+        if not grace:
+            return EXEMPT
+        return Deadline((now if missed or place.start + grace <= now else place.start) + grace, missed)
+
+    def _check_arrival(self, change, same_start):
+        old, new = change.old, change.new
+        walks_in = old is None and new.place.start <= self.model.now
+        if walks_in or change.cause.action == "checkin":
+            self.arrived[new.id] = new.place.start
+        came = self.arrived.get(new.id) == new.place.start
+        self.require(came or not new.checked_in, Invariant.CHECK_IN, "checked-in-without-coming", change)
+        if (same_start and old.checked_in) or (came and new.status == "confirmed"):
+            self.require(new.checked_in, Invariant.CHECK_IN, "came-but-not-checked-in", change)
+
+    def _check_release(self, change, deadlines):
+        self.reach("released")
+        self.require(not change.old.checked_in, Invariant.CHECK_IN, "released-after-check-in", change)
+        first = min(deadlines, default=EXEMPT)
+        is_due = self.model.spaces[change.old.place.space].grace and first.minute <= self.model.now
+        self.require(
+            is_due, Invariant.CHECK_IN, "released-at-restart" if first.restarted else "released-early", change
+        )
+
+    def check_settled(self):
+        super().check_settled()
+        now = self.model.now
+        for name, deadlines in self.deadlines.items():
+            booking = self.model.bookings[name]
+            if min(deadlines).minute <= now < booking.place.end:
+                if not self.model.spaces[booking.place.space].grace:
+                    deadlines.append(EXEMPT)  # a grace period of 0 stops all releases
+                self.require(now < max(deadlines).minute, Invariant.CHECK_IN, "no-show-stays", booking)
+
+    def after_outage(self):
+        """A deadline that was missed by over a minute starts again, once."""
+        super().after_outage()
+        for name, deadlines in self.deadlines.items():
+            place = self.model.bookings[name].place
+            for number, each in enumerate(deadlines):
+                if each.minute + 1 < self.model.now < place.end and not each.restarted:
+                    self.reach("check-in deadline missed in an outage")
+                    deadlines[number] = self._deadline(place, missed=True)
+
+    @precondition(due)
+    @rule(pick=picks, role=roles)
+    def somebody_checks_in(self, pick, role):
+        booking = pick_from(due(self), pick)
+        self.check_in(self.actor_for(booking.owner, role), booking.id)

@@ -1,0 +1,156 @@
+"""The waitlist: nobody loses a place in it without a reason, and nobody waits for a seat that they could book."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+from hypothesis import strategies as st
+from hypothesis.stateful import precondition, rule
+
+from tests.api.invariants import manual
+from tests.api.invariants.machine import (
+    Cause,
+    Invariant,
+    Machine,
+    has_bookings,
+    members,
+    pick_from,
+    picks,
+    roles,
+    spaces,
+    times,
+)
+from tests.api.invariants.manual import Wish
+from tests.api.invariants.model import GUEST, STAFF, Place
+
+MAX_DECLINES = 3
+
+
+@dataclass
+class Wait:
+    owner: str
+    place: Place
+    request_id: str = ""  # the request that it led to, until that is decided
+    declined: list[str] = field(default_factory=list)  # seats that staff did not grant
+
+    def takes(self, place):
+        return (
+            place.space == self.place.space
+            and self.place.seat in ("", place.seat)
+            and place.covers(self.place)
+        )
+
+
+class Waitlist(Machine):
+    def prepare(self):
+        super().prepare()
+        self.waits = {}
+
+    def wait(self, actor, owner, place):
+        answer = self.call(actor, "POST", "waitlist", self.body_of(place) | self.for_whom(actor, owner))
+        if answer.ok:
+            self.waits.setdefault(answer.body["id"], Wait(owner, place))
+        elif not any(Wait(owner, place).takes(each) for each in self._held_by(owner)):
+            self.require(
+                not self._seats_for(Wait(owner, place)), Invariant.WAITLIST, f"join-{answer.code}", place
+            )
+        self.conclude(answer, Cause("wait", actor), ())
+
+    def stop_waiting(self, matches):
+        self.waits = {name: wait for name, wait in self.waits.items() if not matches(wait)}
+
+    def _held_by(self, owner):
+        return [
+            place for each in self.model.current() if each.owner == owner for place in self.model.held(each)
+        ]
+
+    def _seats_for(self, wait):
+        seats = [wait.place.seat] if wait.place.seat else self.model.spaces[wait.place.space].zone_of_seat
+        wishes = [Wish(wait.owner, wait.owner, replace(wait.place, seat=each)) for each in seats]
+        return [
+            each.place.seat for each in wishes if not (self.refusals(each) or self._was_declined(wait, each))
+        ]
+
+    def _was_declined(self, wait, wish):
+        excluded = wish.place.seat in wait.declined or len(wait.declined) >= MAX_DECLINES
+        return excluded and manual.approval_minutes(self.model, wish)
+
+    def check_change(self, change):
+        super().check_change(change)
+        new = change.new
+        promoted = self._promoted_entry(new) if change.old is None and not change.cause.actor else None
+        for name, wait in list(self.waits.items()):
+            if name == promoted and new.status == "requested" and not wait.place.seat:
+                wait.request_id = new.id
+            elif wait.request_id == new.id and new.status != "requested":
+                self._request_decided(name, wait, new)
+            elif not wait.request_id and change.places and wait.owner == new.owner and wait.takes(new.place):
+                del self.waits[name]
+
+    def _request_decided(self, name, wait, booking):
+        others = [each for each in self.model.current() if each.owner == wait.owner and each.id != booking.id]
+        has_a_seat = any(wait.takes(each.place) for each in others)
+        if booking.status == "declined" and wait.takes(booking.place) and not has_a_seat:
+            self.reach("promotion declined")
+            wait.request_id = ""
+            wait.declined.append(booking.place.seat)
+        else:
+            del self.waits[name]
+
+    def _promoted_entry(self, booking):
+        entries = self.cluster.waitlist()
+        fitting = [
+            name
+            for name, wait in self.waits.items()
+            if wait.owner == booking.owner and wait.takes(booking.place)
+        ]
+        self.require(fitting, Invariant.MANUAL, "booked-by-itself", booking)
+        self.reach("promoted")
+        return next((name for name in fitting if entries.get(name) == ("promoted", booking.id)), None)
+
+    def check_settled(self):
+        super().check_settled()
+        self.stop_waiting(lambda wait: wait.place.start <= self.model.now)
+        entries = self.cluster.waitlist()
+        for name, wait in list(self.waits.items()):
+            if wait.request_id:
+                continue
+            if entries.get(name, ("",))[0] != "waiting":
+                del self.waits[name]
+                self.require(
+                    False,
+                    Invariant.WAITLIST,
+                    "place-lost-by-decline" if wait.declined else "place-lost",
+                    wait,
+                )
+            else:
+                self.require(not self._seats_for(wait), Invariant.WAITLIST, "seat-stays-free", wait)
+
+    @precondition(has_bookings)
+    @rule(owner=members, role=roles, pick=picks, any_seat=st.booleans())
+    def wait_for_a_booked_place(self, owner, role, pick, any_seat):
+        place = self.in_whole_slots(pick_from(self.model.current(), pick).place)
+        self.wait(self.actor_for(owner, role), owner, replace(place, seat="") if any_seat else place)
+
+    @rule(owners=st.lists(members, min_size=1, max_size=3), space=spaces, time=times)
+    def wait_for_a_full_house(self, owners, space, time):
+        """Guests get all seats without a zone, and members wait for any seat."""
+        for seat, zone in self.model.spaces[space].zone_of_seat.items():
+            if not zone:
+                self.book(Wish(STAFF, GUEST, self.place_at((space, seat), time)))
+        for owner in owners:
+            self.wait(owner, owner, self.place_at((space, ""), time))
+
+    @precondition(lambda machine: machine.waits)
+    @rule(pick=picks, how=st.sampled_from(("free", "free", "leave", "free")))
+    def end_a_wait(self, pick, how):
+        """The member leaves the waitlist, or a booking in the way is cancelled."""
+        name, wait = pick_from(list(self.waits.items()), pick)
+        if how == "leave":
+            del self.waits[name]
+            answer = self.call(wait.owner, "POST", f"waitlist/{name}/leave")
+            self.require(answer.ok, Invariant.GIVE_BACK, f"leave-{answer.code}")
+            self.observe()
+        elif rivals := [each for each in self.model.current() if each.place.overlaps(wait.place)]:
+            booking = pick_from(rivals, pick)
+            self.cancel(self.actor_for(booking.owner, "owner"), booking.id)

@@ -1,0 +1,221 @@
+"""The oracle: the reasons to refuse a wish, written from `docs/integrating/bookings.md` as naively as possible.
+
+A change of a booking is judged by what it adds. Every function looks at all bookings, and yields the API's error codes.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from tests.api.invariants.model import ADMIN, DAY, GUEST, Booking, Place, is_staff
+
+QUOTAS = {
+    "daily_minutes": ("too-much-that-day", lambda day: day),
+    "weekly_minutes": ("too-much-that-week", lambda day: day.isocalendar()[:2]),
+    "monthly_minutes": ("too-much-that-month", lambda day: (day.year, day.month)),
+}
+QUOTA_CODES = {code for code, _ in QUOTAS.values()}
+
+
+@dataclass(frozen=True)
+class Wish:
+    """`actor` asks for a place for `owner`, instead of the booking `old` if there is one."""
+
+    actor: str
+    owner: str
+    place: Place
+    old: Booking | None = None
+    here: bool = False
+
+    @property
+    def added(self):
+        """The time that the owner does not have yet."""
+        return self.place.time - (self.old.place.time if self.old else set())
+
+    @property
+    def gives_back(self):
+        return self.old is not None and not self.added and self.place.seat == self.old.place.seat
+
+    @property
+    def at_the_seat(self):
+        return self.here if self.actor == self.owner else is_staff(self.actor)
+
+
+def refusals(model, wish):
+    old = wish.old
+    found = (
+        set()
+        if old is None or old.place.start <= model.now
+        else {*cutoff(model, wish.actor, old, wish.place)}
+    )
+    approved = old and model.approved.get(old.id)
+    if approved and approved.seat == wish.place.seat and approved.covers(wish.place):
+        wish = replace(wish, old=replace(old, place=approved))  # withdrawing a change adds nothing
+    found.update(_seat(model, wish), _begun(model, old, wish), _hours(model, wish))
+    if wish.actor != ADMIN:
+        for check in (_zone, _length, _lead_time, _counts, _other_bookings, _quotas):
+            found.update(check(model, wish))
+    return found
+
+
+def _seat(model, wish):
+    place, space = wish.place, model.spaces[wish.place.space]
+    own = [each.time for each in (model.held(wish.old) if wish.old else []) if each.seat == place.seat]
+    if place.seat in space.retired_seats and not wish.gives_back:
+        yield "unknown-seat"
+    if place.seat in space.outages and place.time.difference(*own) & space.outages[place.seat].time:
+        yield "out-of-service"
+    for other in _others(model, wish):
+        for held in model.held(other):
+            if (held.space, held.seat) == (place.space, place.seat) and held.overlaps(place):
+                yield "seat-taken"
+
+
+def _begun(model, old, wish):
+    place = wish.place
+    if old and old.place.start <= model.now:
+        may_sit = place.seat == old.place.seat or is_staff(wish.actor)
+        if place.start != old.place.start or not may_sit or place.end <= model.now:
+            yield "booking-begun"
+    elif (place.end if wish.at_the_seat and not old else place.start) <= model.now:
+        yield "past"
+
+
+def _hours(model, wish):
+    """A new time must fit today's slots."""
+    place, space, old = wish.place, model.spaces[wish.place.space], wish.old
+    if wish.gives_back or (old and place.time == old.place.time):
+        return
+    starts = range(place.start, place.end, space.slot)
+    if any(each not in space.slots_on(space.date_of(each)) for each in starts):
+        yield "closed"
+    if (place.end - place.start) % space.slot:
+        yield "off-grid"
+
+
+def cutoff(model, actor, booking, instead=None):
+    """Whether it is too late to give up a booking, or the part of it that `instead` does not cover. A request binds nobody."""
+    binding = model.approved_place(booking)
+    minutes = model.policy(booking.owner, booking.place.space).get("cancel_cutoff_minutes")
+    if not binding or not minutes or is_staff(actor) or (instead and instead.covers(binding)):
+        return
+    if model.now > binding.start - minutes:
+        yield "too-late-to-cancel"
+
+
+def _zone(model, wish):
+    place, space = wish.place, model.spaces[wish.place.space]
+    rule = space.zone_rule(place.seat)
+    if not rule.get("groups") or is_staff(wish.actor) or wish.owner in model.group:
+        return
+    if rule.get("release_minutes") and model.now >= place.start - rule["release_minutes"]:
+        return
+    if wish.added or space.zone_of_seat[wish.old.place.seat] != space.zone_of_seat[place.seat]:
+        yield "reserved"
+
+
+def _length(model, wish):
+    minutes, longest = _minutes(wish.place), _policy(model, wish).get("longest_minutes")
+    if longest and minutes > longest and minutes > (_minutes(wish.old.place) if wish.old else 0):
+        yield "too-long"
+
+
+def _lead_time(model, wish):
+    if not wish.added or is_staff(wish.actor):
+        return
+    policy = _policy(model, wish)
+    if policy.get("horizon_days") and wish.place.start > model.now + policy["horizon_days"] * DAY:
+        yield "beyond-horizon"
+    if policy.get("notice_minutes") and min(wish.added) < model.now + policy["notice_minutes"]:
+        yield "too-late-to-book"
+
+
+def _counts(model, wish):
+    policy, space = _policy(model, wish), model.spaces[wish.place.space]
+    mine = [each for each in _own(model, wish) if each.place.space == space.id]
+    upcoming = sum(each.live and each.place.end > model.now for each in mine)
+    if not wish.old and 0 < policy.get("live_bookings", 0) <= upcoming:
+        yield "too-many-live"
+    day = space.date_of(wish.place.start)
+    that_day = sum(any(space.date_of(place.start) == day for place in _had(model, each)) for each in mine)
+    arrives = not wish.old or space.date_of(wish.old.place.start) != day
+    if arrives and 0 < policy.get("daily_bookings", 0) <= that_day:
+        yield "too-many-that-day"
+
+
+def _other_bookings(model, wish):
+    added, policy = wish.added, _policy(model, wish)
+    if wish.owner in model.barred and added & set(range(*model.barred[wish.owner], 5)):
+        yield "barred"
+    gap, here = policy.get("gap_minutes", 0), model.spaces[wish.place.space]
+    for other in _own(model, wish):
+        there = model.spaces[other.place.space]
+        overlaps = any(added & held.time for held in model.held(other))
+        if there is not here:
+            if overlaps and (
+                here.policy.get("one_seat_everywhere") or there.policy.get("one_seat_everywhere")
+            ):
+                yield "seated-in-another-space"
+            continue
+        if overlaps and policy.get("one_seat_at_a_time"):
+            yield "seated-elsewhere"
+        if gap and any(added & set(range(had.start - gap, had.end + gap, 5)) for had in _had(model, other)):
+            yield "too-close"
+
+
+def _quotas(model, wish):
+    """A booking counts entirely on the local date on which it begins, and a pending change with the longer of its places."""
+    space = model.spaces[wish.place.space]
+    mine = [each for each in _own(model, wish) if each.place.space == space.id]
+
+    def counted(booking, period_of):
+        period = period_of(space.date_of(wish.place.start))
+        pieces = [(each.start, _minutes(each)) for each in model.held(booking)]
+        pieces.append((booking.place.start, model.used.get(booking.id, 0)))
+        return max(
+            (minutes for start, minutes in pieces if period_of(space.date_of(start)) == period), default=0
+        )
+
+    for name, (code, period_of) in QUOTAS.items():
+        if wish.owner != GUEST and (limit := _policy(model, wish).get(name)):
+            grows = not wish.old or _minutes(wish.place) > counted(model.bookings[wish.old.id], period_of)
+            if grows and _minutes(wish.place) + sum(counted(each, period_of) for each in mine) > limit:
+                yield code
+
+
+def approval_minutes(model, wish):
+    """For how long staff may decide on a wish that is granted; 0 if it is confirmed at once."""
+    space, old = model.spaces[wish.place.space], wish.old
+    if is_staff(wish.actor):
+        return 0
+    approved = old and model.approved_place(old)
+    if (
+        approved
+        and approved.covers(wish.place)
+        and space.zone_of_seat[approved.seat] == space.zone_of_seat[wish.place.seat]
+    ):
+        return 0
+    in_zone = space.zone_rule(wish.place.seat).get("approval_minutes")
+    return in_zone or _policy(model, wish).get("approval_minutes", 0)
+
+
+def _policy(model, wish):
+    return model.policy(wish.owner, wish.place.space)
+
+
+def _others(model, wish):
+    return [each for each in model.bookings.values() if not wish.old or each.id != wish.old.id]
+
+
+def _own(model, wish):
+    """The owner's other bookings. Guests are all different people."""
+    return [each for each in _others(model, wish) if each.owner == wish.owner != GUEST]
+
+
+def _had(model, booking):
+    """What a booking holds, or the part of it that was used before it was cancelled."""
+    return [model.visits[booking.id]] if booking.id in model.visits else model.held(booking)
+
+
+def _minutes(place):
+    return place.end - place.start

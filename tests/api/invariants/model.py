@@ -1,0 +1,130 @@
+"""The settings and bookings as plain values. Times are whole minutes since the epoch, and people are their usernames."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import date, datetime, time, timedelta
+from zoneinfo import ZoneInfo
+
+ADMIN, STAFF, GUEST = "admin", "sam", "guest"
+MEMBERS = ("ann", "bob", "cat")
+GROUP = "team"
+DAY = 24 * 60
+
+
+def minute_of(text):
+    return int(datetime.fromisoformat(text).timestamp()) // 60
+
+
+def instant(minute):
+    return datetime.fromtimestamp(minute * 60, ZoneInfo("Europe/Moscow")).isoformat()
+
+
+@dataclass(frozen=True)
+class Place:
+    space: str
+    seat: str  # empty in a wait for any seat
+    start: int
+    end: int
+
+    @property
+    def time(self):
+        """The five-minute steps that it covers."""
+        return set(range(self.start, self.end, 5))
+
+    def overlaps(self, other):
+        return self.start < other.end and other.start < self.end
+
+    def covers(self, other):
+        return self.start <= other.start and other.end <= self.end
+
+    def __repr__(self):
+        return f"{self.space}/{self.seat or 'any'} {instant(self.start)[:16]}..{instant(self.end)[11:16]}"
+
+
+@dataclass(frozen=True)
+class Booking:
+    id: str
+    owner: str
+    place: Place
+    status: str
+    checked_in: bool
+
+    @property
+    def live(self):
+        return self.status in ("confirmed", "requested")
+
+
+@dataclass
+class Space:
+    id: str
+    zone_of_seat: dict[str, str]
+    week: list[tuple[int, int] | None]  # opening hours from Monday on, in minutes of the local day
+    timezone: str = "Europe/Moscow"
+    slot: int = 60
+    grace: int = 0
+    policy: dict = field(default_factory=dict)
+    group_policy: dict | None = None
+    zones: dict[str, dict] = field(default_factory=dict)
+    special_days: dict[date, tuple[int, int] | None] = field(default_factory=dict)
+    outages: dict[str, Place] = field(default_factory=dict)
+    retired_seats: set[str] = field(default_factory=set)
+
+    def local(self, minute):
+        return datetime.fromtimestamp(minute * 60, ZoneInfo(self.timezone))
+
+    def date_of(self, minute):
+        return self.local(minute).date()
+
+    def minute_at(self, day, minutes):
+        midnight = datetime.combine(day, time(), ZoneInfo(self.timezone))
+        return int((midnight + timedelta(minutes=minutes)).timestamp()) // 60
+
+    def slots_on(self, day):
+        """When the slots of a local date begin."""
+        hours = self.special_days.get(day, self.week[day.weekday()])
+        if hours is None:
+            return range(0)
+        return range(self.minute_at(day, hours[0]), self.minute_at(day, hours[1]) - self.slot + 1, self.slot)
+
+    def zone_rule(self, seat):
+        return self.zones.get(self.zone_of_seat[seat], {})
+
+
+@dataclass
+class Model:
+    now: int
+    spaces: dict[str, Space]
+    group: set[str] = field(default_factory=set)
+    deputies: dict[str, str] = field(default_factory=dict)  # by the member whom they represent
+    own_policies: dict[tuple[str, str], dict] = field(default_factory=dict)  # by member and space
+    barred: dict[str, tuple[int, int]] = field(default_factory=dict)
+    bookings: dict[str, Booking] = field(default_factory=dict)
+    approved: dict[str, Place] = field(default_factory=dict)  # of bookings whose change awaits approval
+    used: dict[str, int] = field(default_factory=dict)  # minutes, of bookings cancelled after their start
+    visits: dict[str, Place] = field(default_factory=dict)  # of those, the ones that ran over 15 minutes
+
+    def policy(self, owner, space_id):
+        """Exactly one applies: the user's own, the group's, or the space's."""
+        space = self.spaces[space_id]
+        if (owner, space_id) in self.own_policies:
+            return self.own_policies[owner, space_id]
+        return space.group_policy if owner in self.group and space.group_policy is not None else space.policy
+
+    def held(self, booking):
+        """The places that a booking keeps from others."""
+        if not booking.live:
+            return []
+        return [booking.place, *([self.approved[booking.id]] if booking.id in self.approved else [])]
+
+    def approved_place(self, booking):
+        """The place that a booking is sure of, if any."""
+        return booking.place if booking.status == "confirmed" else self.approved.get(booking.id)
+
+    def current(self):
+        """The live bookings that have not ended, newest first."""
+        return [each for each in reversed(self.bookings.values()) if each.live and each.place.end > self.now]
+
+
+def is_staff(actor):
+    return actor in (STAFF, ADMIN)

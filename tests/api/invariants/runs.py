@@ -1,0 +1,68 @@
+"""Two ways to run the state machine: Hypothesis draws the steps, or a test writes them down."""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import contextmanager
+
+from hypothesis import HealthCheck, Phase, seed, settings
+from hypothesis.stateful import run_state_machine_as_test
+
+from tests.api.invariants.features import BookingMachine
+from tests.api.invariants.machine import START
+from tests.api.invariants.manual import Wish
+from tests.api.invariants.model import Place, minute_of
+
+STEPS = 80
+# After its first ten examples, Hypothesis mostly varies earlier ones. Batches of ten reach more situations in the same time.
+BATCH = 10
+
+
+def search(first_seed, batches, *, version=None, found=None, until=lambda: False, shrink=False):
+    """Run random sequences, and return how often each situation was reached. Raises the first violation, unless `found` collects them."""
+    traits = {"version": version, "found": found, "reached": Counter()}
+    options = settings(
+        max_examples=BATCH,
+        stateful_step_count=STEPS,
+        phases=[Phase.generate, Phase.shrink] if shrink else [Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    for batch in range(batches):
+        machine = type("BookingMachine", (BookingMachine,), traits)
+        run_state_machine_as_test(seed(first_seed * 1_000 + batch)(machine), settings=options)
+        if until():
+            break
+    return traits["reached"]
+
+
+class Script(BookingMachine):
+    """The machine with all its checks, for steps that a test writes down. It is Sunday, 08:05; hours count from that day's midnight."""
+
+    def at(self, hour):
+        return self.midnight + round(hour * 60)
+
+    def prepare(self):
+        super().prepare()
+        self.midnight = minute_of(START[:11] + "00:00:00" + START[19:])
+
+    def place(self, seat, start, end):
+        return Place("night" if seat.startswith("N") else "office", seat, self.at(start), self.at(end))
+
+    def take(self, owner, seat, start, end, by=None):
+        """Book, and return the booking's id; None if it is refused."""
+        return self.book(Wish(by or owner, owner, self.place(seat, start, end)))
+
+    def change(self, booking_id, seat, start, end, by=None):
+        self.move(by or self.model.bookings[booking_id].owner, booking_id, self.place(seat, start, end))
+
+    def newest(self):
+        return list(self.model.bookings.values())[-1]
+
+
+@contextmanager
+def scripted(version=None):
+    machine = type("Script", (Script,), {"version": version, "reached": Counter()})()
+    try:
+        yield machine
+    finally:
+        machine.teardown()

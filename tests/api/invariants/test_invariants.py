@@ -1,0 +1,53 @@
+"""Random sequences of all booking calls, changes of the rules and time break no invariant."""
+
+from __future__ import annotations
+
+import pytest
+
+from scripts.tools.seeds import FIXED_SEED, seed_of_run
+from tests.api.invariants.runs import search
+
+# A run that does not get here proves little. Error codes are refusals of a single booking or move.
+SITUATIONS = (
+    *("seat-taken", "reserved", "closed", "too-late-to-book", "too-long", "too-many-that-day"),
+    *("shortened", "extended while running", "ended early", "cancelled after use", "day booked at the seat"),
+    *("basket booked", "series booked", "series moved", "imported"),
+    *("alternative offered", "suggestion offered", "slot offered"),
+    *("request approved", "request declined", "change approved", "change declined"),
+    *(
+        "checked in",
+        "released",
+        "check-in deadline missed in an outage",
+        "approval deadline missed in an outage",
+    ),
+    *("promoted", "promotion declined", "affected bookings: keep", "affected bookings: cancel"),
+)
+RARE_SITUATIONS = (
+    *(
+        "too-much-that-day",
+        "too-much-that-week",
+        "too-much-that-month",
+        "too-many-live",
+        "too-close",
+        "barred",
+    ),
+    *(
+        "beyond-horizon",
+        "too-late-to-cancel",
+        "seated-elsewhere",
+        "seated-in-another-space",
+        "out-of-service",
+    ),
+)
+
+
+def test_random_sequences_keep_the_invariants():
+    reached = search(FIXED_SEED, batches=3)
+    assert not [each for each in SITUATIONS if not reached[each]]
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(3600)
+def test_many_random_sequences_keep_the_invariants():
+    reached = search(seed_of_run(), batches=120, shrink=True)
+    assert not [each for each in (*SITUATIONS, *RARE_SITUATIONS) if reached[each] < 10]

@@ -1,0 +1,101 @@
+"""Short sequences that once broke an invariant. The machine's checks run after every step, in addition to the assertions here."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.booking.waitlist import refit
+from tests.api.invariants.model import DAY, GUEST, STAFF
+from tests.api.invariants.runs import scripted
+
+
+@pytest.fixture
+def office():
+    with scripted() as machine:
+        machine.set_zones((DAY, 0))
+        yield machine
+
+
+def wait_for_a_request(office, hour):
+    """Guests have the plain seats, so Ann's wait for any seat becomes a request for R1. Returns it and a guest's booking."""
+    guests = [office.take(GUEST, seat, hour, hour + 1, by=STAFF) for seat in ("A1", "A2")]
+    office.wait("ann", "ann", office.place("", hour, hour + 1))
+    assert (office.newest().place.seat, office.newest().status) == ("R1", "requested")
+    return office.newest().id, guests[0]
+
+
+def test_alternatives_in_another_week_count_bookings_kept_outside_the_hours(office):
+    office.take("ann", "A2", 9, 10)
+    office.take("bob", "A1", 24 + 11, 24 + 16)
+    office.set_week("office", (11 * 60, 16 * 60))
+    office.set_policy("office", {"daily_bookings": 1})
+    assert office.take("ann", "A1", 24 + 11, 24 + 12) is None
+    assert office.offered and all(each.place.start > office.at(24) for each in office.offered)
+
+
+def test_declining_a_request_that_was_moved_away_does_not_revive_its_wait(office):
+    request, guest = wait_for_a_request(office, 12)
+    office.change(request, "R1", 15, 16)
+    office.answer(request, "decline")
+    office.cancel(STAFF, guest)
+    assert not any(each.owner == "ann" for each in office.model.current())
+
+
+def test_a_declined_waiter_is_served_though_other_days_changed_meanwhile(office):
+    request, guest = wait_for_a_request(office, 12)
+    office.set_day("office", 2, None, "keep")
+    office.answer(request, "decline")
+    office.cancel(STAFF, guest)
+    assert (office.newest().owner, office.newest().place) == ("ann", office.place("A1", 12, 13))
+
+
+@pytest.mark.parametrize("at_once", [1_000, 0], ids=["at once", "deferred"])
+def test_a_wait_counts_for_the_week_of_the_new_time_zone(office, monkeypatch, at_once):
+    monkeypatch.setattr(refit, "MAX_REFITTED_AT_ONCE", at_once)
+    office.set_policy("night", {"weekly_minutes": 120})
+    office.take("ann", "N2", 24 + 10, 24 + 12)
+    taken = office.take("bob", "N1", 23, 24)
+    office.wait("ann", "ann", office.place("N1", 23, 24))
+    office.toggle_timezone("night", "keep")  # Sunday 23:00 is now Monday 00:00
+    office.cancel("bob", taken)
+    assert len(office.model.current()) == 1
+
+
+def test_staff_moving_a_request_that_began_in_an_outage_does_not_check_it_in(office):
+    office.set_grace("office", 15)
+    request = office.take("ann", "R1", 10, 14)
+    office.go_to(office.at(10.5), down=True)
+    office.change(request, "A1", 10, 14, by=STAFF)
+    office.go_to(office.at(11))
+    assert office.model.bookings[request].status == "released"
+
+
+def test_a_change_left_pending_by_an_outage_returns_to_a_place_that_has_begun(office):
+    office.set_grace("office", 15)
+    booking = office.take("ann", "A1", 10, 12)
+    office.change(booking, "R1", 15, 17)
+    office.go_to(office.at(10.5), down=True)
+    office.check_in("ann", booking)
+    assert office.model.bookings[booking].checked_in
+
+
+def test_ending_and_extending_does_not_put_off_a_restarted_deadline(office):
+    office.set_grace("office", 60)
+    booking = office.take("ann", "A1", 10, 14)
+    office.go_to(office.at(11.25), down=True)
+    office.end("ann", booking)
+    office.go_to(office.at(11.75))
+    office.change(booking, "A1", 10, 16)
+    office.go_to(office.at(12.25))
+    assert office.model.bookings[booking].status == "released"
+
+
+def test_changing_an_overdue_extension_again_gives_it_a_deadline_in_the_future(office):
+    booking = office.take("ann", "A1", 10, 11)
+    office.set_policy("office", {"approval_minutes": 60})
+    office.go_to(office.at(10.5))
+    office.change(booking, "A1", 10, 14)
+    office.go_to(office.at(11.25), down=True)
+    office.change(booking, "A1", 10, 15)
+    request = office.cluster.state.requests.open[booking]
+    assert (request.due_ms, request.restarted) == (office.at(12.25) * 60_000, False)
