@@ -1,5 +1,7 @@
 """From the configuration that `deskraft init` writes to a member's first booking, on the page alone."""
 
+import re
+
 import pytest
 import pytest_asyncio
 from aiohttp.test_utils import TestClient
@@ -175,6 +177,10 @@ async def test_going_back_changes_the_space_and_a_booked_placeholder_is_retired(
     await go_on(page, "desks")
     await page.locator("[name=seats]").fill("A1-A3, Booth")
     await go_on(page, "plan")
+    for step in ("rules", "people", "done"):
+        await go_on(page, step)
+    await page.get_by_role("link", name="Book a desk").click()
+    await expect(page.locator(".book-stage")).to_have_attribute("data-day", re.compile("^office "))
     (space,) = (await (await fresh.get("/api/v1/spaces")).json())["items"]
     assert [seat["id"] for seat in space["seats"]] == ["A1", "A2", "A3", "Booth"]
     assert (space["id"], space["slot_minutes"], space["hours"]["sat"]["closes"]) == ("office", 720, "20:00")

@@ -94,6 +94,7 @@ def test_staff_does_things_for_others_while_it_is_taken_from_the_desk() -> None:
     assert min(done[kind] for kind in FOR_OTHERS) > 0
     assert min(done["forbidden"], done["booking-not-found"]) > 0, "they were no staff any more"
     assert done["reserved"] > 0, "they were not in the group"
+    assert done["furnish"] > 2, "a space was made, changed and deleted"
 
 
 def test_no_quota_is_exceeded_while_quotas_change_and_bookings_are_imported() -> None:

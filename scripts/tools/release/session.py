@@ -153,7 +153,7 @@ def _missing(before: Any, now: Any, where: str) -> Iterator[str]:
             elif not (name in LEAST and "Body/" in where):
                 yield f"{where}/{name} is gone"
     elif isinstance(before, list) and isinstance(now, list):
-        if before and not now:
+        if before and not now and not where.endswith("Body/required"):  # a request may need less
             yield f"{where} is empty"
         if all(isinstance(each, dict) and {"name", "in"} <= each.keys() for each in (*before, *now)):
             # Parameters of the API document: a new one may stand between the others.

@@ -4,6 +4,7 @@ import { ask } from "../../../lib/api.js";
 import { el, icon } from "../../../lib/dom.js";
 import { apiLanguage } from "../../../lib/i18n.js";
 import { button, copyField, fill, t } from "../common.js";
+import { invite } from "../invitations.js";
 
 const DAYS_VALID = 14;
 const MAX_USES = 1000;
@@ -55,6 +56,7 @@ export function invitations(guide) {
       { class: "stack" },
       invitation(guide.links, "members", "users", { uses }),
       invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
+      el("div", {}, button(t("setup.inviteOther"), invite, "")),
     ),
     save: async () => true,
   };
