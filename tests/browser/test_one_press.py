@@ -177,7 +177,7 @@ async def test_a_colleague_books_and_tends_what_there_is(node: Node, open_page: 
 
 async def test_a_series_says_which_limit_a_day_meets(node: Node, open_page: OpenPage, alice: str) -> None:
     assert (await node.patch(HQ, {"policy": {"weekly_minutes": 90}}, await node.admin())).status == 200
-    await booked(node, alice, "A1", MONDAY, 10)
+    await booked(node, alice, "A1", "2026-11-30", 10)  # in the second week
     page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}")
     await cell(page, "Desk B1, 08:00").click()
     await bar(page).get_by_label("Repeat").select_option("3")

@@ -4,7 +4,7 @@
 import { byId, clear, el, find, icon } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
-import { nameOf, user } from "../../lib/session.js";
+import { user } from "../../lib/session.js";
 import { isApproved } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
@@ -148,7 +148,7 @@ export class ActionBar {
           el("option", { value: each, selected: each === repeat, text: repeatText(each) }),
         ),
       );
-    const forWhom = moving || place.here ? null : this.forWhom(whom);
+    const forWhom = moving || place.here ? null : this.screen.preferences?.forWhom(whom);
     const go = this.button(
       moving ? "book.move-here" : place.here ? "book.sit-now" : "book.confirm",
       () => busy(null, () => actions.confirm(again ? again.value : "1", forWhom?.value)),
@@ -171,7 +171,7 @@ export class ActionBar {
       this.title(this.what(place), this.when(place)),
       again,
       forWhom,
-      user() && this.star(place),
+      this.screen.preferences?.star(place),
       go,
       this.shut("book.dismiss"),
       reason,
@@ -189,42 +189,6 @@ export class ActionBar {
         .filter(Boolean)
         .join(". "),
     );
-  }
-
-  /** The list of people whom the user may book for; null if there is nobody. */
-  forWhom(chosen) {
-    const people = this.screen.finder.represents;
-    if (!people.length) return null;
-    return el(
-      "select",
-      { "aria-label": say("book.for") },
-      el("option", { value: "", text: say("book.for-me") }),
-      people.map((each) =>
-        el("option", {
-          value: each.id,
-          selected: each.id === chosen,
-          text: say("book.for-other", { login: nameOf(each) }),
-        }),
-      ),
-    );
-  }
-
-  /** Whether one likes the seat. */
-  star(place) {
-    const draw = () => {
-      const likes = this.screen.finder.isFavourite(place);
-      button.setAttribute("aria-pressed", String(likes));
-      button.textContent = likes ? "★" : "☆";
-    };
-    const button = el("button", {
-      type: "button",
-      class: "quiet only",
-      "aria-label": say("book.favourite"),
-      title: say("book.favourite"),
-      on: { click: () => busy(null, () => this.screen.finder.toggleFavourite(place)).then(draw) },
-    });
-    draw();
-    return button;
   }
 
   /** It is on its way. `late`: nobody has answered yet. */
@@ -257,7 +221,7 @@ export class ActionBar {
     // The waitlist takes no slot that has begun.
     const running = place.here && day.slots[day.running];
     const later = running ? { ...place, starts_at: running.ends_at, slots: place.slots - 1 } : place;
-    const forWhom = this.forWhom("");
+    const forWhom = this.screen.preferences?.forWhom("");
     const wait = (seat) =>
       busy(null, () => actions.join({ ...later, seat_id: seat, having: filters.having() }, forWhom?.value));
     const what = filters.describe(space);
@@ -284,15 +248,5 @@ export class ActionBar {
     );
     this.tell(text);
     this.read();
-  }
-
-  /** A booking is to have another place. */
-  moving(booking) {
-    this.show(
-      "moving",
-      this.title(say("book.where-to", { what: this.what(booking) }), say("book.where-to-hint")),
-      this.button("book.stay", this.dismiss),
-    );
-    this.tell(say("book.where-to", { what: this.what(booking) }));
   }
 }

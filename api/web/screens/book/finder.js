@@ -1,22 +1,18 @@
-// Desks that are chosen for the user: "Find me a desk", the usual desk, and favourites.
+// Desks that are chosen for the user: "Find me a desk" and the usual desk.
 
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
-import { clock, dayName, hoursName } from "../../lib/time.js";
-import { busy, refusalText, toast } from "../../lib/ui.js";
+import { dayName, hoursName } from "../../lib/time.js";
+import { busy } from "../../lib/ui.js";
+import { memberParts } from "./actions.js";
 import * as requests from "./requests.js";
 import { usualOf } from "./usual.js";
 
 const MAX_OFFERS = 3; // of other times, and of other spaces
 
 export class Finder {
-  /** @type {any[]} */
-  favourites = [];
-  /** @type {any[]} The people whom the user may book for. */
-  represents = [];
-
   constructor(screen) {
     this.screen = screen;
     this.button = el("button", {
@@ -26,18 +22,6 @@ export class Finder {
       on: { click: () => busy(null, () => this.find()) },
     });
     this.usual = el("div", { class: "book-usual", hidden: true });
-  }
-
-  /** Nothing waits for these: they add a star and a list to the action bar. */
-  readPreferences() {
-    const { actions, selection } = this.screen;
-    requests.chosenForOneself().then(
-      (preferences) => {
-        Object.assign(this, preferences);
-        if (selection.cells && !actions.sending && !this.screen.gone) selection.choose(selection.cells);
-      },
-      () => {},
-    );
   }
 
   /** Select the best free desk at the hours that are set; `near` a colleague, by username. */
@@ -96,35 +80,7 @@ export class Finder {
     const { booking, date } = usual;
     const when = `${dayName(date, "weekday")}, ${hoursName(booking.starts_at, booking.ends_at)}`;
     const text = say("book.usual", { seat: labelOf(day.space.id, booking.seat_id), when });
-    this.usual.append(el("button", { type: "button", text, on: { click: () => this.takeUsual(usual) } }));
-  }
-
-  async takeUsual({ booking, date }) {
-    const { screen } = this;
-    if (date !== screen.date) await screen.visit(screen.space.id, date);
-    const { day, selection } = screen;
-    if (day.date !== date) return; // it could not be read
-    const slot = day.slots.find((each) => clock(each.starts_at) === clock(booking.starts_at));
-    const cells = day.cells({ ...booking, starts_at: slot?.starts_at, slots: day.slotsOf(booking) });
-    if (!cells) toast(refusalText("off-grid", {}), { kind: "bad" });
-    else if (selection.isFree(cells)) selection.propose(cells);
-    else {
-      selection.setHours(cells.first, cells.last);
-      selection.pressSeat(cells.row); // says why not, and what is free
-    }
-  }
-
-  isFavourite(place) {
-    return this.favourites.some((each) => isSameSeat(each, place));
-  }
-
-  /** Put a desk first among the favourites, or take it out. */
-  async toggleFavourite(place) {
-    const rest = this.favourites.filter((each) => !isSameSeat(each, place));
-    const wanted = this.isFavourite(place) ? rest : [place, ...rest];
-    await requests.like(wanted);
-    this.favourites = wanted;
+    const click = () => busy(null, async () => (await memberParts()).takeUsual(this.screen, usual));
+    this.usual.append(el("button", { type: "button", text, on: { click } }));
   }
 }
-
-const isSameSeat = (one, other) => one.space_id === other.space_id && one.seat_id === other.seat_id;

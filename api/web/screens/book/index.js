@@ -36,6 +36,8 @@ class Screen {
   day = null;
   /** @type {any} */
   company = null;
+  /** @type {any} */
+  preferences = null;
   gone = false;
 
   constructor(container) {
@@ -82,10 +84,12 @@ class Screen {
       this.bar.start(),
       onConnection((connection) => this.actions.connectionChanged(connection)),
     ];
-    if (user()) this.finder.readPreferences();
     await busy(null, () => this.feed.load());
     if (before && this.day && this.container.isConnected) this.actions.goOn(before);
-    if (user()) this.addCompany();
+    if (user())
+      memberParts()
+        .then((member) => member.attach(this))
+        .catch(() => {});
     return () => {
       this.gone = true;
       for (const stop of stops) stop();
@@ -123,18 +127,6 @@ class Screen {
       this.stage.node,
       this.bar.said,
       this.bar.node,
-    );
-  }
-
-  /** "Who's in" is for members, so its code comes with their other screens. The day works without it. */
-  addCompany() {
-    memberParts().then(
-      ({ Company }) => {
-        this.company = new Company(this);
-        this.stage.node.after(this.company.node);
-        this.company.read(0);
-      },
-      () => {},
     );
   }
 

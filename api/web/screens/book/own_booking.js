@@ -1,10 +1,11 @@
-// What a member does with their own bookings on the booking screen: move, cancel, undo, and join the waitlist.
+// What a member does with their own bookings on the booking screen: repeat, move, cancel, undo, and join the waitlist.
 
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
-import { busy, toast } from "../../lib/ui.js";
+import { clock } from "../../lib/time.js";
+import { busy, refusalText, toast } from "../../lib/ui.js";
 import { only, wish } from "./requests.js";
 
 /** POST an action to a booking, a series or a waitlist entry; resolves with the answer. */
@@ -12,10 +13,7 @@ export const post = async (kind, id, action, body = {}) =>
   (await ask("POST", `/api/v1/${kind}/${encodeURIComponent(id)}/${action}`, { body })).body;
 
 /** "For Ada" when a booking or a waitlist entry is for someone whom the user represents; else undefined. */
-export function forOther(screen, { user_id: id = "" }) {
-  const person = screen.finder.represents.find((each) => each.id === id);
-  return person && say("book.for-other", { login: person.login });
-}
+export const forOther = (screen, { user_id: id = "" }) => screen.preferences?.forOther(id);
 
 export function showOwn(screen, booking) {
   const { bar } = screen;
@@ -49,8 +47,30 @@ function startMove({ actions, bar, day, selection, stage }, booking) {
   actions.setMoving(booking);
   const cells = day.cells(booking);
   if (cells) selection.setHours(cells.first, cells.last);
-  bar.moving(booking);
+  showMoving(bar, booking);
   stage.focus();
+}
+
+/** A booking is being moved, and no place is selected yet. */
+export function showMoving(bar, booking) {
+  const text = say("book.where-to", { what: bar.what(booking) });
+  bar.show("moving", bar.title(text, say("book.where-to-hint")), bar.button("book.stay", bar.dismiss));
+  bar.tell(text);
+}
+
+/** Select the desk and the hours of an earlier booking on another date. */
+export async function takeUsual(screen, { booking, date }) {
+  if (date !== screen.date) await screen.visit(screen.space.id, date);
+  const { day, selection } = screen;
+  if (day.date !== date) return; // it could not be read
+  const slot = day.slots.find((each) => clock(each.starts_at) === clock(booking.starts_at));
+  const cells = day.cells({ ...booking, starts_at: slot?.starts_at, slots: day.slotsOf(booking) });
+  if (!cells) toast(refusalText("off-grid", {}), { kind: "bad" });
+  else if (selection.isFree(cells)) selection.propose(cells);
+  else {
+    selection.setHours(cells.first, cells.last);
+    selection.pressSeat(cells.row); // says why not, and what is free
+  }
 }
 
 export async function moveBack(screen, now, before) {

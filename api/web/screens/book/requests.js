@@ -125,21 +125,6 @@ export async function best({ starts_at: from, slots, here }, having, scope) {
   return (await ask("GET", `/api/v1/suggestions?${asked}`)).body.items.map((each) => ({ ...each, slots }));
 }
 
-/** What one has chosen for oneself: {favourites: ["space seat"], represents: [{id, login}]}. */
-export async function chosenForOneself() {
-  const [favourites, deputies] = await Promise.all([
-    ask("GET", "/api/v1/me/favourites"),
-    ask("GET", "/api/v1/me/deputies"),
-  ]);
-  return { favourites: favourites.body.items, represents: deputies.body.represents };
-}
-
-/** Say which seats one likes. */
-export const like = (seats) =>
-  ask("PUT", "/api/v1/me/favourites", {
-    body: { seats: seats.map(({ space_id, seat_id }) => ({ space_id, seat_id })) },
-  });
-
 /**
  * What the user has in a space on a day, from bookings that began up to a week before: {bookings, waiting}.
  */

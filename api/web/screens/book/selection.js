@@ -2,6 +2,7 @@
 
 import { find } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { late } from "../../lib/others.js";
 import { user } from "../../lib/session.js";
 import { longestMinutes } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
@@ -91,7 +92,7 @@ export class Selection {
         besides: actions.moving || whom ? null : this.besides(cells),
         refusal: day.refusal(cells.first, cells.last),
       });
-    } else if (actions.moving) bar.moving(actions.moving);
+    } else if (actions.moving && late.book) late.book.showMoving(bar, actions.moving);
     else bar.hide();
     stage.update();
   }

@@ -1,0 +1,74 @@
+// What a member has set up for booking: favourite desks, and the people whom they may book for. Each adds a
+// control to the action bar.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { nameOf } from "../../lib/session.js";
+import { busy } from "../../lib/ui.js";
+
+const FAVOURITES = "/api/v1/me/favourites";
+
+const isSameSeat = (one, other) => one.space_id === other.space_id && one.seat_id === other.seat_id;
+
+export class Preferences {
+  static async read() {
+    const [favourites, deputies] = await Promise.all([
+      ask("GET", FAVOURITES),
+      ask("GET", "/api/v1/me/deputies"),
+    ]);
+    return new Preferences(favourites.body.items, deputies.body.represents);
+  }
+
+  constructor(favourites, represents) {
+    this.favourites = favourites;
+    this.represents = represents;
+  }
+
+  /** The list of people to book for; null if there is nobody. */
+  forWhom(chosen) {
+    if (!this.represents.length) return null;
+    return el(
+      "select",
+      { "aria-label": say("book.for") },
+      el("option", { value: "", text: say("book.for-me") }),
+      this.represents.map(({ id }) =>
+        el("option", { value: id, selected: id === chosen, text: this.forOther(id) }),
+      ),
+    );
+  }
+
+  /** "For Ada" if the user represents this person; else undefined. */
+  forOther(id) {
+    const person = this.represents.find((each) => each.id === id);
+    return person && say("book.for-other", { login: nameOf(person) });
+  }
+
+  /** The button that puts a desk first among the favourites, or takes it out. */
+  star(place) {
+    const isFavourite = () => this.favourites.some((each) => isSameSeat(each, place));
+    const draw = () => {
+      button.setAttribute("aria-pressed", String(isFavourite()));
+      button.textContent = isFavourite() ? "★" : "☆";
+    };
+    const toggle = async () => {
+      const rest = this.favourites.filter((each) => !isSameSeat(each, place));
+      const seats = (isFavourite() ? rest : [place, ...rest]).map(({ space_id, seat_id }) => ({
+        space_id,
+        seat_id,
+      }));
+      await ask("PUT", FAVOURITES, { body: { seats } });
+      this.favourites = seats;
+      draw();
+    };
+    const button = el("button", {
+      type: "button",
+      class: "quiet only book-star",
+      "aria-label": say("book.favourite"),
+      title: say("book.favourite"),
+      on: { click: () => busy(null, toggle) },
+    });
+    draw();
+    return button;
+  }
+}
