@@ -11,6 +11,7 @@ const MAX_NEAR = 3; // free places offered of each kind, as many as a node offer
 const PER_SLOT = ["seated-elsewhere", "seated-in-another-space", "too-close", "barred"];
 /** Limits that do not depend on the user's other bookings, and so hold for the slots that a move gains too. */
 export const TIME_LIMITS = ["too-late-to-book", "beyond-horizon", "barred"];
+const WORST_FIRST = ["past", "mine", "closed", "taken", "reserved"];
 const NIGHT_ENDS = "08:00"; // how much of the next morning is shown where the night is open
 
 export class Day {
@@ -169,10 +170,13 @@ export class Day {
   /** How a seat is at some hours as a whole: the worst of its cells. */
   over(row, first, last) {
     if (this.isVacant(row, first, last)) return this.refusal(first, last) ? "blocked" : "free";
-    const states = this.rows[row].states.slice(first, last + 1);
-    return (
-      ["past", "mine", "closed", "taken", "reserved"].find((state) => states.includes(state)) ?? "closed"
-    );
+    return WORST_FIRST.find((state) => this.has(row, first, last, state)) ?? "closed";
+  }
+
+  /** Whether a seat is in a state at any of these hours. */
+  has(row, first, last, state) {
+    const at = this.rows[row].states.indexOf(state, first);
+    return at >= 0 && at <= last;
   }
 
   /** Whether nobody has a seat at some hours and it is open to the user, whatever their limits say. */

@@ -9,8 +9,6 @@ import { featuresOf } from "./labels.js";
 /** In a low window the action bar would cover what is selected. */
 export const isLow = () => matchMedia("(max-height: 26rem)").matches;
 
-const ORDER = { mine: 0, free: 1, blocked: 1 }; // then desks that are free for a part of the hours, then the rest
-
 export class DeskList {
   /** @type {Map<number, any>} The buttons that were built, by row. */
   tiles = new Map();
@@ -37,14 +35,17 @@ export class DeskList {
     this.node.replaceChildren();
   }
 
-  /** These rows with the most useful first. */
-  sorted(rows, { first, last }) {
+  /** The `limit` most useful of these rows: the user's own desks, free ones, partly free ones, then the rest. */
+  best(rows, { first, last }, limit) {
     const { day } = this;
     /** @type {number[][]} */
-    const groups = [[], [], [], []];
-    for (const row of rows)
-      groups[ORDER[day.over(row, first, last)] ?? (day.longestGap(row, first, last) ? 2 : 3)].push(row);
-    return groups.flat();
+    const [mine, free, partly, rest] = [[], [], [], []];
+    for (const row of rows) {
+      if (day.isVacant(row, first, last)) free.push(row);
+      else if (day.has(row, first, last, "mine")) mine.push(row);
+      else if (free.length < limit) (day.longestGap(row, first, last) ? partly : rest).push(row);
+    }
+    return [...mine, ...free, ...partly, ...rest].slice(0, limit);
   }
 
   show(rows, hours) {
@@ -94,7 +95,7 @@ export class DeskList {
     const { day } = this;
     const { first, last } = this.hours;
     const word = say(`book.state.${state}`);
-    if (state in ORDER) return word;
+    if (["mine", "free", "blocked"].includes(state)) return word;
     if (day.waiting.has(`${row}.${first}`)) return say("book.waiting");
     const gap = day.longestGap(row, first, last);
     if (gap)

@@ -136,16 +136,15 @@ export class Stage {
       setText(this.notice, "");
       return;
     }
-    const limit = this.pages * (this.view === this.list ? LIST_PAGE : GRID_PAGE);
-    const rows = (this.view === this.list ? this.list.sorted(this.matching, hours) : this.matching).slice(
-      0,
-      limit,
-    );
+    const rows =
+      this.view === this.list
+        ? this.list.best(this.matching, hours, this.pages * LIST_PAGE)
+        : this.matching.slice(0, this.pages * GRID_PAGE);
     const isKept = cells && this.matching.includes(cells.row);
     if (isKept && !rows.includes(cells.row)) rows.unshift(cells.row);
     this.view.show(rows, hours);
     this.more.hidden = rows.length >= this.matching.length;
-    this.more.textContent = say("book.more-seats", { count: this.matching.length - rows.length });
+    setText(this.more, say("book.more-seats", { count: this.matching.length - rows.length }));
     if (cells && !isKept) selection.choose(null);
     else this.update();
   }
