@@ -93,6 +93,8 @@ from deskraft.api.spaces import kiosks, now, qr_codes
 from deskraft.api.spaces.closing_days import routes as closing_days
 from deskraft.api.spaces.imports import exports
 from deskraft.api.spaces.imports import routes as imports
+from deskraft.api.spaces.imports.jobs import routes as import_jobs
+from deskraft.api.spaces.imports.jobs.runner import ImportJobs
 from deskraft.api.spaces.pictures import routes as pictures
 from deskraft.api.spaces.spaces import admin as spaces_admin
 from deskraft.api.spaces.spaces import inventory
@@ -169,6 +171,7 @@ API_CALLS = (
     *utilisation.CALLS,
     *booking_report.CALLS,
     *imports.CALLS,
+    *import_jobs.CALLS,
     *closing_days.CALLS,
     *mail_texts.CALLS,
     *exports.CALLS,
@@ -236,6 +239,7 @@ def build_app(
         refusal_links=RefusalLinks(secret),
         features=FeatureServices(
             DayPages(),
+            ImportJobs(replica),
             RelyingParty(replica.now_ms),
             EventHub(replica, config.cluster),
             WebhookTools(secret, config.outbox.webhook_allow),
@@ -281,6 +285,7 @@ async def _close_services(app: web.Application) -> AsyncIterator[None]:
     app[SERVICES].loop_lag.start()
     yield
     app[SERVICES].loop_lag.stop()
+    app[SERVICES].features[ImportJobs].close()
     await app[SERVICES].features[WebhookTools].poster.close()
     await app[SERVICES].features[RelyingParty].close()
     app[SERVICES].passwords.close()

@@ -45,6 +45,7 @@ MAX_CONNECTIONS = 200
 USER_AGENT = "deskraft-client/0.1"
 
 NO_ROOM = 507
+MISDIRECTED = 421
 _TRY_ELSEWHERE = frozenset({500, 502, 503, 504})
 _problem_decoder = msgspec.json.Decoder(Problem)
 
@@ -256,6 +257,8 @@ class Transport:
             if answer.status == NO_ROOM:
                 course.reasons[url] = answer.problem().title
             self.servers.answered(url)
+            if answer.status == MISDIRECTED:  # another node may have what was asked for
+                self.servers.busy(url)
         return answer
 
     async def _wait_out(self, course: _Course, answer: Answer) -> None:

@@ -98,6 +98,7 @@ KioskNow = door.KioskNowView
 MailText = mail_texts.MailTextView
 MailPreview = mail_texts.MailPreviewView
 Imported = tables.ImportView
+ImportJob = tables.ImportJobView
 Holidays = tables.HolidaysView
 
 Affected = problems.AffectedView

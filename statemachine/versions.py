@@ -273,6 +273,14 @@ SINCE: dict[str, int] = {
     "Invitation.staff_of": 3,
     "NewPerson.blocked": 3,
     "NewPerson.display_name": 3,
+    "PastBooking": 3,
+    "History": 3,
+    "JobPart": 3,
+    "ImportBookings.history": 3,
+    "ImportBookings.part": 3,
+    "ImportPeople.part": 3,
+    "ArchiveMark.imports": 3,
+    "BookingDetails.is_history": 3,
 }
 
 _encoder = msgpack.Encoder()

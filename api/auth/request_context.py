@@ -63,7 +63,7 @@ class RequestContext(HttpContext):
         """Raises `Refusal` unless the request stays within `token_spaces`."""
         await refuse_other_spaces(self, body)
 
-    def _origin(self) -> Origin | None:
+    def origin(self) -> Origin | None:
         """None while the cluster's version has no security log."""
         if self.services.replica.state.version < SINCE["security_log"]:
             return None
@@ -71,7 +71,7 @@ class RequestContext(HttpContext):
 
     def note_failure(self, what: str, user_id: str, code: str, provider: str = "") -> None:
         """Have a refused attempt recorded in the security log, soon and within bounds. Pass nothing that the client has typed."""
-        if (origin := self._origin()) is not None:
+        if (origin := self.origin()) is not None:
             self.services.failures.note(Failure(what, user_id, code, provider, 1, origin))
             self.side_write = self.services.failures.next_write
 
@@ -206,7 +206,7 @@ class RequestContext(HttpContext):
             scope=scope,
             key=key,
             session_id=session_id,
-            origin=self._origin() if RULES[type(command)].attributed else None,
+            origin=self.origin() if RULES[type(command)].attributed else None,
         )
         if key is None:
             return await execute(fingerprint=b"", timeout_seconds=self.remaining_seconds())

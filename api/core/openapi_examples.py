@@ -8,6 +8,7 @@ PATHS: dict[str, tuple[str, str]] = {
     "applicant_id": ("The id of somebody who waits to be let in.", EXAMPLE_ID),
     "booking_id": ("The id of a booking.", EXAMPLE_ID),
     "calendar_id": ("The id of a calendar feed.", EXAMPLE_ID),
+    "job_id": ("The id of an import job.", EXAMPLE_ID),
     "number": ("The number of a record of the security log.", "42"),
     "device_id": ("The id of a browser that notifies somebody.", "1f0c5e9a7b3d2c4e6f801234"),
     "factor_id": ("The id of a second factor.", "6f1c0e9a7b3d2c4e6f8012345a6b7c8d"),

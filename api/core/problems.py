@@ -67,6 +67,11 @@ KINDS: dict[str, Kind] = {
     "invalid-parameter": Kind(422, "A parameter is not valid"),
     "invalid-login": Kind(422, "This login cannot be used"),
     "weak-password": Kind(422, "This password is too weak"),
+    "job-not-here": Kind(
+        421,
+        "This node does not have this import job",
+        "Ask the node that created it. If none has it, send the file again: nothing is imported twice.",
+    ),
     "import-refused": Kind(
         422, "The table cannot be imported", "Nothing was done. `lines` says what is wrong on which line."
     ),

@@ -24,6 +24,11 @@ class ReadOptions:
 def table_body(table: str | bytes, options: ReadOptions | None) -> dict[str, Any]:
     """The members of a request for CSV text, or for the bytes of a file."""
     source = {"csv": table} if isinstance(table, str) else {"file": base64.b64encode(table).decode()}
+    return source | options_body(options)
+
+
+def options_body(options: ReadOptions | None) -> dict[str, Any]:
+    """The members of a request that correct the reading."""
     options = options or ReadOptions()
     given = {**vars(options), "columns": dict(options.columns)}
-    return source | {name: value for name, value in given.items() if value}
+    return {name: value for name, value in given.items() if value}

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from deskraft.client._session import BaseClient
-from deskraft.client.admin.table_files import ReadOptions, table_body
+from deskraft.client.admin.import_jobs import ImportJobs, Progress, is_large, needs_job
+from deskraft.client.admin.table_files import ReadOptions, options_body, table_body
+from deskraft.client.errors import Refused
 from deskraft.client.models import Holidays, Imported
 
 _IMPORT = "/api/v1/admin/import"
 _EXPORT = "/api/v1/admin/export"
 
 
-class Tables(BaseClient):
+class Tables(ImportJobs):
     """Imports and exports. For anybody but administrators each raises Refused "forbidden"."""
 
     async def import_table(
@@ -24,17 +25,37 @@ class Tables(BaseClient):
         dry_run: bool = False,
         key: str | None = None,
         options: ReadOptions | None = None,
+        history: bool = False,
+        progress: Progress | None = None,
     ) -> Imported:
-        """Import all rows of a table, or none. `csv` is text, or the bytes of a CSV or .xlsx file.
-        `space_id`: whose seats and bookings they are, whatever the table says.
+        """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id`: whose seats and bookings they are, whatever
+        the table says. `history`: also import the bookings that have begun.
+
+        Up to 1,000 rows and 1 MiB are imported all or none. A larger table becomes a job, which is validated whole and then applied in
+        parts; `progress` gets its state a few times a second. If its node is lost, it resumes on another. After any other interruption,
+        call this again: nothing is imported twice.
 
         Raises Refused: "import-refused" with `problem.lines`. A dry run answers with the same lines, and a `preview` of the rows.
         """
-        body: dict[str, Any] = {"what": what, **table_body(csv, options)}
+        terms: dict[str, Any] = {"what": what}
         if space_id is not None:
-            body["space_id"] = space_id
-        query = {"dry_run": "true"} if dry_run else None
-        return await self.send("POST", _IMPORT, body, Imported, query=query, key=key)
+            terms["space_id"] = space_id
+        if history:
+            terms["history"] = True
+        data = csv.encode() if isinstance(csv, str) else csv
+        if not is_large(data):
+            query = {"dry_run": "true"} if dry_run else None
+            try:
+                found = await self.send(
+                    "POST", _IMPORT, terms | table_body(csv, options), Imported, query=query, key=key
+                )
+                if not needs_job(found.lines):
+                    return found
+            except Refused as refused:
+                if refused.code != "body-too-large" and not needs_job(refused.problem.lines):
+                    raise
+        terms |= options_body(options) | ({"encoding": "utf-8"} if isinstance(csv, str) else {})
+        return await self._import_as_job(terms | {"dry_run": dry_run}, data, progress)
 
     async def export_table(
         self,

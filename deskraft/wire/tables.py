@@ -51,6 +51,22 @@ class ImportView(Struct, frozen=True):
     warnings: Annotated[list[LineView], Meta(description="What is in the file and is not imported.")] = []
 
 
+class ImportJobView(Struct, frozen=True):
+    """The import of a large file. A dry run waits at `checked`; the others end as `done`, `refused` (nothing was imported; see
+    `result.lines`) or `stopped` (some rows may be imported; send the file again).
+    """
+
+    id: str
+    status: Annotated[
+        str, known("receiving", "reading", "checking", "checked", "importing", "done", "refused", "stopped")
+    ]
+    done: Annotated[int, Meta(description="Of this step: bytes while receiving, then rows.")]
+    total: Annotated[int, Meta(description="Of this step; 0 while it is unknown.")]
+    result: ImportView | None = None
+    error_code: Annotated[str, Meta(description="Why it has stopped: the code of a problem.")] = ""
+    error: str = ""
+
+
 class CountryView(Struct, frozen=True):
     """A country whose holidays are known (ISO 3166); with its regions where one country was asked for."""
 

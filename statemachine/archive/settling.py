@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.users.model import GUEST, NOBODY
 from deskraft.statemachine.archive.rows import Facts, Personal, Row
 from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.policies import DECISION_VERSION, MINUTE_MS, policy_for
 from deskraft.statemachine.booking.series.model import Series
@@ -49,7 +49,7 @@ def sweep(tables: Tables, payload: bytes, commands: int) -> None:
     reached: dict[str, int] = {}
     for booking_id in bookings.ids.slice(swept, most * EXAMINED_PER_SETTLED):
         booking = bookings.by_id[booking_id]
-        if (booking.cancelled_at_ms or booking.end_cell * CELL_MS) > before_ms or _is_needed(tables, booking):
+        if (booking.cancelled_at_ms or booking.end_cell * CELL_MS) > before_ms or is_needed(tables, booking):
             kept.append(booking_id)
             continue
         _settle(tables, booking, secret, reached)
@@ -65,7 +65,7 @@ def sweep(tables: Tables, payload: bytes, commands: int) -> None:
         _finish(tables)
 
 
-def _is_needed(tables: Tables, booking: Booking) -> bool:
+def is_needed(tables: Tables, booking: Booking) -> bool:
     """Whether a timer still refers to it, or a pause between bookings or the rest of a series may still be counted from it."""
     policy = policy_for(tables, booking.user_id, booking.space_id) if booking.status in LIVE else None
     if policy is not None and booking.end_cell * CELL_MS + policy.gap_minutes * MINUTE_MS > tables.now_ms:
@@ -95,19 +95,8 @@ def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, 
         position = tables.booking_positions.leave(user_id, ids, at, booking.end_cell)
     if booking.status in LIVE:
         tables.occupancy.drop_archived(booking)
-    counts = booking.status in LIVE or (tables.version >= DECISION_VERSION and used_cells(booking) > 0)
-    if counts and user_id not in NOBODY and booking.start_cell >= tables.now_ms // CELL_MS - USAGE_KEPT_CELLS:
-        tables.archive.add_usage(booking)
-    facts = Facts(
-        booking.id,
-        booking.space_id,
-        booking.seat_id,
-        booking.start_cell,
-        booking.end_cell,
-        booking.status,
-        booking.created_at_ms,
-        booking.cancelled_at_ms,
-    )
+    _keep_usage(tables, booking)
+    facts = _facts(booking)
     personal = Personal(
         _salt(tables, secret),
         position,
@@ -126,6 +115,42 @@ def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, 
         bookings.remove_series(series)
 
 
+def archive_directly(tables: Tables, booking: Booking, details: BookingDetails | None, secret: bytes) -> None:
+    """Append a new booking that is settled already, and was never in the state."""
+    user_id, position = booking.user_id, 0
+    if user_id not in NOBODY:
+        ids = tables.bookings.by_user.get(user_id, ())
+        position = tables.booking_positions.append_archived(user_id, ids, booking.end_cell)
+    tables.bookings.note_archived(booking)
+    _keep_usage(tables, booking)
+    _append(
+        tables, _facts(booking), user_id, Personal(_salt(tables, secret), position, booking.revision, details)
+    )
+
+
+def _keep_usage(tables: Tables, booking: Booking) -> None:
+    counts = booking.status in LIVE or (tables.version >= DECISION_VERSION and used_cells(booking) > 0)
+    if (
+        counts
+        and booking.user_id not in NOBODY
+        and booking.start_cell >= tables.now_ms // CELL_MS - USAGE_KEPT_CELLS
+    ):
+        tables.archive.add_usage(booking)
+
+
+def _facts(booking: Booking) -> Facts:
+    return Facts(
+        booking.id,
+        booking.space_id,
+        booking.seat_id,
+        booking.start_cell,
+        booking.end_cell,
+        booking.status,
+        booking.created_at_ms,
+        booking.cancelled_at_ms,
+    )
+
+
 def _salt(tables: Tables, secret: bytes) -> bytes:
     return blake2s(secret + tables.archive.mark.rows.to_bytes(8, "big")).digest()[:SALT_BYTES]
 
@@ -141,9 +166,8 @@ def _finish(tables: Tables) -> None:
     tables.bookings.steps.compact()
     tables.bookings.series_list.compact()
     archive.expire_usage(now_ms // CELL_MS)
-    today = now_ms // CELL_MS // CELLS_PER_DAY
     cutoffs = {
-        rules.space_id: (today - rules.keep_history_months * MONTH_DAYS) * CELLS_PER_DAY
+        rules.space_id: cutoff_cell(now_ms, rules.keep_history_months)
         for rules in tables.spaces.rules.values()
         if rules.keep_history_months
     }
@@ -157,6 +181,11 @@ def _finish(tables: Tables) -> None:
         tables.feed.forget_before(risen)
         tables.accounts.note_forgotten_guests(now_ms)  # disks forget these people as they forget guests
         tables.changes.note(SPACES)
+
+
+def cutoff_cell(now_ms: int, months: int) -> int:
+    """Under this retention period, bookings that ended before it are anonymous."""
+    return (now_ms // CELL_MS // CELLS_PER_DAY - months * MONTH_DAYS) * CELLS_PER_DAY
 
 
 def start_retention(tables: Tables) -> None:

@@ -33,6 +33,7 @@ class ArchiveMark(Record, frozen=True):
     timed: bool = False  # a space has a retention period, so sweeps do not wait for requests
     redactions: int = 0
     redacted_at_ms: int = 0
+    imports: int = 0  # commands that have imported past bookings
 
 
 class ArchivedCount(Record, frozen=True):
@@ -69,13 +70,26 @@ class Positions:
 
     def leave(self, user_id: str, ids: Sequence[str], at: int, end_cell: int) -> int:
         """The position of `ids[at]`, which the caller is about to remove."""
-        known = self.counts.get(user_id) or ArchivedCount(user_id, 0, 0)
-        for older in range(at, -1, -1):
+        self._pin(user_id, ids, at)
+        self._count(user_id, end_cell)
+        return self.pinned.pop(ids[at])
+
+    def append_archived(self, user_id: str, ids: Sequence[str], end_cell: int) -> int:
+        """The position of a new item that goes straight to the archive. `ids` are the user's items in memory."""
+        self._pin(user_id, ids, len(ids) - 1)
+        self._count(user_id, end_cell)
+        return len(ids) + self.archived(user_id) - 1
+
+    def _pin(self, user_id: str, ids: Sequence[str], last: int) -> None:
+        archived = self.archived(user_id)
+        for older in range(last, -1, -1):
             if ids[older] in self.pinned:
                 break
-            self.pinned[ids[older]] = older + known.count
+            self.pinned[ids[older]] = older + archived
+
+    def _count(self, user_id: str, end_cell: int) -> None:
+        known = self.counts.get(user_id) or ArchivedCount(user_id, 0, 0)
         self.counts[user_id] = ArchivedCount(user_id, known.count + 1, max(known.until_cell, end_cell))
-        return self.pinned.pop(ids[at])
 
     def forget(self, user_id: str, ids: Iterable[str]) -> None:
         """The user is erased."""

@@ -109,6 +109,11 @@ class BookingStore:
             self._note_live(booking, days[0])
             self._totals.count(booking, 1)
 
+    def note_archived(self, booking: Booking) -> None:
+        """A new booking goes straight to the archive."""
+        self._never_booked.note_booking(booking.space_id, booking.seat_id)
+        self._note_change(booking, _days(booking))
+
     def booked_cells(self, user_id: str, space_id: str, first: int, end: int) -> int:
         """The cells of a user's live bookings in a space that begin in `[first, end)`."""
         period = space_id, first, end

@@ -52,7 +52,9 @@ async def ids_of(node: Node, admin: str) -> dict[str, str]:
     assert (await node.put("/api/v1/admin/spaces/hq/picture", picture, admin)).status == 204
     group = {"id": "founders", "name": "Founders"}
     assert (await node.post("/api/v1/admin/groups", group, admin)).status == 201
+    job = await (await node.post("/api/v1/admin/import-jobs", {"what": "people", "size": 1}, admin)).json()
     return {
+        "job_id": job["id"],
         "group_id": "founders",
         "webhook_id": hook["id"],
         "sink_id": hook["id"],

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import io
+from datetime import date, timedelta
 
 import openpyxl
 from playwright.async_api import expect
@@ -57,3 +59,40 @@ async def test_the_page_guards_formulas_as_the_server_does(unbundled, open_page)
         texts,
     )
     assert [each.rstrip().strip('"') for each in written] == [with_guards(each) for each in texts]
+
+
+async def test_a_large_file_with_history_is_a_job_with_progress(node, page, monkeypatch):
+    applying, may_apply, execute = asyncio.Event(), asyncio.Event(), node.replica.execute
+
+    async def held(command, **terms):
+        if getattr(command, "part", None) and command.part.is_recorded:
+            applying.set()
+            await may_apply.wait()
+        return await execute(command, **terms)
+
+    monkeypatch.setattr(node.replica, "execute", held)
+    await show(page, "tables")
+    form = page.locator(".table-import")
+    await form.locator("[name=what]").select_option("bookings")
+    await form.locator("[name=space]").select_option("hq")
+    await form.locator("[name=history]").check()
+    days = (date(2019, 1, 1) + timedelta(number) for number in range(1_100))
+    table = "desk,date,time,login\n" + "".join(f"A1,{day},10:00-12:00,admin\n" for day in days)
+    await form.locator("[name=file]").set_input_files(
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": table.encode()}
+    )
+    await form.get_by_role("button", name="Check the file").click()
+    await form.get_by_role("button", name="Import", exact=True).click(timeout=60_000)
+    await applying.wait()
+    await expect(form.get_by_role("progressbar")).to_have_attribute("value", "200")
+    await expect(form.locator("[name=file]")).to_be_disabled()
+    await assert_accessible(page)
+    await form.get_by_role("button", name="Stop").click()
+    await expect(form).to_contain_text("The import is stopped.")
+
+    monkeypatch.undo()
+    await form.get_by_role("button", name="Check the file").click()
+    await form.get_by_role("button", name="Import", exact=True).click(timeout=60_000)
+    await expect(form).to_contain_text("Imported.", timeout=60_000)
+    await expect(form.locator("[data-count=added]")).to_contain_text("900")
+    assert node.replica.state.archive.mark.rows == 1_100

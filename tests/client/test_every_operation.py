@@ -256,6 +256,11 @@ NEEDED: dict[str, dict[str, Any]] = {
 }  # fmt: skip
 ENDING = {"logout", "refresh", "people.log_out_everywhere", "people.erase"}
 NO_METHOD = {
+    "POST /api/v1/admin/import-jobs": "a step of `import_table` for a large file",
+    "PUT /api/v1/admin/import-jobs/{job_id}/file": "the same",
+    "GET /api/v1/admin/import-jobs/{job_id}": "the same",
+    "DELETE /api/v1/admin/import-jobs/{job_id}": "the same",
+    "POST /api/v1/admin/import-jobs/{job_id}/start": "for pages: they show a dry run first, and need not upload the file again",
     "POST /api/v1/me/calendar": "deprecated: the client uses /api/v1/me/calendars",
     "GET /api/v1/me/calendar": "deprecated: the client uses /api/v1/me/calendars",
     "DELETE /api/v1/me/calendar": "deprecated: the client uses /api/v1/me/calendars",

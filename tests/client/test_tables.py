@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from deskraft.client.admin import import_jobs
 from tests.client.fake import FakeNode, ok, problem
 from tests.client.test_cli import Shell, shell
 from tests.client.test_spaces import HQ, change, deskraft, good
@@ -118,3 +119,35 @@ def test_public_holidays(deskraft: Shell, node: FakeNode, dry_run: bool) -> None
     node.on("GET /api/v1/admin/holidays", ok({"countries": [{"code": "RU", "regions": []}], "days": []}))
     assert good(deskraft("space", "holidays")) == "RU\n"
     assert deskraft("space", "holidays", "hq").exit_code == 2
+
+
+def test_a_long_file_becomes_a_job_with_progress_and_says_how_to_resume(
+    deskraft, node, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(import_jobs, "POLL_SECONDS", 0)
+    job = {"id": "j1", "status": "importing", "done": 1_000, "total": 2_000}
+    node.on(IMPORT, ok(NOTHING | {"lines": [{"line": 1002, "code": "too-many-rows", "detail": ""}]}))
+    node.on(f"{IMPORT}-jobs", ok(job | {"status": "receiving", "done": 0}))
+    node.on("PUT /api/v1/admin/import-jobs/j1/file", ok(job))
+    poll = "GET /api/v1/admin/import-jobs/j1"
+    node.on(poll, ok(job | {"status": "stopped", "error_code": "no-room", "error": "The disks are full"}))
+    file = tmp_path / "a.csv"
+    file.write_text("seat")
+
+    stopped = deskraft("import", "bookings", str(file), "--history")
+
+    assert stopped.exit_code != 0
+    for text in (
+        "4/4 Importing [############------------]  50%  1,000 of 2,000 rows",
+        "The disks are full",
+        "same command again",
+    ):
+        assert text in stopped.stderr
+    assert node.asked(f"{IMPORT}-jobs")[-1].body == {
+        "what": "bookings",
+        "history": True,
+        "dry_run": False,
+        "size": 4,
+    }
+    node.on(poll, ok(job | {"status": "done", "result": NOTHING | {"added": 2_000}}))
+    assert "2000 added" in good(deskraft("import", "bookings", str(file)))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import UTC, date, datetime, timedelta, tzinfo
 from typing import get_args
 
@@ -37,20 +37,31 @@ from deskraft.wire.tables import RowView
 
 _MIDNIGHT = Clock(timedelta())
 _DAY = timedelta(days=1)
+_EARLIEST = date(1970, 1, 1)  # an earlier year is a typing error
 
 
-def plan_bookings(state: State, rows: Iterable[Row], directory: Directory, now_ms: int) -> Plan:
-    """Rows that are not confirmed or have begun are skipped, whatever else is wrong with them."""
+def plan_bookings(
+    state: State,
+    rows: Iterable[Row],
+    directory: Directory,
+    now_ms: int,
+    take_past: Callable[[Row, datetime, Ledger], None] | None = None,
+) -> Plan:
+    """Rows that are not confirmed or have begun are skipped, whatever else is wrong with them.
+
+    With `take_past`, confirmed rows that have begun go there instead, each with its start.
+    """
     ledger = Ledger()
     items: list[BookFor] = []
 
     def take(row: Row) -> None:
         status = status_of(row)
-        if status not in (None, "confirmed"):
+        if status not in (None, "confirmed") and not (take_past and status == "completed"):
             ledger.skip(row, "past" if status == "completed" else status or "")
             return
         starts = start_of(row)
-        if _has_begun(state, row, directory, starts, now_ms):
+        has_begun = _has_begun(state, row, directory, starts, now_ms)
+        if (has_begun and take_past is None) or (not has_begun and status == "completed"):
             ledger.skip(row, "past")
             return
         if status is None:
@@ -58,10 +69,17 @@ def plan_bookings(state: State, rows: Iterable[Row], directory: Directory, now_m
             raise row.error(
                 column, "unknown-status", "a status is empty or one of " + ", ".join(get_args(Status))
             )
-        if (item := _booking(state, row, directory, starts, ledger, now_ms)) is not None:
+        if has_begun and take_past is not None:
+            take_past(row, starts, ledger)
+        elif (item := _booking(state, row, directory, starts, ledger, now_ms)) is not None:
             items.append(item)
 
-    ledger.read(rows, take)
+    for row in rows:
+        errors = len(ledger.errors)
+        ledger.read((row,), take)
+        if len(ledger.errors) > errors and take_past is None and _is_past_in_any_reading(row, now_ms):
+            del ledger.errors[errors:]
+            ledger.skip(row, "past")
     return Plan(ImportBookings(tuple(items)), ledger)
 
 
@@ -181,6 +199,15 @@ def _has_begun(state: State, row: Row, directory: Directory, starts: datetime, n
     return starts.timestamp() * 1000 <= now_ms
 
 
+def _is_past_in_any_reading(row: Row, now_ms: int) -> bool:
+    """Whether it began before yesterday, in every date order and time zone."""
+    yesterday = datetime.fromtimestamp(now_ms / 1000, UTC).date() - _DAY
+    for name in ("starts", "date"):
+        if (written := parse(row.get(name), row.get("created"))) and written.dates:
+            return _EARLIEST <= max(written.dates.values()) < yesterday
+    return False
+
+
 def _booking(
     state: State, row: Row, directory: Directory, starts: datetime, ledger: Ledger, now_ms: int
 ) -> BookFor | None:
@@ -203,11 +230,11 @@ def _booking(
             f"the start has a date of its own, so {row.get('date')} has no effect",
         )
     values = {
-        "space": space.id, "seat": seat_id, "starts": _local(space, start_cell), "ends": _local(space, end_cell),
+        "space": space.id, "seat": seat_id, "starts": local_text(space, start_cell), "ends": local_text(space, end_cell),
         "login": user.login if user else "", "guest": guest, "note": note,
     }  # fmt: skip
     values = {name: text for name, text in values.items() if text}
-    if _is_there(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
+    if is_there(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
         ledger.settled.append(RowView(row.line, UNCHANGED, values))
         ledger.as_guests += bool(guest)
         return None
@@ -229,7 +256,7 @@ def _slots(space: Space, row: Row, start_cell: int, end_cell: int) -> int:
     return slots
 
 
-def _is_there(state: State, seat: str, start_cell: int, end_cell: int, user: User | None, row: Row) -> bool:
+def is_there(state: State, seat: str, start_cell: int, end_cell: int, user: User | None, row: Row) -> bool:
     """Whether that person has exactly that place: under their account, or under the name in the row."""
     for booking_id in state.bookings.live_by_seat.get(seat, {}).get(start_cell // CELLS_PER_DAY, ()):
         booking = state.bookings.by_id[booking_id]
@@ -246,5 +273,6 @@ def _is_there(state: State, seat: str, start_cell: int, end_cell: int, user: Use
     return False
 
 
-def _local(space: Space, cell: int) -> str:
+def local_text(space: Space, cell: int) -> str:
+    """The start of a cell in the time of the space."""
     return f"{datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(space.timezone)):%Y-%m-%d %H:%M}"

@@ -103,7 +103,7 @@ class Ledger:
         unchanged = result.unchanged + sum(row.action == UNCHANGED for row in self.settled)
         return ImportView(
             True, table.row_count, result.added, result.changed, unchanged, len(self._skipped()), self.as_guests,
-            first_lines([*self.errors, *self.refusals(result)]), table.reading(), _first_rows([*judged, *self.settled]),
+            first_lines([*self.errors, *self.refusals(result)]), table.reading(), first_rows([*judged, *self.settled]),
             first_lines(self.warnings),
         )  # fmt: skip
 
@@ -113,7 +113,7 @@ class Ledger:
         unchanged = max(0, table.row_count - result.added - result.changed - len(skipped))
         return ImportView(
             False, table.row_count, result.added, result.changed, unchanged, len(skipped), self.as_guests, [],
-            table.reading(), _first_rows(skipped), first_lines(self.warnings),
+            table.reading(), first_rows(skipped), first_lines(self.warnings),
         )  # fmt: skip
 
     def _skipped(self) -> list[RowView]:
@@ -133,7 +133,7 @@ def first_lines(lines: Iterable[LineView]) -> list[LineView]:
     return sorted(lines, key=attrgetter("line"))[:MAX_LINES_SHOWN]
 
 
-def _first_rows(rows: Iterable[RowView]) -> list[RowView]:
+def first_rows(rows: Iterable[RowView]) -> list[RowView]:
     """The first of each action and of each reason for skipping; and the last row, where a footnote would be taken for data."""
     counts: Counter[tuple[str, str]] = Counter()
     ordered = sorted(rows, key=attrgetter("line"))

@@ -10,13 +10,12 @@ import asyncio
 from collections.abc import Iterable
 from typing import cast
 
-import msgspec
 from aiohttp import web
 
-from deskraft.api.auth.handlers import execute_resolved, refusal_of, require_admin
+from deskraft.api.auth.handlers import MAX_RESOLUTIONS, execute_resolved, refusal_of, require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import KINDS, Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.imports.bookings import plan_bookings
@@ -26,6 +25,7 @@ from deskraft.api.spaces.imports.plans import Ledger, Plan, first_lines
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Row, Table, open_table
 from deskraft.api.spaces.imports.reader.vocabulary import What
+from deskraft.api.spaces.imports.review import ROWS_A_TURN, Review, fits_one_entry
 from deskraft.api.spaces.imports.schemas import (
     MAX_FILE_BYTES,
     MAX_IMPORT_BYTES,
@@ -36,7 +36,6 @@ from deskraft.api.spaces.imports.schemas import (
 )
 from deskraft.api.spaces.imports.seats import plan_seats
 from deskraft.api.spaces.spaces.admin import DRY_RUN
-from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.imports import rules as imports
@@ -52,7 +51,9 @@ from deskraft.wire.problems import LineView, ReadingView
 from deskraft.wire.tables import ImportView
 
 BOOKINGS_A_TURN = 100  # rows of an import that are resolved in one turn of the event loop
-_ENVELOPE_BYTES = 1024  # overhead of a command's envelope
+MAX_ARCHIVED_COMPARED = (
+    20_000  # bookings that one request compares with its history: the line error too-much-history
+)
 
 
 CALLS = Routes()
@@ -70,7 +71,8 @@ CALLS = Routes()
 )
 async def import_table(context: RequestContext, body: ImportBody) -> web.Response:
     """Imports all rows or none. The answer says how the file was read; a dry run also shows the first rows as they would be stored.
-    An import never makes an administrator or staff, and does not change an existing account.
+    An import never makes an administrator or staff, and does not change an existing account. More than 1,000 rows or 1 MiB need an
+    import job.
     """
     await require_admin(context)
     dry_run = context.query.get("dry_run") == "true"
@@ -80,6 +82,8 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         if not dry_run:
             raise
         return json_answer(ImportView(True, 0, 0, 0, 0, 0, 0, refusal.lines, refusal.reading), context.index)
+    if body.history and body.what == "bookings":
+        return await _with_history(context, body, table, rows, dry_run=dry_run)
     now_ms, directory = context.services.replica.now_ms(), Directory(body.space_id)
     plans = [await _in_turns(context, body, rows, directory, now_ms)]
     if dry_run:
@@ -94,9 +98,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         fresh = False
         if plans[0].ledger.errors:
             raise TableRefusedError(plans[0].ledger.errors, table.reading())
-        if len(msgspec.msgpack.encode(plans[0].command)) > MAX_COMMAND_BYTES - _ENVELOPE_BYTES:
-            raise Refusal("body-too-large", "There is too much text in the table for one import.")
-        return plans[0].command
+        return _bounded(plans[0].command)
 
     outcome = await execute_resolved(context, body, command, "not-found")
     if not isinstance(outcome.result, Imported):
@@ -104,6 +106,57 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     if outcome.code == "import-refused":
         raise TableRefusedError(plans[0].ledger.refusals(outcome.result), table.reading())
     return json_answer(plans[0].ledger.report(table, outcome.result), outcome.index)
+
+
+async def _with_history(
+    context: RequestContext, body: ImportBody, table: Table, rows: list[Row], *, dry_run: bool
+) -> web.Response:
+    """Past and future bookings as one command. The archive is read for it, and again if another import comes between."""
+    for _ in range(MAX_RESOLUTIONS):
+        review = Review(context.services.replica, "bookings", body.space_id, with_history=True)
+        await review.check_rows(
+            rows[first : first + ROWS_A_TURN] for first in range(0, len(rows), ROWS_A_TURN)
+        )
+        if not await review.compare_with_archive(MAX_ARCHIVED_COMPARED):
+            detail = "the archive has too many bookings of these dates for one request: send the file as an import job"
+            review.errors.append(LineView(1, "too-much-history", detail))
+        await review.finish()
+        if dry_run:
+            return json_answer(review.preview(table.row_count, table.reading()), context.index)
+        if review.errors:
+            raise TableRefusedError(review.errors, table.reading())
+        command, entries = review.command(list(review.entries()))
+        identity = context.identity()
+        outcome = await context.execute(
+            _bounded(command),
+            scope=identity.user_id,
+            key=context.idempotency_key(),
+            body=body,
+            session_id=identity.session_id,
+        )
+        if outcome.code != "rules-changed":
+            break
+    result = outcome.result
+    if not isinstance(result, Imported):
+        raise refusal_of(context, outcome)
+    if result.refused:
+        # A repeated request gets the first refusal, whose rows may be numbered differently.
+        lines = [
+            LineView(entries[at].line if at < len(entries) else 1, code, KINDS[code].title)
+            for at, code in result.refused
+        ]
+        raise TableRefusedError(lines, table.reading())
+    return json_answer(
+        review.report(table.row_count, table.reading(), result.added, result.changed), outcome.index
+    )
+
+
+def _bounded(command: ImportCommand) -> ImportCommand:
+    if not fits_one_entry(command):
+        raise Refusal(
+            "body-too-large", "There is too much text in the table for one request: send it as an import job."
+        )
+    return command
 
 
 class TableRefusedError(Refusal):
@@ -121,7 +174,7 @@ async def read_table(body: ImportBody | ClosuresBody, what: What) -> tuple[Table
     source, options = source_of(body), options_of(body)
     if len(source) > MAX_FILE_BYTES:
         megabytes = str(MAX_FILE_BYTES // 2**20)
-        detail = f"one request takes a file of up to {megabytes} MiB"
+        detail = f"one request takes a file of up to {megabytes} MiB: send it as an import job"
         raise TableRefusedError([LineView(1, "file-too-large", detail, megabytes)], None)
 
     def read() -> tuple[Table, list[Row]]:

@@ -15,6 +15,7 @@ from deskraft.api.spaces.spaces.schemas import ConsentBody
 
 MAX_FILE_BYTES = 1024 * 1024  # of a file that is imported in one request
 MAX_IMPORT_BYTES = 1536 * 1024  # of the body that has it in base64
+MAX_PIECE_BODY_BYTES = 768 * 1024  # of a body with a piece of an import job's file
 MAX_MAPPED_COLUMNS = 200  # in `columns` of an import
 
 Text = Annotated[
@@ -38,6 +39,12 @@ GivenEncoding = Annotated[
     str, Meta(max_length=30, description="Such as `windows-1251`; detected when left out.")
 ]
 Sheet = Annotated[str, Meta(max_length=100, description="Of a workbook; by default the one that fits best.")]
+WithHistory = Annotated[
+    bool, Meta(description="Also import the bookings that have begun. Nobody is notified of those.")
+]
+OneSpace = Annotated[
+    Name | None, Meta(description="Whose seats and bookings they are, whatever the table says.")
+]
 Country = Annotated[str, Meta(pattern="^[A-Z]{2}$", description="ISO 3166-1.", examples=["RU"])]
 Region = Annotated[str, Meta(max_length=50, description="ISO 3166-2 without the country.", examples=["BY"])]
 Year = Annotated[int, Meta(ge=2000, le=2100)]
@@ -49,14 +56,36 @@ class ImportBody(Body, frozen=True, omit_defaults=True):
 
     what: Literal["people", "seats", "bookings"]
     csv: Text | None = None
-    space_id: Annotated[
-        Name | None, Meta(description="Whose seats and bookings they are, whatever the table says.")
-    ] = None
+    space_id: OneSpace = None
     file: File | None = None
     columns: Columns = field(default_factory=dict)
     date_order: DateOrder = None
     encoding: GivenEncoding = ""
     sheet: Sheet = ""
+    history: WithHistory = False
+
+
+class ImportJobBody(Body, frozen=True, omit_defaults=True):
+    """What a large file holds, and how to read it."""
+
+    what: Literal["people", "seats", "bookings"]
+    size: Annotated[int, Meta(ge=1, le=2**53, description="Of the file, in bytes.")]
+    dry_run: Annotated[bool, Meta(description="Stop after the validation; the job can be started then.")] = (
+        False
+    )
+    space_id: OneSpace = None
+    columns: Columns = field(default_factory=dict)
+    date_order: DateOrder = None
+    encoding: GivenEncoding = ""
+    sheet: Sheet = ""
+    history: WithHistory = False
+
+
+class FilePieceBody(Body, frozen=True):
+    """A piece of a file."""
+
+    offset: Annotated[int, Meta(ge=0, le=2**53, description="Where it begins in the file, in bytes.")]
+    data: Annotated[bytes, Meta(min_length=1, description="Up to 512 KiB, in base64.")]
 
 
 class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
@@ -82,7 +111,7 @@ def source_of(body: ImportBody | ClosuresBody) -> bytes | str:
     return sources[0]
 
 
-def options_of(body: ImportBody | ClosuresBody) -> Options:
+def options_of(body: ImportBody | ImportJobBody | ClosuresBody) -> Options:
     """How a body wants its table read. Raises `Refusal`."""
     if body.encoding and not is_encoding(body.encoding):
         raise Refusal("invalid-body", errors=[("/encoding", "is not a known encoding, such as windows-1251")])

@@ -49,6 +49,7 @@ class BookingDetails(Record, frozen=True):
     guest: str = ""
     forget_at_ms: int = 0
     subject: str = ""
+    is_history: bool = False  # a guest's, imported without an event: forgetting the name emits none either
 
 
 class BookingChange(Record, frozen=True):

@@ -112,7 +112,8 @@ def _are_too_long(*texts: str) -> bool:
 
 def forget_guest(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """The time for which the name of a guest is kept is over."""
-    booking = tables.bookings.by_id[booking_id]
+    booking, is_history = tables.bookings.by_id[booking_id], tables.bookings.details[booking_id].is_history
     tables.bookings.erase(structs.replace(booking, user_id=ERASED, revision=context.revision))
     tables.accounts.note_forgotten_guests(context.now_ms)
-    context.record(BookingsErased((booking_id,), context.now_ms))
+    if not is_history:
+        context.record(BookingsErased((booking_id,), context.now_ms))

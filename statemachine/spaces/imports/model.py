@@ -35,6 +35,35 @@ class NewPerson(Record, frozen=True):
     display_name: str = ""
 
 
+class PastBooking(Record, frozen=True):
+    """A booking that has begun, of an account, of a guest, or anonymous."""
+
+    booking_id: str
+    space_id: str
+    seat_id: str
+    start_cell: int
+    end_cell: int
+    created_at_ms: int
+    user_id: str = ""
+    guest: str = ""
+    note: str = ""
+
+
+class History(Record, frozen=True):
+    """Past bookings that overlapped no archived one when `ArchiveMark.imports` was `checked_at`. `entropy` salts their rows."""
+
+    bookings: tuple[PastBooking, ...]
+    checked_at: int
+    entropy: bytes
+
+
+class JobPart(Record, frozen=True):
+    """Marks a command as a part of a job that is to add `rows`. The audit log gets one record, with the first part that adds any."""
+
+    rows: int
+    is_recorded: bool
+
+
 class ImportSeats(Record, frozen=True, tag=81):
     """Add seats and update the details of existing ones, atomically. Never affects a booking."""
 
@@ -42,15 +71,18 @@ class ImportSeats(Record, frozen=True, tag=81):
 
 
 class ImportBookings(Record, frozen=True, tag=82):
-    """Enter all of these bookings, or none. One that there is already stays as it is."""
+    """Enter all of these bookings, or none. One that there is already stays as it is. Rows are numbered through `items`, then `history`."""
 
     items: tuple[BookFor, ...]
+    history: History | None = None
+    part: JobPart | None = None
 
 
 class ImportPeople(Record, frozen=True, tag=80):
     """Create accounts for these people atomically. Existing accounts are unchanged."""
 
     people: tuple[NewPerson, ...]
+    part: JobPart | None = None
 
 
 ImportCommand = ImportSeats | ImportBookings | ImportPeople

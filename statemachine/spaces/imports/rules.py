@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, insort
 from collections import Counter
+from dataclasses import dataclass, field
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.groups.model import GroupsChanged
@@ -39,7 +40,14 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.registry import rule
-from deskraft.statemachine.spaces.imports.model import ImportBookings, Imported, ImportPeople, ImportSeats
+from deskraft.statemachine.spaces.imports import past_bookings
+from deskraft.statemachine.spaces.imports.model import (
+    ImportBookings,
+    Imported,
+    ImportPeople,
+    ImportSeats,
+    JobPart,
+)
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, seat_name
 from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_sound, freed_by, rules_of
 from deskraft.statemachine.spaces.spaces.seat_fields import are_values_sound
@@ -93,14 +101,22 @@ def import_people(
             context.record(GroupsChanged(user.id, person.groups, actor_id, context.now_ms))
         if person.blocked:
             users.block_new_account(tables, context, actor_id, user.id)
-    return _record_import(tables, context, actor_id, "people-imported", position, words)
+    return _record_import(tables, context, actor_id, "people-imported", position, words, command.part)
 
 
-def judge_people(tables: Tables, command: ImportPeople) -> list[str]:
-    """The result that each row would have."""
+@dataclass
+class NewAccounts:
+    """What the rows so far would add: login keys, and members by group."""
+
+    login_keys: set[str] = field(default_factory=set)
+    joining: Counter[str] = field(default_factory=Counter)
+
+
+def judge_people(tables: Tables, command: ImportPeople, earlier: NewAccounts | None = None) -> list[str]:
+    """The result that each row would have. `earlier` carries on from the previous part of the same file."""
     words: list[str] = []
-    met: set[str] = set()
-    joining: Counter[str] = Counter()
+    earlier = earlier or NewAccounts()
+    met, joining = earlier.login_keys, earlier.joining
     room = MAX_USERS - len(tables.accounts.users)
     for person in command.people:
         if person.login_key in tables.accounts.users_by_login or person.login_key in met:
@@ -232,23 +248,30 @@ def import_bookings(
 ) -> Outcome:
     """Enter bookings of people and guests."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    items = command.items
-    if len(items) > MAX_IMPORTED or len({each.want.booking_id for each in items}) < len(items):
+    items, past = command.items, command.history.bookings if command.history else ()
+    ids = [*(each.want.booking_id for each in items), *(each.booking_id for each in past)]
+    if len(ids) > MAX_IMPORTED or len(set(ids)) < len(ids):
         return context.refuse("malformed")
-    if not all(_is_item_sound(each) for each in items):
+    if not (all(map(_is_item_sound, items)) and all(map(past_bookings.is_sound, past))):
         return context.refuse("malformed")
     words = judge_bookings(tables, context, command)
     if isinstance(words, str):
         return context.refuse(words)
     position = len(context.events)
-    for item, word in zip(items, words, strict=True) if not summary(words).refused else ():
-        if word == ADDED:
-            _enter(tables, context, actor_id, item)
-    return _record_import(tables, context, actor_id, "bookings-imported", position, words)
+    if not summary(words).refused:
+        if command.history is not None:  # first, so that it is the older part of a user's list
+            new = [each for each, word in zip(past, words[len(items) :], strict=True) if word == ADDED]
+            past_bookings.enter(tables, context, command.history, new)
+        for item, word in zip(items, words, strict=False):
+            if word == ADDED:
+                _enter(tables, context, actor_id, item)
+    return _record_import(tables, context, actor_id, "bookings-imported", position, words, command.part)
 
 
 def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBookings) -> list[str] | Code:
     """The result that each row would have; or a refusal of the whole command, such as `rules-changed`."""
+    if command.history is not None and command.history.checked_at != tables.archive.mark.imports:
+        return "rules-changed"
     words: list[str] = []
     taken: dict[str, list[tuple[int, int]]] = {}  # by seat, what the rows before take, in order
     for item in command.items:
@@ -263,16 +286,34 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
         if fault is None:
             places = taken.setdefault(seat_name(want.space_id, want.seat_id), [])
             place = (want.start_cell, placement.end_of(want))
-            at = bisect_left(places, place)
-            beside = places[max(0, at - 1) : at + 1]
-            if any(start < place[1] and place[0] < end for start, end in beside):
+            if _overlaps(places, place):
                 fault = "seat-taken"
             elif not placement.is_free(tables, want):
                 fault = placement.conflict_reason(tables, want)
             else:
                 insort(places, place)
         words.append(fault or ADDED)
+    for past in command.history.bookings if command.history else ():
+        if past_bookings.is_there(tables, past):
+            words.append(UNCHANGED)
+            continue
+        places = taken.setdefault(seat_name(past.space_id, past.seat_id), [])
+        place = (past.start_cell, past.end_cell)
+        fault = (
+            "seat-taken"
+            if _overlaps(places, place)
+            else past_bookings.refusal_of(tables, context.now_ms, past)
+        )
+        if fault is None:
+            insort(places, place)
+        words.append(fault or ADDED)
     return words
+
+
+def _overlaps(places: list[tuple[int, int]], place: tuple[int, int]) -> bool:
+    """`places` are in order and do not overlap each other."""
+    at = bisect_left(places, place)
+    return any(start < place[1] and place[0] < end for start, end in places[max(0, at - 1) : at + 1])
 
 
 def _is_item_sound(item: BookFor) -> bool:
@@ -319,13 +360,21 @@ def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor) 
 
 
 def _record_import(
-    tables: Tables, context: ApplyContext, actor_id: str, what: str, position: int, words: list[str]
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    what: str,
+    position: int,
+    words: list[str],
+    part: JobPart | None = None,
 ) -> Outcome:
     """The answer; with a record in the audit when anything was changed."""
     found = summary(words)
     if found.refused:
         return context.refuse("import-refused", details=found)
-    if found.added or found.changed:
-        detail = f"{found.added} added, {found.changed} changed"
+    if (found.added or found.changed) and not (part and part.is_recorded):
+        detail = (
+            f"{part.rows} to be added in parts" if part else f"{found.added} added, {found.changed} changed"
+        )
         audit.record(tables, context.index, position, actor_id, what, "", detail)
     return Outcome("ok", context.index, position, found)

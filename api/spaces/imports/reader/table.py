@@ -127,6 +127,13 @@ class Table:
     row_count: int = 0
     date_order: times.DateOrder = field(default_factory=times.DateOrder)
     mixed_fields: frozenset[str] = frozenset()
+    count_sheet_rows: Callable[[], int] | None = None
+
+    def least_rows(self) -> int:
+        """A quick count before `scan`: exact for CSV; for a workbook it may be too low."""
+        if self.count_sheet_rows is not None:
+            return max(0, self.count_sheet_rows() - self.header.record.line)
+        return sum(1 for _ in self._data())
 
     def scan(self, max_rows: int = MAX_IMPORTED) -> None:
         """Check the header, count the rows and learn the date order. Raises `LineError` if the file cannot be read as a whole."""
@@ -139,7 +146,7 @@ class Table:
         for line, cells in self._data():
             self.row_count += 1
             if self.row_count > max_rows:
-                raise LineError(line, "too-many-rows", f"a table may have {max_rows} rows", str(max_rows))
+                raise too_many_rows(line, max_rows)
             if self.sheet:
                 kept.append((line, tuple(cells)))
             for name in dated:
@@ -239,6 +246,12 @@ def open_table(
     return Table(what, options, header, partial(delimited.records, text, header.record), encoding)
 
 
+def too_many_rows(line: int, max_rows: int) -> LineError:
+    """The error for a table that is too long."""
+    advice = "send it as an import job" if max_rows == MAX_IMPORTED else "split it"
+    return LineError(line, "too-many-rows", f"a table may have {max_rows} rows: {advice}", str(max_rows))
+
+
 def tidy(text: str) -> str:
     """A text as a cell yields it: on one line, composed (NFC), and without padding. Spaces inside are kept."""
     if _BREAK.search(text):
@@ -268,6 +281,7 @@ def _of_workbook(book: Workbook, what: What, options: Options) -> Table:
         "",
         sheet,
         book.sheets,
+        count_sheet_rows=partial(book.least_rows, sheet),
     )
 
 

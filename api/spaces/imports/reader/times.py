@@ -12,7 +12,7 @@ A weekday may stand beside the date, and must be the right one. The time comes a
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta, timezone
 from functools import cache, lru_cache
@@ -84,9 +84,9 @@ class AmbiguousDateError(ValueError):
 class DateOrder:
     """The order of day, month and year in one table: stated, or learnt from all of its dates."""
 
-    def __init__(self, stated: Order | None = None) -> None:
+    def __init__(self, stated: Order | None = None, possible: Iterable[Order] = ORDERS) -> None:
         self._stated = stated
-        self._possible = set(ORDERS)
+        self._possible = set(possible)
         self._seen: set[Order] = set()
         self._undecided = False
 
@@ -102,6 +102,11 @@ class DateOrder:
         """Take this order if the dates allow it."""
         if order in self._possible:
             self._possible = {order}
+
+    @property
+    def possible(self) -> list[Order]:
+        """The orders that no date has ruled out."""
+        return sorted(self._possible)
 
     @property
     def name(self) -> str:

@@ -92,6 +92,13 @@ class Workbook:
                         repeated[column] = last, cells[column]
                 yield line, cells
 
+    def least_rows(self, name: str) -> int:
+        """A lower bound of the rows of a sheet that have a value, without parsing it."""
+        with _damage_refused():
+            xml = self._archive.read(self._paths[name])
+        filled = xml.count(b"</v></c></row>") + xml.count(b"</t></is></c></row>")
+        return filled - xml.count(b"<v></v></c></row>") - xml.count(b"<t></t></is></c></row>")
+
     def _special_cells(self, name: str) -> tuple[dict[int, list[tuple[int, int]]], dict[int, list[int]]]:
         """By row: the column and last row of each merge that begins there, and the columns of formulas without a result."""
         from openpyxl.utils import column_index_from_string

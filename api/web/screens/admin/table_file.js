@@ -21,10 +21,12 @@ function lineText({ code, value, detail }) {
     return t("line.column-missing", { value: fieldName(value.replace(/_(id|at)$/, "")) });
   if (code === "unknown-space" && !value) return t("file.noSpace");
   if (code === "invalid-time" && !value) return t("line.missing-value");
+  if (code === "too-many-rows")
+    return t(`line.${code}`, { value: Number(value).toLocaleString(document.documentElement.lang) });
   return knows(`admin.line.${code}`) ? t(`line.${code}`, { value }) : detail;
 }
 
-function base64Of(file) {
+export function base64Of(file) {
   return new Promise((resolve, reject) => {
     const reader = new FileReader();
     reader.onload = () => resolve(String(reader.result).split(",")[1] ?? "");
@@ -54,8 +56,12 @@ export class TableFile {
     const file = this.input.files?.[0];
     if (!file) throw new Mistake(t("file.changed"));
     if (file.size > MAX_BYTES) throw new Mistake(t("line.file-too-large", { value: MAX_BYTES / 2 ** 20 }));
-    const given = Object.entries(this.options).filter(([, value]) => value);
-    return { file: await base64Of(file), ...Object.fromEntries(given) };
+    return { file: await base64Of(file), ...this.given() };
+  }
+
+  /** The members of a request that carry the corrections. */
+  given() {
+    return Object.fromEntries(Object.entries(this.options).filter(([, value]) => value));
   }
 
   /** The answer to a dry run or an import, or the problem `import-refused`. */

@@ -5,8 +5,9 @@ import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { say } from "../../lib/i18n.js";
-import { busy } from "../../lib/ui.js";
-import { button, choice, field, fill, frame, load, spaceChoices, t } from "./common.js";
+import { busy, toast } from "../../lib/ui.js";
+import { button, check, choice, field, fill, frame, load, spaceChoices, t } from "./common.js";
+import { ImportJob, isLarge, needsJob } from "./import_job.js";
 import { TableFile } from "./table_file.js";
 
 const IMPORT = "/api/v1/admin/import";
@@ -23,44 +24,86 @@ function importing(spaces) {
   const hint = el("p", { class: "note" });
   const shown = el("div", { class: "table-report", tabindex: -1 });
   let latest = 0; // an answer about an earlier choice is dropped
+  /** @type {ImportJob | null} */
+  let job = null;
+  const history = el("input", { type: "checkbox", name: "history" });
+  const historyField = el(
+    "div",
+    {},
+    check(t("importHistory"), history),
+    el("p", { class: "note", text: t("importHistory.hint") }),
+  );
+  const finish = (done) => {
+    const good = !done.lines?.length;
+    fill(shown, good && el("p", { class: "good", text: t("imported") }), file.report(done));
+    if (!shown.isConnected) toast(good ? t("imported") : t("linesWrong", { count: done.lines.length }));
+  };
+  const stopped = () =>
+    fill(shown, !job?.dryRun && el("p", { class: "warn", role: "status", text: t("job.stopped") }));
+  /** The form is locked while a job imports; "Stop" is outside the lock. */
+  const runJob = async (running, dryRun) => {
+    fill(shown, running.node);
+    shown.removeAttribute("aria-busy"); // the progress is to be announced
+    lock(!dryRun);
+    try {
+      return await running.run(dryRun);
+    } finally {
+      if (!dryRun) lock(false);
+    }
+  };
   const carryOut = (body) =>
     load(shown, async () => {
       try {
-        const done = (await ask("POST", IMPORT, { body, slow: true })).body;
-        fill(shown, el("p", { class: "good", text: t("imported") }), file.report(done));
+        finish(job ? await runJob(job, false) : (await ask("POST", IMPORT, { body, slow: true })).body);
       } catch (problem) {
         if (problem.code !== "import-refused") throw problem;
-        fill(shown, file.report(problem.body)); // somebody was quicker
+        finish(problem.body); // somebody was quicker
       }
     });
   const look = () =>
     load(shown, async () => {
-      const mine = ++latest;
-      const body = {
+      const mine = forget();
+      const chosen = file.input.files?.[0];
+      const terms = {
         what: what.value,
-        ...(await file.body()),
         ...(space.value && what.value !== "people" ? { space_id: space.value } : {}),
+        ...(history.checked && what.value === "bookings" ? { history: true } : {}),
       };
-      const found = (await ask("POST", `${IMPORT}?dry_run=true`, { body, slow: true })).body;
+      const body = isLarge(chosen) ? null : { ...terms, ...(await file.body()) };
+      let found = body && (await ask("POST", `${IMPORT}?dry_run=true`, { body, slow: true })).body;
+      if (mine === latest && (!found || needsJob(found))) {
+        job = new ImportJob(chosen, { ...terms, ...file.given() }, stopped);
+        found = await runJob(job, true);
+      }
       if (mine !== latest) return;
       const work = !found.lines.length && found.added + found.changed > 0;
       const go = button(t("importNow"), () => carryOut(body), "main");
       fill(shown, file.report(found), work && el("div", { class: "row" }, go));
     });
+  const forget = () => {
+    job?.stop();
+    job = null;
+    latest += 1;
+    return latest;
+  };
+  const lock = (locked) => {
+    for (const each of [what, space, history, file.input, checkButton]) each.disabled = locked;
+  };
   const file = new TableFile(look);
   const begin = () => {
-    latest += 1;
+    forget();
+    historyField.hidden = what.value !== "bookings";
     spaceField.hidden = what.value === "people";
     hint.textContent = t(`importHint.${what.value}`);
     fill(shown);
   };
   what.addEventListener("change", () => file.reset());
-  for (const each of [what, space, file.input]) each.addEventListener("change", begin);
+  for (const each of [what, space, history, file.input]) each.addEventListener("change", begin);
   begin();
-  const check = el("button", { text: t("checkFile") });
+  const checkButton = el("button", { text: t("checkFile") });
   const submit = (event) => {
     event.preventDefault();
-    busy(check, look);
+    busy(checkButton, look);
   };
   return el(
     "form",
@@ -69,8 +112,9 @@ function importing(spaces) {
     el("p", { class: "note", text: t("importHint") }),
     el("div", { class: "table-fields" }, field(t("table"), what), spaceField),
     hint,
+    historyField,
     field(t("file"), file.input),
-    el("div", { class: "row" }, check),
+    el("div", { class: "row" }, checkButton),
     shown,
   );
 }

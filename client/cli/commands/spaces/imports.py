@@ -14,6 +14,7 @@ from deskraft.client.cli import completion, context, terminal
 from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing
 from deskraft.client.cli.commands.spaces.consent import explain as explain_change
+from deskraft.client.cli.commands.spaces.import_progress import ProgressBar
 from deskraft.client.errors import Refused
 from deskraft.client.models import Holidays
 from deskraft.client.private_files import write_private
@@ -37,6 +38,7 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     help="Into this space, whatever the table says.",
 )
 @click.option("--dry-run", is_flag=True, help="Only show how the file is read, and what would be done.")
+@click.option("--history", is_flag=True, help="Also import past bookings. Nobody is notified of those.")
 @table_reading.reading_options
 @context.writing
 def import_(
@@ -44,12 +46,14 @@ def import_(
     file: Path,
     space_id: str | None,
     dry_run: bool,
+    history: bool,
     **given: Any,
 ) -> None:
     """Import people, seats or bookings from a CSV or .xlsx file.
 
-    All of it, or nothing. For administrators. It takes what `deskraft export --table` writes, what LibreBooking and MRBS export, and
-    your own tables with headings in English, Russian or German. To import a file again is harmless.
+    For administrators. Nothing is imported unless every row is valid. It takes what `deskraft export --table` writes, what LibreBooking
+    and MRBS export, and your own tables with headings in English, Russian or German, with up to 250,000 rows.
+    To import a file again is harmless, and resumes an import that was interrupted.
     People get no password: `deskraft user reset LOGIN` makes one. An import never makes an administrator or staff.
 
     \b
@@ -57,11 +61,23 @@ def import_(
       deskraft import people members.xlsx --dry-run
       deskraft import seats resources.csv --space hq --column Wing=zone
       deskraft import bookings reservations.csv --space hq --date-order dmy
+      deskraft import bookings mrbs-report.csv --space hq --history
     """
+    if history and what != "bookings":
+        raise click.UsageError("--history goes with bookings")
     data, options = table_reading.read_file(file), table_reading.read_options(given)
 
     async def work(client: Client) -> Imported:
-        return await client.import_table(what, data, space_id=space_id, dry_run=dry_run, options=options)
+        with ProgressBar(dry_run=dry_run) as bar:
+            return await client.import_table(
+                what,
+                data,
+                space_id=space_id,
+                dry_run=dry_run,
+                options=options,
+                history=history,
+                progress=bar.show,
+            )
 
     found = context.run(work, explain)
     table_reading.report(found)

@@ -114,6 +114,8 @@ def summary(found: ImportView) -> list[str]:
     ]
     if found.skipped:
         messages.append(f"{found.skipped} {would}skipped.")
+    if any(each.reason == "past" for each in found.preview):
+        messages.append("To import past bookings too, add --history.")
     if found.as_guests:
         messages.append(f"{found.as_guests} for people without an account: as guests, under their name.")
     return messages

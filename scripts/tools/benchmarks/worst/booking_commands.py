@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import cycle
+
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits
@@ -25,7 +27,13 @@ from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWait
 from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportSeats, SeatsOfSpace
+from deskraft.statemachine.spaces.imports.model import (
+    History,
+    ImportBookings,
+    ImportSeats,
+    PastBooking,
+    SeatsOfSpace,
+)
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk, RemoveKiosk
 from deskraft.statemachine.spaces.pictures.model import (
@@ -367,6 +375,37 @@ def _import_everywhere(office: Office) -> Command:
             for space in office.state.spaces.by_id.values()
         )
     )
+
+
+def _import_history(office: Office, days_ago: int) -> Command:
+    """Each of another user, on one of the seats that are free."""
+    last = office.now_ms // CELL_MS - days_ago * CELLS_PER_DAY
+    users = cycle([MEMBER, *office.people])
+    past = tuple(
+        PastBooking(
+            f"past{at}",
+            SPACE,
+            f"s{office.size.seats - 4}",
+            last - at - 1,
+            last - at,
+            1,
+            next(users),
+            "",
+            "Imported",
+        )
+        for at in range(office.size.request(limits.MAX_IMPORTED))
+    )
+    return ImportBookings((), History(past, office.state.archive.mark.imports, b"entropy"))
+
+
+@command(ImportBookings, "of history into the archive")
+def _import_old_history(office: Office) -> Command:
+    return _import_history(office, 8)
+
+
+@command(ImportBookings, "of recent history")
+def _import_recent_history(office: Office) -> Command:
+    return _import_history(office, 2)
 
 
 @command(ImportBookings)

@@ -22,6 +22,7 @@ PLACEHOLDERS = {
     "waiting_id": "w0",
     "sink_id": "hook0",
     "webhook_id": "hook0",
+    "job_id": "none",
     "provider": "unknown",  # a known one would be asked for its settings over the network
     "key": KIOSK_KEY,
     "secret": OWN_FEED,
@@ -133,6 +134,9 @@ for _by in ("day", "group"):
 read(V1 + "/admin/export", "?what=people&search=p1")
 read(V1 + "/admin/export", f"?what=seats&space_id={SPACE}")
 read(V1 + "/admin/export", "?what=closures")
+read(
+    V1 + "/admin/import-jobs/{job_id}", statuses=(421,)
+)  # a look-up; the report of a job is trimmed as it grows
 read(V1 + "/admin/export", f"?what=bookings&from={date_of(1)}&to={date_of(18)}")
 
 

@@ -481,6 +481,8 @@ def _kept(acts: list[Act], state: State, bookings: Container[str]) -> list[str]:
         there = [item.booking_id for item in items if item.booking_id in bookings]
         if isinstance(command, ImportBookings):
             there = [it.want.booking_id for it in command.items if it.want.booking_id in bookings]
+            past = command.history.bookings if command.history else ()
+            there += [it.booking_id for it in past if it.booking_id in bookings]
         elif isinstance(command, ImportPeople):
             there = [it.user_id for it in command.people if it.user_id in state.accounts.users]
         whole = outcome.result.added if isinstance(outcome.result, Imported) else len(items)

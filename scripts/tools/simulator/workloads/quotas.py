@@ -18,10 +18,12 @@ from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MINUTES, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import (
+    History,
     ImportBookings,
     ImportPeople,
     ImportSeats,
     NewPerson,
+    PastBooking,
     SeatsOfSpace,
 )
 from deskraft.statemachine.spaces.pictures.model import AddPicturePart, PutPicture
@@ -125,6 +127,16 @@ def _import(name: str, state: State, regulars: tuple[str, ...], dice: random.Ran
         known = (state.spaces.details_of(ANNEX, seat) or SeatDetails(ANNEX, seat, seat) for seat in SEATS)
         repaired = tuple(replace(each, outages=(), retired=False) for each in known)
         return "import-seats", ImportSeats((SeatsOfSpace(ANNEX, revision, repaired),))
+    if roll < 0.55 and state.version >= 3:
+        imports = (
+            state.archive.mark.imports
+        )  # each import has an hour of its own, so none overlaps the archive
+        start = 12 * (imports + 1)
+        past = tuple(
+            PastBooking(row, ANNEX, seat, start, start + 12, 1, dice.choice(regulars), "", "a note")
+            for row, seat in zip(rows, SEATS, strict=False)
+        )
+        return "import-bookings", ImportBookings((), History(past, imports, name.encode()))
     grid = DayGrid(revision, 12, windows_under(rules_of(state, ANNEX)))
     items = tuple(BookFor(dice.choice(regulars), "", "", some_place(row, grid, dice)) for row in rows)
     return "import-bookings", ImportBookings(items)

@@ -1,0 +1,75 @@
+"""Rows of past bookings, when they are imported as history. They need not fit today's slots or opening hours."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import datetime
+
+from deskraft.api.core.local_time import zone_of
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.imports.bookings import cell_of, end_of, is_there, local_text, note_of, owner_of
+from deskraft.api.spaces.imports.directory import Directory
+from deskraft.api.spaces.imports.plans import Ledger
+from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.table import Row
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports import past_bookings
+from deskraft.statemachine.spaces.imports.model import PastBooking
+from deskraft.statemachine.spaces.spaces.model import Space, seat_name
+from deskraft.statemachine.state import State
+
+_NAMES = ("login", "who", "guest", "creator")
+
+
+def past_booking(
+    state: State, row: Row, directory: Directory, starts: datetime, ledger: Ledger, now_ms: int
+) -> tuple[PastBooking, bool]:
+    """The booking of a row, and whether the state has it already. A row that names nobody is anonymous. Raises `LineError`."""
+    space = directory.space(state, row)
+    start_cell = cell_of(space, row, "starts", starts)
+    end_cell = cell_of(space, row, "ends", end_of(row, starts))
+    if end_cell <= start_cell:
+        raise row.error("ends", "ends-before-start", "it does not end after it starts")
+    if end_cell - start_cell > MAX_BOOKING_CELLS:
+        days = str(MAX_BOOKING_CELLS // CELLS_PER_DAY)
+        raise row.error("ends", "booking-too-long", f"a booking may last {days} days: split it", days)
+    seat_id = directory.seat_id(state, space, row, row.get("seat"))
+    if seat_id is None:
+        raise row.error("seat", "unknown-seat", f"{space.id} has no seat {row.get('seat')[:100]}")
+    user, guest = owner_of(state, row, directory) if any(map(row.get, _NAMES)) else (None, "")
+    past = PastBooking(
+        uuid7(now_ms), space.id, seat_id, start_cell, end_cell, _created_at_ms(space, row, start_cell * CELL_MS),
+        user.id if user else "", guest, note_of(row, ledger),
+    )  # fmt: skip
+    seat = seat_name(space.id, seat_id)
+    return past, past_bookings.is_there(state, past) or is_there(state, seat, start_cell, end_cell, user, row)
+
+
+def is_anonymised(state: State, past: PastBooking, now_ms: int) -> bool:
+    """Whether it names somebody, and is too old to be stored with the name."""
+    return bool(past.user_id or past.guest) and past_bookings.owner_of(state, past, now_ms) == ERASED
+
+
+def values_of(state: State, past: PastBooking, now_ms: int) -> dict[str, str]:
+    """The fields of a past booking for the preview, as they would be stored."""
+    space = state.spaces.by_id.get(past.space_id)
+    values = {"space": past.space_id, "seat": past.seat_id}
+    if space is not None:
+        values |= {"starts": local_text(space, past.start_cell), "ends": local_text(space, past.end_cell)}
+    if past_bookings.owner_of(state, past, now_ms) != ERASED:
+        user = state.accounts.users.get(past.user_id)
+        values |= {"login": user.login if user else "", "guest": past.guest, "note": past.note}
+    return {name: text for name, text in values.items() if text}
+
+
+def _created_at_ms(space: Space, row: Row, start_ms: int) -> int:
+    """When the row says that it was made, for the lead times of reports; otherwise its start."""
+    with suppress(LineError, OverflowError):
+        day, clock = row.when("created")
+        if day is not None and clock is not None:
+            made = clock.on(day)
+            made_ms = int(made.replace(tzinfo=made.tzinfo or zone_of(space.timezone)).timestamp() * 1000)
+            return made_ms if 0 < made_ms < start_ms else start_ms
+    return start_ms

@@ -1,0 +1,108 @@
+"""Runs `worker` for a file, and holds the rows that it returns, encoded."""
+
+from __future__ import annotations
+
+import asyncio
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+
+from msgspec import DecodeError, msgpack
+
+from deskraft.api.core.problems import Refusal
+from deskraft.api.spaces.imports.jobs import worker
+from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.table import Row, Table
+from deskraft.api.spaces.imports.reader.times import DateOrder
+from deskraft.wire.problems import LineView, ReadingView
+
+MAX_PARSING_SECONDS = 600  # then the import job stops
+
+_decode_message = msgpack.Decoder(worker.Message).decode
+_decode_cells = msgpack.Decoder(list[worker.Cells]).decode
+
+
+@dataclass
+class ParsedFile:
+    """The rows of a file. `table` has what they need of it, and no records."""
+
+    table: Table
+    reading: ReadingView
+    encoded: list[bytes]
+
+    def batches(self) -> Iterator[list[Row]]:
+        """Decodes one at a time."""
+        for data in self.encoded:
+            yield [
+                Row(
+                    each.line,
+                    each.cells,
+                    self.table,
+                    each.is_total,
+                    _error(each.fault) if each.fault else None,
+                )
+                for each in _decode_cells(data)
+            ]
+
+
+async def parse(
+    task: worker.Task, pieces: list[bytes], progress: Callable[[int, int], None]
+) -> ParsedFile | worker.Unreadable:
+    """Takes the file out of `pieces`. `progress` is called on a thread. Raises `Refusal` if the process fails."""
+    # `Popen` uses vfork, whereas the event loop's own subprocesses would copy the page tables of the whole state.
+    process = subprocess.Popen(  # noqa: S603, ASYNC220 - our own module
+        [sys.executable, "-P", "-m", worker.__name__], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    )
+    talk = asyncio.get_running_loop().run_in_executor(None, _talk, process, task, pieces, progress)
+    try:
+        async with asyncio.timeout(MAX_PARSING_SECONDS):
+            return await talk
+    except (OSError, DecodeError) as error:  # a timeout too
+        detail = "The file could not be read with the node's time and memory. Split it, or save it as CSV."
+        raise Refusal("internal", detail) from error
+    finally:
+        process.kill()
+
+
+def _talk(
+    process: subprocess.Popen[bytes],
+    task: worker.Task,
+    pieces: list[bytes],
+    progress: Callable[[int, int], None],
+) -> ParsedFile | worker.Unreadable:
+    assert process.stdin is not None
+    assert process.stdout is not None
+    with process:
+        with suppress(BrokenPipeError), process.stdin:  # its output then ends early
+            worker.send(process.stdin, task)
+            process.stdin.writelines(pieces)
+        pieces.clear()
+        return collect(task, partial(worker.receive, process.stdout), progress)
+
+
+def collect(
+    task: worker.Task, receive: Callable[[], bytes], progress: Callable[[int, int], None]
+) -> ParsedFile | worker.Unreadable:
+    """Take the worker's messages up to its last. Raises DecodeError if they end early."""
+    encoded = []
+    while True:
+        match message := _decode_message(receive()):
+            case worker.Progress():
+                progress(message.done, message.total)
+            case worker.Batch():
+                encoded.append(message.rows)
+            case worker.Parsed():
+                table = Table(
+                    task.what, task.options, message.header, lambda: iter(()), row_count=message.row_count,
+                    date_order=DateOrder(task.options.date_order, message.possible_orders), mixed_fields=message.mixed_fields,
+                )  # fmt: skip
+                return ParsedFile(table, message.reading, encoded)
+            case worker.Unreadable():
+                return message
+
+
+def _error(fault: LineView) -> LineError:
+    return LineError(fault.line, fault.code, fault.detail, fault.value, fault.column)

@@ -1,0 +1,324 @@
+"""The life of an import job on its node: receiving, reading, checking, importing."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from functools import partial
+from itertools import count, islice
+from typing import TypeVar
+
+from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.imports.jobs import parsing, worker
+from deskraft.api.spaces.imports.plans import SKIPPED, first_lines
+from deskraft.api.spaces.imports.review import ROWS_A_TURN, Entry, Review, fits_one_entry
+from deskraft.api.spaces.imports.schemas import ImportJobBody, options_of
+from deskraft.node.replica import (
+    NoRoomError,
+    NotYetError,
+    OutcomeUnknownError,
+    OverloadedError,
+    Replica,
+    UnavailableError,
+)
+from deskraft.statemachine.accounts.security_log.model import Origin
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportCommand, Imported, JobPart
+from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED
+from deskraft.statemachine.versions import SINCE
+from deskraft.wire.problems import LineView
+from deskraft.wire.tables import ImportJobView, ImportView
+
+MAX_JOB_ROWS = 250_000  # of the file of an import job: the line error too-many-rows
+MAX_JOB_FILE_BYTES = 64 * 1024 * 1024  # of the file of an import job: the line error file-too-large
+MAX_JOB_UNPACKED_BYTES = (
+    256 * 1024 * 1024
+)  # of the workbook of an import job: the line error workbook-too-large
+MAX_JOBS = 4  # import jobs on one node: the longest unused is forgotten, or overloaded if all are running
+JOB_KEPT_SECONDS = 900  # an import job that is neither running nor asked for is forgotten then
+PART_ROWS = 200  # of an import job in one log entry
+MAX_CHECKS = 20  # of one import job, while other changes outdate its validation: then it stops
+PATIENCE_SECONDS = 60  # for which an import job waits for the cluster: then it stops
+_ATTEMPT_SECONDS = 5.0
+_RETRY_SECONDS = 0.25
+
+T = TypeVar("T")
+log = logging.getLogger("deskraft.api")
+
+
+@dataclass(frozen=True)
+class Caller:
+    """In whose name the parts are proposed. The job stops when this session ends."""
+
+    user_id: str
+    session_id: str
+    origin: Origin | None
+
+
+class Job:
+    """One file. `ImportJobView` explains its states."""
+
+    def __init__(
+        self, replica: Replica, caller: Caller, body: ImportJobBody, one_at_a_time: asyncio.Lock
+    ) -> None:
+        self.id = uuid7(replica.now_ms())
+        self.caller = caller
+        self.asked_at = time.monotonic()
+        self._replica = replica
+        self._body = body
+        self._dry_run = body.dry_run
+        self._task = worker.Task(
+            body.what,
+            options_of(body),
+            body.space_id is not None,
+            ROWS_A_TURN,
+            MAX_JOB_ROWS,
+            MAX_JOB_UNPACKED_BYTES,
+        )
+        self._one_at_a_time = one_at_a_time
+        self._status, self._done, self._total = "receiving", 0, body.size
+        self._pieces: list[bytes] = []
+        self._file: parsing.ParsedFile | None = None
+        self._running: asyncio.Task[None] | None = None
+        self._keys = (f"import {self.id} {number}" for number in count())
+        self._added = self._changed = 0
+        self._result: ImportView | None = None
+        self._refusal: Refusal | None = None
+        if body.size > MAX_JOB_FILE_BYTES:
+            megabytes = str(MAX_JOB_FILE_BYTES // 2**20)
+            self._refuse(
+                worker.Unreadable(
+                    LineView(1, "file-too-large", f"a file may have {megabytes} MiB: split it", megabytes),
+                    None,
+                )
+            )
+
+    @property
+    def is_running(self) -> bool:
+        """Whether it advances without a request."""
+        return self._running is not None and not self._running.done()
+
+    def view(self) -> ImportJobView:
+        """The job as the API shows it."""
+        refusal = self._refusal
+        code, detail = (refusal.code, refusal.detail or KINDS[refusal.code].title) if refusal else ("", "")
+        return ImportJobView(self.id, self._status, self._done, self._total, self._result, code, detail)
+
+    def receive(self, offset: int, data: bytes) -> None:
+        """Take the next piece of the file; one that has arrived before is ignored. The last one starts the work. Raises `Refusal`."""
+        if self._status != "receiving" or offset + len(data) <= self._done:
+            return
+        if offset != self._done:
+            raise Refusal(
+                "invalid-body", errors=[("/offset", f"must be {self._done}, the bytes received so far")]
+            )
+        if offset + len(data) > self._total:
+            raise Refusal(
+                "invalid-body", errors=[("/data", f"goes beyond the file's size of {self._total} bytes")]
+            )
+        self._pieces.append(data)
+        self._done += len(data)
+        if self._done == self._total:
+            self._begin("reading")
+
+    def start(self, caller: Caller) -> None:
+        """Make a dry run a real import. A checked file is checked again first."""
+        self.caller, self._dry_run = caller, False
+        if self._status == "checked":
+            self._begin("checking")
+
+    def cancel(self) -> None:
+        """Stop for good. The parts that are applied stay."""
+        if self._running is not None:
+            self._running.cancel()
+
+    def _begin(self, status: str) -> None:
+        self._result = None
+        self._advance(status, 0, 0)
+        self._running = asyncio.create_task(self._run())
+
+    def _advance(self, status: str, done: int, total: int) -> None:
+        self._status, self._done, self._total = status, done, total
+
+    def _count(self, rows: int) -> None:
+        self._done += rows
+
+    def _refuse(self, found: worker.Unreadable) -> None:
+        self._status, self._result = (
+            "refused",
+            ImportView(True, 0, 0, 0, 0, 0, 0, [found.error], found.reading),
+        )
+
+    async def _run(self) -> None:
+        try:
+            await self._read_and_import()
+        except Refusal as refusal:
+            self._status, self._refusal = "stopped", refusal
+        except Exception:
+            log.exception("event=internal-error incident=%s in an import job", self.id)
+            self._status, self._refusal = "stopped", Refusal("internal", f"It has been logged as {self.id}.")
+        finally:
+            self.asked_at = time.monotonic()
+            if self._status != "checked":
+                self._file = None
+
+    async def _read_and_import(self) -> None:
+        if self._file is None:
+            async with self._one_at_a_time:
+                found = await parsing.parse(self._task, self._pieces, partial(self._advance, "reading"))
+            if isinstance(found, worker.Unreadable):
+                self._refuse(found)
+                return
+            self._file = found
+        rows, reading = self._file.table.row_count, self._file.reading
+        for _ in range(MAX_CHECKS):
+            review = await self._check(self._file)
+            if review.errors and self._added + self._changed:
+                first = first_lines(review.errors)[0]
+                raise Refusal(
+                    "import-refused",
+                    f"After a change by somebody else, line {first.line} is refused: {first.detail}.",
+                )
+            if review.errors or self._dry_run:
+                self._status, self._result = (
+                    "refused" if review.errors else "checked",
+                    review.preview(rows, reading),
+                )
+                return
+            if await self._apply(review):
+                self._status, self._result = "done", review.report(rows, reading, self._added, self._changed)
+                return
+        raise Refusal("rules-changed")
+
+    async def _check(self, file: parsing.ParsedFile) -> Review:
+        body = self._body
+        self._advance("checking", 0, file.table.row_count)
+        await _patiently(partial(self._replica.read_index, _ATTEMPT_SECONDS))
+        review = Review(self._replica, body.what, body.space_id, with_history=body.history)
+        await review.check_rows(file.batches(), self._count)
+        await _patiently(review.compare_with_archive)
+        await review.finish()
+        return review
+
+    async def _apply(self, review: Review) -> bool:
+        """False if the validation has become outdated: a space has changed, or somebody else has imported history."""
+        self._advance("importing", 0, review.counts[ADDED] + review.counts[CHANGED])
+        entries, size = review.entries(), 1 if review.what == "seats" else PART_ROWS
+        while part := list(islice(entries, size)):
+            if not await self._apply_part(review, part):
+                return False
+        return True
+
+    async def _apply_part(self, review: Review, entries: list[Entry]) -> bool:
+        """A row that has become impossible since the validation, such as by somebody's new booking, is skipped with a warning."""
+        is_marked = self._replica.state.version >= SINCE["JobPart"]
+        command, entries = review.command(
+            entries, JobPart(self._total, self._added > 0) if is_marked else None
+        )
+        if len(entries) > 1 and not fits_one_entry(command):
+            entries.sort(key=lambda each: each.start_cell)
+            half = len(entries) // 2
+            return await self._apply_part(review, entries[:half]) and await self._apply_part(
+                review, entries[half:]
+            )
+        outcome = await _patiently(partial(self._execute, command, next(self._keys)))
+        result = outcome.result
+        if outcome.code == "rules-changed":
+            return False
+        if not isinstance(result, Imported):
+            raise Refusal(outcome.code)
+        if refused := dict(result.refused):
+            for number, code in refused.items():
+                detail = f"skipped, because of a change during the import: {KINDS[code].title}"
+                review.warnings.append(LineView(entries[number].line, "changed-meanwhile", detail, code))
+            review.counts[SKIPPED] += len(refused)
+            self._done += len(refused)
+            rest = [each for number, each in enumerate(entries) if number not in refused]
+            return not rest or await self._apply_part(review, rest)
+        self._added += result.added
+        self._changed += result.changed
+        self._done = min(self._total, self._done + result.added + result.changed + result.unchanged)
+        if isinstance(command, ImportBookings) and command.history is not None:
+            review.checked_at += 1
+        return True
+
+    async def _execute(self, command: ImportCommand, key: str) -> Outcome:
+        """The key makes a part happen once, however often a change of leader has it sent."""
+        caller = self.caller
+        outcome = await self._replica.execute(
+            command, scope=caller.user_id, key=key, fingerprint=b"", session_id=caller.session_id,
+            timeout_seconds=_ATTEMPT_SECONDS, origin=caller.origin,
+        )  # fmt: skip
+        if outcome.code in ("busy", "deadline-passed"):
+            raise UnavailableError(outcome.code)
+        return outcome
+
+
+async def _patiently(attempt: Callable[[], Awaitable[T]]) -> T:
+    """Repeat it through elections and overload. Raises `Refusal`."""
+    give_up_at = time.monotonic() + PATIENCE_SECONDS
+    while True:
+        try:
+            return await attempt()
+        except NoRoomError:
+            raise Refusal("no-room") from None
+        except NotYetError as error:
+            raise Refusal("not-yet", str(error)) from None
+        except (UnavailableError, OutcomeUnknownError, OverloadedError) as error:
+            if time.monotonic() >= give_up_at:
+                raise Refusal("unavailable", str(error)) from None
+        await asyncio.sleep(_RETRY_SECONDS)
+
+
+class ImportJobs:
+    """The jobs of one node."""
+
+    def __init__(self, replica: Replica) -> None:
+        self._replica = replica
+        self._jobs: dict[str, Job] = {}
+        self._timers: dict[str, asyncio.TimerHandle] = {}
+        self._parsing = asyncio.Lock()
+
+    def create(self, caller: Caller, body: ImportJobBody) -> Job:
+        """A job that waits for its file. Raises `Refusal`."""
+        job = Job(self._replica, caller, body, self._parsing)
+        if len(self._jobs) >= MAX_JOBS:
+            idle = [each for each in self._jobs.values() if not each.is_running]
+            if not idle:
+                raise Refusal(
+                    "overloaded", "This node is busy with other imports. Try again when one has finished."
+                )
+            self.forget(min(idle, key=lambda each: each.asked_at))
+        self._jobs[job.id] = job
+        self._expire(job)
+        return job
+
+    def find(self, job_id: str, user_id: str) -> Job | None:
+        """The job, if this node has it and it is this user's."""
+        job = self._jobs.get(job_id)
+        if job is None or job.caller.user_id != user_id:
+            return None
+        job.asked_at = time.monotonic()
+        return job
+
+    def forget(self, job: Job) -> None:
+        """Stop a job, and free its file."""
+        job.cancel()
+        del self._jobs[job.id]
+        self._timers.pop(job.id).cancel()
+
+    def close(self) -> None:
+        """Stop all."""
+        for job in list(self._jobs.values()):
+            self.forget(job)
+
+    def _expire(self, job: Job) -> None:
+        left = JOB_KEPT_SECONDS - (0 if job.is_running else time.monotonic() - job.asked_at)
+        if left <= 0:
+            self.forget(job)
+        else:
+            self._timers[job.id] = asyncio.get_running_loop().call_later(left, self._expire, job)

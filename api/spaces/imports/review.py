@@ -1,0 +1,321 @@
+"""Validates a whole file, a few milliseconds at a time: each row against the state, against the other rows, and against the archive.
+
+Time and memory are linear in the rows. Only what would be added is kept, in the form of the commands; the report is trimmed as it grows.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from datetime import datetime
+from itertools import chain
+from operator import attrgetter
+from typing import Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.spaces.imports import history
+from deskraft.api.spaces.imports.bookings import plan_bookings
+from deskraft.api.spaces.imports.directory import Directory
+from deskraft.api.spaces.imports.people import plan_people
+from deskraft.api.spaces.imports.plans import (
+    MAX_LINES_SHOWN,
+    MAX_ROWS_SHOWN,
+    SKIPPED,
+    Ledger,
+    first_lines,
+    first_rows,
+)
+from deskraft.api.spaces.imports.reader.table import Row
+from deskraft.api.spaces.imports.seats import plan_seats
+from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
+from deskraft.node.replica import Replica
+from deskraft.statemachine.booking.bookings.model import LIVE
+from deskraft.statemachine.booking.bookings.placement import end_of
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.keys import days_of
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports import past_bookings, rules
+from deskraft.statemachine.spaces.imports.model import (
+    History,
+    ImportBookings,
+    ImportCommand,
+    ImportPeople,
+    ImportSeats,
+    JobPart,
+    NewPerson,
+    PastBooking,
+    SeatsOfSpace,
+)
+from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED
+from deskraft.statemachine.spaces.spaces.model import seat_name
+from deskraft.wire.problems import LineView, ReadingView
+from deskraft.wire.tables import ImportView, RowView
+
+ROWS_A_TURN = 25  # of an import that are validated in one turn of the event loop
+PAUSE_SECONDS = 0.001  # between two turns, so that threads get the interpreter lock too
+_TRIM_AT = 1_000  # lines or rows of the report
+_ENVELOPE_BYTES = 1024  # overhead of a command's envelope
+_ENTROPY_BYTES = 16
+
+
+class Entry(msgspec.Struct, gc=False):
+    """What a line would store. A booking has its cells here; `action` is its verdict."""
+
+    line: int
+    item: PastBooking | BookFor | NewPerson | SeatsOfSpace
+    start_cell: int = 0
+    end_cell: int = 0
+    action: str = ADDED
+
+
+def fits_one_entry(command: ImportCommand) -> bool:
+    """Whether the log takes a command of this size."""
+    return len(msgspec.msgpack.encode(command)) <= MAX_COMMAND_BYTES - _ENVELOPE_BYTES
+
+
+class Review:
+    """Call `check_rows`, `compare_with_archive` and `finish`, in this order. If there are no `errors` then, `entries` can be applied."""
+
+    def __init__(
+        self,
+        replica: Replica,
+        what: Literal["people", "seats", "bookings"],
+        space_id: str | None,
+        *,
+        with_history: bool,
+    ) -> None:
+        self._replica = replica
+        self.what = what
+        self._with_history = with_history
+        self._directory = Directory(space_id)
+        self.checked_at = replica.state.archive.mark.imports
+        self.counts: Counter[str] = Counter()  # by action
+        self.errors: list[LineView] = []
+        self.warnings: list[LineView] = []
+        self._shown: list[RowView] = []
+        self._as_guests = 0
+        self._accounts = rules.NewAccounts()
+        self._entries: list[Entry] = []  # all but the past bookings
+        self._past: list[Entry] = []  # in the order of the file
+        self._past_by_day: dict[int, list[Entry]] = {}
+        self._spans: dict[str, tuple[int, int]] = {}  # of the past bookings, by space
+        self._places: dict[
+            str, dict[int, tuple[Entry, ...]]
+        ] = {}  # by seat, and each UTC day that they touch
+
+    async def check_rows(
+        self, batches: Iterable[list[Row]], checked: Callable[[int], None] = lambda _: None
+    ) -> None:
+        """A batch has all rows of its people, or of its spaces' seats. `checked` gets the size of each. Raises `Refusal`."""
+        check = {"people": self._check_people, "seats": self._check_seats, "bookings": self._check_bookings}[
+            self.what
+        ]
+        for rows in batches:
+            check(rows)
+            self._trim()
+            checked(len(rows))
+            await asyncio.sleep(PAUSE_SECONDS)
+
+    async def compare_with_archive(self, max_rows: int | None = None) -> bool:
+        """Find the past bookings that are archived already, or overlap an archived one. False if that takes more than `max_rows`.
+
+        It comes after the state, so a booking that is archived meanwhile is not missed. Raises UnavailableError, and may then be repeated.
+        """
+        archive, seen = self._replica.state.archive, 0
+        ranges = {
+            space_id: (first - MAX_BOOKING_CELLS, end)
+            for space_id, (first, end) in self._spans.items()
+            if first < archive.mark.used_until_cell
+        }
+        if not ranges:
+            return True
+        async for bookings in self._replica.archive.beginning_in(archive.view(), ranges):
+            seen += len(bookings)
+            if max_rows is not None and seen > max_rows:
+                return False
+            for stored in (each for each in bookings if each.status in LIVE):
+                seat = seat_name(stored.space_id, stored.seat_id)
+                for entry in self._overlapping(seat, stored.start_cell, stored.end_cell):
+                    if isinstance(entry.item, PastBooking):
+                        is_same = past_bookings.is_same(self._replica.state, entry.item, stored)
+                        entry.action = UNCHANGED if is_same else "seat-taken"
+        return True
+
+    async def finish(self) -> None:
+        """Count the past bookings, whose verdicts are final now."""
+        shown: Counter[str] = Counter()
+        anonymised: set[str] = set()
+        now_ms = self._replica.now_ms()
+        async for entry in paced(self._past):
+            past, state = entry.item, self._replica.state
+            assert isinstance(past, PastBooking)
+            if not self._count(entry.line, entry.action):
+                self._trim()
+                continue
+            shown[entry.action] += 1
+            if shown[entry.action] <= MAX_ROWS_SHOWN or entry is self._past[-1]:
+                self._shown.append(RowView(entry.line, entry.action, history.values_of(state, past, now_ms)))
+            if entry.action != ADDED:
+                continue
+            self._past_by_day.setdefault(past.start_cell // CELLS_PER_DAY, []).append(entry)
+            if len(anonymised) < MAX_LINES_SHOWN and history.is_anonymised(state, past, now_ms):
+                name = past.guest or state.accounts.users[past.user_id].login
+                if name not in anonymised:
+                    anonymised.add(name)
+                    self.warnings.append(_anonymised(entry.line, name, is_guest=bool(past.guest)))
+
+    def entries(self) -> Iterator[Entry]:
+        """What is to be stored. Past bookings come first, by their start, because a user's list keeps the order of storing."""
+        days = (
+            sorted(self._past_by_day[day], key=attrgetter("start_cell")) for day in sorted(self._past_by_day)
+        )
+        return chain(chain.from_iterable(days), self._entries)
+
+    def command(self, entries: list[Entry], part: JobPart | None = None) -> tuple[ImportCommand, list[Entry]]:
+        """The command that stores these, and the same entries in the order of its rows."""
+        items = [each.item for each in entries]
+        if self.what == "people":
+            return ImportPeople(tuple(each for each in items if isinstance(each, NewPerson)), part), entries
+        if self.what == "seats":
+            return ImportSeats(tuple(each for each in items if isinstance(each, SeatsOfSpace))), entries
+        past = tuple(each for each in items if isinstance(each, PastBooking))
+        command = ImportBookings(
+            tuple(each for each in items if isinstance(each, BookFor)),
+            History(past, self.checked_at, os.urandom(_ENTROPY_BYTES)) if past else None,
+            part,
+        )
+        return command, sorted(entries, key=lambda each: isinstance(each.item, PastBooking))
+
+    def preview(self, rows: int, reading: ReadingView) -> ImportView:
+        """The answer to a dry run."""
+        counts = self.counts
+        return ImportView(
+            True, rows, counts[ADDED], counts[CHANGED], counts[UNCHANGED], counts[SKIPPED], self._as_guests,
+            first_lines(self.errors), reading, first_rows(self._shown), first_lines(self.warnings),
+        )  # fmt: skip
+
+    def report(self, rows: int, reading: ReadingView, added: int, changed: int) -> ImportView:
+        """The answer to an import."""
+        skipped = self.counts[SKIPPED]
+        return ImportView(
+            False, rows, added, changed, max(0, rows - added - changed - skipped), skipped, self._as_guests, [], reading,
+            first_rows(each for each in self._shown if each.action == SKIPPED), first_lines(self.warnings),
+        )  # fmt: skip
+
+    def _check_people(self, rows: list[Row]) -> None:
+        state = self._replica.state
+        plan = plan_people(state, rows, self._replica.now_ms())
+        assert isinstance(plan.command, ImportPeople)
+        actions = rules.judge_people(state, plan.command, self._accounts)
+        for row, person, action in zip(plan.ledger.sent, plan.command.people, actions, strict=True):
+            if action == ADDED:
+                self._entries.append(Entry(row.line, person))
+        self._account(plan.ledger, actions)
+
+    def _check_seats(self, rows: list[Row]) -> None:
+        state = self._replica.state
+        plan = plan_seats(state, rows, self._directory)
+        assert isinstance(plan.command, ImportSeats)
+        if not fits_one_entry(plan.command):
+            raise Refusal(
+                "body-too-large", "There is too much text in the seats of one space for one import."
+            )
+        actions = rules.judge_seats(state, plan.command)
+        if ADDED in actions or CHANGED in actions:
+            self._entries += [Entry(rows[0].line, each) for each in plan.command.spaces]
+        self._account(plan.ledger, actions)
+
+    def _check_bookings(self, rows: list[Row]) -> None:
+        state, now_ms = self._replica.state, self._replica.now_ms()
+
+        def take_past(row: Row, starts: datetime, ledger: Ledger) -> None:
+            past, is_there = history.past_booking(state, row, self._directory, starts, ledger, now_ms)
+            action = UNCHANGED if is_there else past_bookings.refusal_of(state, now_ms, past) or ADDED
+            entry = Entry(row.line, past, past.start_cell, past.end_cell, action)
+            ledger.as_guests += bool(past.guest)
+            if action != ADDED or self._claim(seat_name(past.space_id, past.seat_id), entry):
+                self._past.append(entry)
+                first, end = self._spans.get(past.space_id, (past.start_cell, past.end_cell))
+                self._spans[past.space_id] = min(first, past.start_cell), max(end, past.end_cell)
+
+        plan = plan_bookings(state, rows, self._directory, now_ms, take_past if self._with_history else None)
+        assert isinstance(plan.command, ImportBookings)
+        actions = rules.judge_bookings(state, ApplyContext(state.index, now_ms), plan.command)
+        if isinstance(actions, str):
+            raise Refusal(actions)
+        for at, (row, item) in enumerate(zip(plan.ledger.sent, plan.command.items, strict=True)):
+            want = item.want
+            entry = Entry(row.line, item, want.start_cell, end_of(want))
+            if actions[at] in (ADDED, "seat-taken") and not self._claim(
+                seat_name(want.space_id, want.seat_id), entry
+            ):
+                actions[at] = ""
+            elif actions[at] == ADDED:
+                self._entries.append(entry)
+        self._account(plan.ledger, actions)
+
+    def _overlapping(self, seat: str, start_cell: int, end_cell: int) -> Iterator[Entry]:
+        days = self._places.get(seat, {})
+        for day in days_of(start_cell, end_cell):
+            yield from (
+                each
+                for each in days.get(day, ())
+                if each.start_cell < end_cell and start_cell < each.end_cell
+            )
+
+    def _claim(self, seat: str, entry: Entry) -> bool:
+        """Reserve a place for this row; False, with an error, if another row has a part of it."""
+        other = next(self._overlapping(seat, entry.start_cell, entry.end_cell), None)
+        if other is not None:
+            earlier, later = sorted((other.line, entry.line))
+            self.errors.append(
+                LineView(
+                    later, "rows-overlap", f"line {earlier} has the same seat at this time", str(earlier)
+                )
+            )
+            return False
+        days = self._places.setdefault(seat, {})
+        for day in days_of(entry.start_cell, entry.end_cell):
+            days[day] = (*days.get(day, ()), entry)
+        return True
+
+    def _account(self, ledger: Ledger, actions: list[str]) -> None:
+        """`actions` are the verdicts on `ledger.sent`; an empty one has been reported."""
+        self.errors += ledger.errors
+        self.warnings += ledger.warnings
+        self._as_guests += ledger.as_guests
+        self._shown += ledger.settled
+        self.counts.update(each.action for each in ledger.settled)
+        for row, action in zip(ledger.sent, actions, strict=True):
+            if action and self._count(row.line, action):
+                self._shown.append(replace(row, action=action))
+
+    def _count(self, line: int, action: str) -> bool:
+        """False, with an error, if the action is a refusal."""
+        if action not in (ADDED, CHANGED, UNCHANGED):
+            self.errors.append(LineView(line, action, KINDS[action].title))
+            return False
+        self.counts[action] += 1
+        return True
+
+    def _trim(self) -> None:
+        if len(self.errors) + len(self.warnings) > _TRIM_AT:
+            self.errors, self.warnings = first_lines(self.errors), first_lines(self.warnings)
+        if len(self._shown) > _TRIM_AT:
+            self._shown = first_rows(self._shown)
+
+
+def _anonymised(line: int, name: str, *, is_guest: bool) -> LineView:
+    if is_guest:
+        detail = f"{name} has no account, so their old bookings are stored without name and note: import the people first"
+        return LineView(line, "guest-anonymised", detail, name)
+    detail = f"bookings of {name} that are older than the retention period are stored without name and note"
+    return LineView(line, "history-anonymised", detail, name)

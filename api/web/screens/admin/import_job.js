@@ -1,0 +1,136 @@
+// A file that is too large for one request: sent in pieces to one node, which checks and imports it as a job.
+// If that node is lost, the file goes to another; rows that are stored already count as unchanged.
+
+import { ask, origins } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { knows, say } from "../../lib/i18n.js";
+import { button, Mistake, t } from "./forms.js";
+import { base64Of } from "./table_file.js";
+
+const JOBS = "/api/v1/admin/import-jobs";
+const PIECE_BYTES = 128 * 1024; // arrives within a request's time at 1 Mbit/s
+const LARGE_BYTES = 1024 * 1024;
+const LARGE_WORKBOOK_BYTES = 256 * 1024; // far more than 1,000 rows take
+const POLL_MS = 400;
+const SEARCH_MS = 5_000; // for the node that has the job; then it counts as lost
+const SEARCH_PAUSE_MS = 30;
+const MAX_ATTEMPTS = 4;
+const STEPS = ["receiving", "reading", "checking", "importing"];
+const TOO_LARGE = ["too-many-rows", "file-too-large", "workbook-too-large", "too-much-history"];
+const LOST = ["job-not-here", "unavailable", "unreachable", "outcome-unknown"];
+
+const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+
+/** Whether it is no use to try a single request. */
+export const isLarge = (file) =>
+  file.size > (/\.xlsx$/i.test(file.name) ? LARGE_WORKBOOK_BYTES : LARGE_BYTES);
+
+/** Whether a single request has found the table too large. */
+export const needsJob = ({ lines }) => lines.some((each) => TOO_LARGE.includes(each.code));
+
+export class ImportJob {
+  /** `terms` say what the file holds and how to read it. Show `node` while `run` is under way. */
+  constructor(file, terms, onStop) {
+    this.file = file;
+    this.terms = terms;
+    this.members = origins();
+    this.path = "";
+    this.stopping = new AbortController();
+    this.step = el("b", { role: "status" });
+    this.count = el("span", { class: "note" });
+    this.bar = el("progress", { "aria-label": t("job.progress") });
+    this.note = el("p", { class: "note" });
+    const stop = button(t("job.stop"), () => {
+      this.stop();
+      onStop();
+    });
+    this.node = el(
+      "div",
+      { class: "table-progress" },
+      el("div", { class: "row" }, this.step, this.count),
+      this.bar,
+      this.note,
+      el("div", { class: "row" }, stop),
+    );
+  }
+
+  /** The report of a dry run or of the import. Throws Problem, Mistake, or AbortError after `stop`. */
+  async run(dryRun) {
+    this.dryRun = dryRun;
+    this.note.textContent = t(dryRun ? "job.checkHint" : "job.importHint");
+    this.show({ status: this.path ? "checking" : "receiving", done: 0, total: 0 });
+    for (let attempt = 1; ; attempt += 1) {
+      const last = attempt === MAX_ATTEMPTS;
+      const job = await this.follow().catch((problem) => {
+        if (last || !LOST.includes(problem.code)) throw problem;
+      });
+      if (job?.result) return job.result;
+      this.path = "";
+      if (job && (last || !LOST.includes(job.error_code))) {
+        const known = `problem.${job.error_code}`;
+        throw new Mistake(t("job.failed", { reason: knows(known) ? say(known) : job.error }));
+      }
+      this.note.textContent = t("job.resuming");
+    }
+  }
+
+  /** What is imported stays. */
+  stop() {
+    this.stopping.abort();
+    // If it cannot be reached, the node forgets the job by itself.
+    if (this.path) this.askItsNode("DELETE", this.path).catch(() => {});
+    this.path = "";
+  }
+
+  async follow() {
+    const { signal } = this.stopping;
+    let job;
+    if (this.path) job = await this.askItsNode("POST", `${this.path}/start`, { signal });
+    else {
+      const body = { ...this.terms, size: this.file.size, dry_run: this.dryRun };
+      job = await this.askItsNode("POST", JOBS, { body, signal });
+      this.path = `${JOBS}/${job.id}`;
+    }
+    while (STEPS.includes(job.status)) {
+      this.show(job);
+      if (job.status === "receiving") {
+        const body = {
+          offset: job.done,
+          data: await base64Of(this.file.slice(job.done, job.done + PIECE_BYTES)),
+        };
+        job = await this.askItsNode("PUT", `${this.path}/file`, { body, signal, slow: true });
+      } else {
+        await pause(POLL_MS);
+        job = await this.askItsNode("GET", this.path, { signal });
+      }
+    }
+    return job;
+  }
+
+  /** After "job-not-here" the next request goes to another node, by our choice or a load balancer's. */
+  async askItsNode(method, path, options = {}) {
+    const giveUpAt = performance.now() + SEARCH_MS;
+    for (;;) {
+      options.signal?.throwIfAborted();
+      try {
+        return (await ask(method, path, { ...options, members: () => this.members })).body;
+      } catch (problem) {
+        if (problem.code !== "job-not-here" || performance.now() > giveUpAt) throw problem;
+      }
+      this.members = [...this.members.slice(1), this.members[0]];
+      await pause(SEARCH_PAUSE_MS);
+    }
+  }
+
+  show({ status, done, total }) {
+    const steps = { number: STEPS.indexOf(status) + 1, steps: STEPS.length - (this.dryRun ? 1 : 0) };
+    const step = t("job.step", { ...steps, name: t(`job.${status}`) });
+    if (this.step.textContent !== step) this.step.textContent = step; // announced once
+    this.node.dataset.step = status;
+    const [part, whole] = [done, total].map((each) => each.toLocaleString(document.documentElement.lang));
+    const inRows = total > 0 && (status === "checking" || status === "importing");
+    this.count.textContent = inRows ? t("job.rows", { part, whole }) : "";
+    if (total) Object.assign(this.bar, { max: total, value: done });
+    else this.bar.removeAttribute("value");
+  }
+}

@@ -1,0 +1,124 @@
+"""Past bookings that are imported as history. They emit no event and set no reminder or check-in deadline, so nobody is notified.
+
+A booking that the next sweep would archive goes straight to the archive, so years of history take no memory. Today's opening hours, slots,
+policies and blocks do not apply to the past.
+
+**No overlap.** Rules cannot read the archive, so the proposing node compares the rows with the state and then with the archive. From then on
+only another import of history can put a booking into a past time unseen. `ArchiveMark.imports` counts those, and a command that was
+checked against another count is refused with `rules-changed`.
+"""
+
+from __future__ import annotations
+
+from hashlib import blake2s
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.users.model import ERASED, GUEST
+from deskraft.statemachine.archive import settling
+from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails
+from deskraft.statemachine.context import EVENT_WORK
+from deskraft.statemachine.limits import (
+    ARCHIVE_AFTER_MS,
+    GUEST_KEPT_MS,
+    MAX_BOOKING_CELLS,
+    MAX_GUEST_CHARS,
+    MAX_ID_CHARS,
+    MAX_NOTE_CHARS,
+)
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import History, PastBooking
+from deskraft.statemachine.spaces.spaces.model import seat_name
+from deskraft.statemachine.store.occupancy import cells_between
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def is_sound(past: PastBooking) -> bool:
+    """Whether a node may have sent it."""
+    return (
+        0 < len(past.booking_id) <= MAX_ID_CHARS
+        and 0 < past.start_cell < past.end_cell <= past.start_cell + MAX_BOOKING_CELLS
+        and 0 < past.created_at_ms <= past.start_cell * CELL_MS
+        and not (past.user_id and past.guest)
+        and len(past.guest) <= MAX_GUEST_CHARS
+        and len(past.note) <= MAX_NOTE_CHARS
+    )
+
+
+def is_same(tables: Tables, past: PastBooking, stored: Booking) -> bool:
+    """Whether a stored booking of the same seat is this one. If either is anonymous, the times decide."""
+    if (stored.start_cell, stored.end_cell) != (past.start_cell, past.end_cell):
+        return False
+    if stored.user_id == ERASED or not (past.user_id or past.guest):
+        return True
+    if stored.user_id != GUEST:
+        return stored.user_id == past.user_id
+    details = tables.bookings.details_of(stored)
+    return details is not None and details.guest == past.guest
+
+
+def is_there(tables: Tables, past: PastBooking) -> bool:
+    """Whether the state has it."""
+    days = tables.bookings.live_by_seat.get(seat_name(past.space_id, past.seat_id), {})
+    ids = days.get(past.start_cell // CELLS_PER_DAY, ())
+    return any(is_same(tables, past, tables.bookings.by_id[each]) for each in ids)
+
+
+def refusal_of(tables: Tables, now_ms: int, past: PastBooking) -> Code | None:
+    """Why it cannot be entered, as far as the state shows."""
+    days = tables.occupancy.seat(past.space_id, past.seat_id)
+    if days is None:
+        return "unknown-seat"
+    if past.booking_id in tables.bookings.by_id:
+        return "duplicate-id"
+    if past.start_cell * CELL_MS > now_ms:
+        return "booking-not-begun"
+    user = tables.accounts.users.get(past.user_id)
+    if past.user_id and (user is None or not user.login_key):
+        return "user-not-found"
+    return "seat-taken" if cells_between(days, past.start_cell, past.end_cell) else None
+
+
+def enter(tables: Tables, context: ApplyContext, history: History, bookings: list[PastBooking]) -> None:
+    """Store those of its bookings that were judged to be new and free. The command counts in `imports` even if there are none."""
+    archive = tables.archive
+    secret = blake2s(archive.mark.seed + history.entropy).digest()
+    archive.mark = replace(archive.mark, seed=blake2s(secret).digest(), imports=archive.mark.imports + 1)
+    for past in bookings:
+        booking = Booking(
+            past.booking_id, past.space_id, past.seat_id, owner_of(tables, past, tables.now_ms), past.start_cell, past.end_cell,
+            "confirmed", past.created_at_ms, 0, context.revision,
+        )  # fmt: skip
+        details = None
+        if booking.user_id != ERASED and (past.guest or past.note):
+            details = BookingDetails(booking.id, past.note, past.guest, is_history=bool(past.guest))
+        context.work += EVENT_WORK
+        if past.end_cell * CELL_MS + ARCHIVE_AFTER_MS > tables.now_ms or settling.is_needed(tables, booking):
+            _keep(tables, booking, details)
+        else:
+            settling.archive_directly(tables, booking, details, secret)
+
+
+def owner_of(tables: Tables, past: PastBooking, now_ms: int) -> str:
+    """The `user_id` that it is stored with: ERASED where the name would have been deleted by now."""
+    rules = tables.spaces.rules.get(past.space_id)
+    if (
+        rules is not None
+        and rules.keep_history_months
+        and past.end_cell < settling.cutoff_cell(now_ms, rules.keep_history_months)
+    ):
+        return ERASED
+    return past.user_id or (
+        GUEST if past.guest and past.end_cell * CELL_MS + GUEST_KEPT_MS > now_ms else ERASED
+    )
+
+
+def _keep(tables: Tables, booking: Booking, details: BookingDetails | None) -> None:
+    days = tables.occupancy.seat(booking.space_id, booking.seat_id)
+    claimed = days is not None and tables.occupancy.claim(days, booking.start_cell, booking.end_cell)
+    assert claimed, "it was judged to be free"
+    tables.bookings.add(booking)
+    if details is not None:
+        tables.bookings.put_details(details)
+        tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)

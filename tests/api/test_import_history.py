@@ -1,0 +1,191 @@
+"""Past bookings, imported as history: where they are stored, who sees them, and that they never overlap."""
+
+import pytest
+
+from deskraft.api.spaces.imports import routes
+from deskraft.statemachine.protocol import encode_batch
+from deskraft.statemachine.state import restore
+from scripts.tools.model.checker import complaints
+from scripts.tools.model.derived import differences
+from tests.api.conftest import expect_problem
+from tests.api.test_table_files import body_of, stored, upload
+from tests.api.test_tables import EXPORT, IMPORT
+
+# Now is 2026-11-22 15:00 in Moscow. Slots are whole hours from 08:00.
+HEAD = "seat,starts,ends,who,note\n"
+YEARS = (
+    "A1,2024-03-05 06:10,2024-03-05 07:25,alice,off the grid\n"
+    "A1,2021-03-05 10:00,2021-03-05 12:00,alice,oldest\n"
+    "A2,2022-01-10 10:00,2022-01-10 12:00,Old Guest,secret\n"
+    "A2,2026-11-10 10:00,2026-11-10 12:00,Recent Guest,\n"
+    "A3,2026-11-20 10:00,2026-11-20 12:00,alice,recent\n"
+    "A3,2026-11-22 14:00,2026-11-22 18:00,alice,running\n"
+)
+
+
+@pytest.fixture
+def request_seconds():
+    return 30.0
+
+
+def tally(view):
+    return view["added"], view["unchanged"], view["skipped"]
+
+
+def errors(view):
+    return [(each["line"], each["code"]) for each in view["lines"]]
+
+
+def assert_sound(state):
+    assert complaints(state) == differences(state) == []
+    assert restore(state.freeze().chunks()).checksum() == state.checksum()
+
+
+def pass_days(node, days):
+    node.replica.advance(days * 86_400)
+    state = node.replica.state
+    for _ in range(2):
+        state.apply(state.index + 1, encode_batch(node.replica.now_ms(), []))
+        node.replica.receipts.note(state.index, state.digest)
+
+
+async def test_history_appears_in_lists_and_reports_and_old_rows_take_no_memory(node):
+    alice, state = await node.user(), node.replica.state
+    booked = {"space_id": "hq", "seat_id": "B1", "starts_at": "2026-12-01T10:00:00+03:00"}
+    assert (await node.post("/api/v1/bookings", booked, alice)).status == 201
+    assert len((await (await node.get("/api/v1/bookings", alice)).json())["items"]) == 1  # now cached
+
+    done = await upload(node, "bookings", HEAD + YEARS, history=True)
+
+    assert tally(done) == (6, 0, 0)
+    assert [(each["code"], each["value"]) for each in done["warnings"]] == [("guest-anonymised", "Old Guest")]
+    assert (state.archive.mark.rows, len(state.bookings.by_id)) == (3, 4)
+    seen, cursor = [], ""
+    while cursor is not None:
+        page = await (await node.get(f"/api/v1/bookings?limit=2{cursor}", alice)).json()
+        seen += [(each["starts_at"][:10], each["status"]) for each in page["items"]]
+        cursor = page["next"] and f"&cursor={page['next']}"
+    assert seen == [
+        ("2026-11-22", "confirmed"), ("2026-11-20", "completed"), ("2024-03-05", "completed"), ("2021-03-05", "completed"),
+        ("2026-12-01", "confirmed"),
+    ]  # fmt: skip
+    assert (await stored(node, "bookings", "starts_at", "login", "guest", "note"))[:4] == [
+        ("2021-03-05T10:00", "alice", "", "oldest"),
+        ("2022-01-10T10:00", "", "", ""),
+        ("2024-03-05T06:10", "alice", "", "off the grid"),
+        ("2026-11-10T10:00", "", "Recent Guest", ""),
+    ]
+    report = await node.get(
+        "/api/v1/admin/reports/occupancy?space_id=hq&from=2021-03-05&to=2021-03-05", await node.admin()
+    )
+    assert (await report.json())["taken_minutes"] == 120
+    taken = {"space_id": "hq", "seat_id": "A3", "starts_at": "2026-11-22T16:00:00+03:00"}
+    await expect_problem(await node.post("/api/v1/bookings", taken, alice), 409, "seat-taken")
+    assert_sound(state)
+
+
+async def test_history_causes_no_event_reminder_or_no_show_then_or_later(node):
+    await node.user()
+    state = node.replica.state
+    changed = await node.post("/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 10}, await node.admin())
+    assert changed.status == 200, await changed.text()
+    before = state.index
+
+    await upload(node, "bookings", HEAD + YEARS, history=True)
+    for days in (1, 40, 10):
+        pass_days(node, days)
+
+    kinds = {type(row[2]).__name__ for row in state.feed.after((before, 99), 100)}
+    assert not {each for each in kinds if not each.startswith(("Session", "Security"))}
+    assert (state.archive.mark.rows, len(state.bookings.by_id)) == (6, 0)
+    assert set(await stored(node, "bookings", "status", "guest")) == {("completed", "")}
+    assert_sound(state)
+
+
+@pytest.mark.parametrize("days", [0, 60])
+async def test_the_same_file_and_an_export_change_nothing(node, days):
+    await node.user()
+    await upload(node, "bookings", HEAD + YEARS, history=True)
+    pass_days(node, days)
+    node.replica.store_archive()
+    export = await (await node.get(f"{EXPORT}?what=bookings", await node.admin())).text()
+    for table in (HEAD + YEARS, export):
+        assert tally(await upload(node, "bookings", table, history=True)) == (0, 6, 0)
+
+
+async def test_overlaps_with_the_archive_the_state_and_the_file_are_refused(node):
+    await node.user()
+    await node.user("bob")
+    await upload(
+        node, "bookings", HEAD + YEARS + "B1,2023-01-01 10:00,2023-01-07 10:00,alice,\n", history=True
+    )
+    table = HEAD + (
+        "A1,2021-03-05 11:55,2021-03-05 13:00,alice,\n"
+        "A1,2024-03-05 06:10,2024-03-05 07:25,bob,\n"
+        "A3,2026-11-20 09:00,2026-11-20 10:05,bob,\n"
+        "B1,2023-01-06 10:00,2023-01-06 11:00,bob,\n"
+        "A1,2021-03-05 09:00,2021-03-05 10:00,bob,touches\n"
+        "B1,2026-11-22 14:00,2026-11-22 18:00,bob,\n"
+        "B1,2026-11-22 17:00,2026-11-22 19:00,bob,\n"
+        "B1,2020-01-01 10:00,2020-01-09 10:00,bob,\n"
+    )
+    assert errors(await upload(node, "bookings", table, dry=True, history=True)) == [
+        (2, "seat-taken"), (3, "seat-taken"), (4, "seat-taken"), (5, "seat-taken"), (8, "rows-overlap"), (9, "booking-too-long"),
+    ]  # fmt: skip
+    body = {"what": "bookings", "space_id": "hq", "history": True} | body_of(table)
+    await expect_problem(await node.post(IMPORT, body, await node.admin()), 422, "import-refused")
+    assert len(await stored(node, "bookings", "id")) == 7
+
+
+async def test_an_import_between_the_check_and_the_command_is_noticed(node, monkeypatch):
+    await node.user()
+    execute, table = node.replica.execute, HEAD + YEARS.splitlines()[0]
+
+    async def overtaken(command, **terms):
+        if getattr(command, "history", None):
+            monkeypatch.undo()
+            await upload(node, "bookings", table, history=True)
+        return await execute(command, **terms)
+
+    monkeypatch.setattr(node.replica, "execute", overtaken)
+    assert tally(await upload(node, "bookings", table, history=True)) == (0, 1, 0)
+    assert node.replica.state.archive.mark.rows == 1
+
+
+async def test_past_rows_that_were_not_asked_for_never_refuse_a_file(node):
+    table = HEAD + (
+        "Z9,2021-03-05 10:01,2021-03-05 09:00,,\n"
+        "A1,03/02/2021 10:00,03/02/2021 12:00,x,ambiguous\n"
+        "A1,2021-03-05 10:00,2021-03-05 12:00,x,one,cell too many\n"
+        "A1,1999-03-05 10:00,1999-03-05 12:00,x,\n"
+        "A1,2026-12-01 10:00,2026-12-01 12:00,A Guest,\n"
+    )
+    assert tally(await upload(node, "bookings", table)) == (1, 0, 4)
+
+
+async def test_erasure_and_retention_reach_history(node):
+    await node.user()
+    admin, state = await node.admin(), node.replica.state
+    assert (await node.patch("/api/v1/admin/spaces/hq", {"keep_history_months": 36}, admin)).status == 200
+    done = await upload(node, "bookings", HEAD + YEARS, history=True)
+    assert ("history-anonymised", "alice") in [(each["code"], each["value"]) for each in done["warnings"]]
+    assert (await stored(node, "bookings", "login", "note"))[:3] == [
+        ("", ""),
+        ("", ""),
+        ("alice", "off the grid"),
+    ]
+
+    erased = await node.delete(f"/api/v1/admin/users/{state.user_by_login_key('alice').id}", admin)
+
+    assert erased.status in (200, 204), await erased.text()
+    assert set(await stored(node, "bookings", "login", "note")) == {("", "")}
+    assert_sound(state)
+
+
+async def test_one_request_does_not_read_a_large_archive(node, monkeypatch):
+    await node.user()
+    await upload(node, "bookings", HEAD + YEARS, history=True)
+    monkeypatch.setattr(routes, "MAX_ARCHIVED_COMPARED", 2)
+    assert errors(await upload(node, "bookings", HEAD + YEARS, dry=True, history=True)) == [
+        (1, "too-much-history")
+    ]

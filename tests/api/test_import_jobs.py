@@ -1,0 +1,257 @@
+"""Large files as jobs: validated whole, applied in parts, resumed without duplicates."""
+
+import asyncio
+import base64
+from datetime import date, timedelta
+
+import pytest
+from msgspec import msgpack
+
+from deskraft.api.spaces.imports.jobs import parsing, runner, worker
+from deskraft.client._async_client import Client
+from deskraft.client.admin import import_jobs
+from deskraft.client.errors import Refused
+from deskraft.node.replica import NoRoomError, OutcomeUnknownError
+from deskraft.statemachine.spaces.imports import rules
+from deskraft.statemachine.spaces.imports.model import ImportBookings
+from tests.api.conftest import expect_problem, serving
+from tests.api.test_import_history import assert_sound, errors, tally
+from tests.api.test_table_files import stored
+from tests.api.test_table_reader import workbook
+
+JOBS = "/api/v1/admin/import-jobs"
+HEAD = "seat,starts,ends,who\n"
+
+
+@pytest.fixture
+def request_seconds():
+    return 30.0
+
+
+@pytest.fixture
+def small(monkeypatch):
+    """Parts of ten rows, and the worker's code without its process."""
+
+    async def parse(task, pieces, progress):
+        messages = []
+        worker.parse(task, b"".join(pieces), lambda each: messages.append(msgpack.encode(each)))
+        return parsing.collect(task, iter(messages).__next__, progress)
+
+    monkeypatch.setattr(parsing, "parse", parse)
+    monkeypatch.setattr(runner, "PART_ROWS", 10)
+    monkeypatch.setattr(runner, "_RETRY_SECONDS", 0)
+
+
+def daily(first, count, who="alice"):
+    days = (date.fromisoformat(first) + timedelta(number) for number in range(count))
+    return "".join(f"A1,{day} 10:00,{day} 12:00,{who}\n" for day in days)
+
+
+def piece(offset, data):
+    return {"offset": offset, "data": base64.b64encode(data).decode()}
+
+
+async def create(node, token, data, what="bookings", **more):
+    answer = await node.post(JOBS, {"what": what, "size": len(data), "space_id": "hq", **more}, token)
+    assert answer.status == 201, await answer.text()
+    return answer.headers["Location"]
+
+
+async def outcome(node, token, path):
+    while True:
+        job = await (await node.get(path, token)).json()
+        if job["status"] not in ("reading", "checking", "importing"):
+            return job | {"path": path}
+        await asyncio.sleep(0.01)
+
+
+async def run(node, table, what="bookings", **more):
+    token, data = await node.admin(), table if isinstance(table, bytes) else table.encode()
+    path = await create(node, token, data, what, **more)
+    assert (await node.put(f"{path}/file", piece(0, data), token)).status == 200
+    return await outcome(node, token, path)
+
+
+def before_part(node, monkeypatch, number, act):
+    """`act(execute)` runs in place of that part of an import, counted from 1."""
+    execute, seen = node.replica.execute, 0
+
+    async def counted(command, **terms):
+        nonlocal seen
+        seen += isinstance(command, ImportBookings)
+        if isinstance(command, ImportBookings) and seen == number:
+            return await act(lambda: execute(command, **terms))
+        return await execute(command, **terms)
+
+    monkeypatch.setattr(node.replica, "execute", counted)
+
+
+async def test_the_client_makes_a_job_of_a_large_table_and_finds_its_node(node, monkeypatch):
+    monkeypatch.setattr(import_jobs, "PIECE_BYTES", 5_000)
+    monkeypatch.setattr(import_jobs, "POLL_SECONDS", 0.02)
+    table = "Логин;Имя\n" + "".join(f"user{number};Анна {number}\n" for number in range(1_100)) + "USER0;\n"
+    async with serving(node.replica, 30.0) as other:
+        urls = [str(each.client.make_url("")) for each in (node, other)]
+        async with Client(urls, token=await node.admin()) as client:
+            seen = []
+
+            def progress(job):
+                seen.append(job.status)
+                client._servers.busy(client._servers.healthy(0)[0])  # as a load balancer would
+
+            done = await client.import_table("people", table.encode("cp1251"), progress=progress)
+    assert (done.added, done.unchanged, done.reading.encoding) == (1_100, 1, "windows-1251")
+    assert (seen[0], seen[-1]) == ("receiving", "done")
+    state = node.replica.state
+    assert state.user_by_login_key("user7").display_name == "Анна 7"
+    assert [each.detail for each in state.audit if each.what == "people-imported"] == [
+        "1100 to be added in parts"
+    ]
+
+
+async def test_a_dry_run_waits_and_is_checked_again_when_started(node, small):
+    await node.user()
+    rows = [
+        line.split(",") for line in (HEAD + daily("2024-01-01", 30) + daily("2027-01-01", 30)).splitlines()
+    ]
+    job = await run(node, workbook(*rows), dry_run=True, history=True)
+    assert (job["status"], tally(job["result"]), job["result"]["dry_run"]) == ("checked", (60, 0, 0), True)
+    assert [each["line"] for each in job["result"]["preview"]] == [*range(2, 22), 61]
+    assert await stored(node, "bookings", "id") == []
+    await run(node, HEAD + daily("2024-01-01", 5), history=True)
+
+    token = await node.admin()
+    await node.post(f"{job['path']}/start", None, token)
+    job = await outcome(node, token, job["path"])
+
+    assert (job["status"], tally(job["result"]), job["done"], job["total"]) == ("done", (55, 5, 0), 55, 55)
+    assert_sound(node.replica.state)
+
+
+async def test_one_bad_row_anywhere_refuses_the_whole_file(node, small):
+    await node.user()
+    good = HEAD + daily("2024-01-01", 40) + daily("2027-01-01", 40)
+    job = await run(
+        node,
+        good + daily("2024-01-02", 1, "Guest") + daily("2027-01-02", 1) + "Z9" + daily("2028-01-01", 1)[2:],
+        history=True,
+    )
+    assert (job["status"], errors(job["result"])) == (
+        "refused",
+        [(82, "rows-overlap"), (83, "rows-overlap"), (84, "unknown-seat")],
+    )
+    assert [each["value"] for each in job["result"]["lines"][:2]] == ["3", "43"]
+    assert await stored(node, "bookings", "id") == []
+
+
+async def test_limits_count_across_parts(node, small, monkeypatch):
+    monkeypatch.setattr(rules, "MAX_USERS", 61)
+    job = await run(node, "login\n" + "".join(f"user{number}\n" for number in range(61)), "people")
+    assert (errors(job["result"]), len(node.replica.state.accounts.users)) == ([(62, "too-many-users")], 1)
+
+
+async def test_seats_are_imported_a_space_at_a_time(node, small):
+    table = "space,seat\n" + "".join(
+        f"{space},N{number}\n" for number in range(3) for space in ("hq", "berlin")
+    )
+    assert tally((await run(node, table, "seats", space_id=None))["result"]) == (6, 0, 0)
+    assert tally((await run(node, table, "seats", space_id=None))["result"]) == (0, 6, 0)
+
+
+@pytest.mark.parametrize("part", [2, 4])
+async def test_a_stopped_job_resumes_with_the_same_file(node, small, monkeypatch, part):
+    await node.user()
+
+    async def full(_):
+        raise NoRoomError
+
+    before_part(node, monkeypatch, part, full)
+    table = HEAD + daily("2027-01-01", 25) + daily("2024-01-01", 25)
+    job = await run(node, table, history=True)
+    assert (job["status"], job["error_code"], job["done"]) == ("stopped", "no-room", 10 * (part - 1))
+
+    assert tally((await run(node, table, history=True))["result"]) == (50 - job["done"], job["done"], 0)
+    starts = await stored(node, "bookings", "starts_at")
+    assert len(starts) == len(set(starts)) == 50
+
+
+async def test_a_part_whose_answer_is_lost_is_applied_once(node, small, monkeypatch):
+    await node.user()
+
+    async def lost(execute):
+        await execute()
+        raise OutcomeUnknownError
+
+    before_part(node, monkeypatch, 2, lost)
+    assert tally((await run(node, HEAD + daily("2024-01-01", 30), history=True))["result"]) == (30, 0, 0)
+    assert node.replica.state.archive.mark.rows == 30
+
+
+async def test_the_same_file_in_two_jobs_at_once_is_stored_once(node, small, monkeypatch):
+    await node.user()
+    table, second = HEAD + daily("2024-01-01", 30), []
+
+    async def overtaken(execute):
+        second.append(await run(node, table, history=True))
+        return await execute()
+
+    before_part(node, monkeypatch, 2, overtaken)
+    first = await run(node, table, history=True)
+    assert (tally(first["result"]), tally(second[0]["result"])) == ((10, 20, 0), (20, 10, 0))
+    assert node.replica.state.archive.mark.rows == 30
+
+
+async def test_a_seat_that_is_booked_during_the_import_skips_its_row(node, small, monkeypatch):
+    await node.user()
+    bob = await node.user("bob")
+
+    async def booked(execute):
+        place = {"space_id": "hq", "seat_id": "A1", "starts_at": "2027-01-15T10:00:00+03:00"}
+        assert (await node.post("/api/v1/bookings", place, bob)).status == 201
+        return await execute()
+
+    before_part(node, monkeypatch, 1, booked)
+    done = (await run(node, HEAD + daily("2026-11-01", 1) + daily("2027-01-01", 30)))["result"]
+    assert tally(done) == (29, 0, 2)
+    assert [(each["line"], each["code"], each["value"]) for each in done["warnings"]] == [
+        (17, "changed-meanwhile", "seat-taken")
+    ]
+
+
+async def test_limits_are_refused_with_a_code_and_the_number(node, small, monkeypatch):
+    token = await node.admin()
+    huge = await (await node.post(JOBS, {"what": "people", "size": 10**9}, token)).json()
+    assert (huge["status"], errors(huge["result"]), huge["result"]["lines"][0]["value"]) == (
+        "refused",
+        [(1, "file-too-large")],
+        "64",
+    )
+    monkeypatch.setattr(runner, "MAX_JOB_ROWS", 5)
+    rows = [["login"], *([f"user{number}"] for number in range(6))]
+    for table in ("\n".join(each[0] for each in rows), workbook(*rows)):
+        assert errors((await run(node, table, "people"))["result"]) == [(1, "too-many-rows")]
+    async with Client(str(node.client.make_url("")), token=token) as client:
+        with pytest.raises(Refused) as refused:
+            await client.import_table("people", "login\n" + "someone\n" * 1_001)
+    assert (refused.value.code, refused.value.problem.lines[0].value) == ("import-refused", "5")
+
+
+async def test_pieces_come_in_order_and_only_from_the_owner(node, small):
+    token, data = await node.admin(), b"login\nada\n"
+    await expect_problem(
+        await node.post(JOBS, {"what": "people", "size": 1}, await node.user()), 403, "forbidden"
+    )
+    path = await create(node, token, data, "people")
+    for wrong in (piece(4, data[4:]), piece(0, data + b"x")):
+        await expect_problem(await node.put(f"{path}/file", wrong, token), 422, "invalid-body")
+    for offset, end in ((0, 4), (0, 4), (4, 10), (4, 10)):
+        assert (await node.put(f"{path}/file", piece(offset, data[offset:end]), token)).status == 200
+    assert tally((await outcome(node, token, path))["result"]) == (1, 0, 0)
+    assert (await node.delete(path, token)).status == 204
+    await expect_problem(await node.get(path, token), 421, "job-not-here")
+
+
+async def test_abandoned_jobs_make_room(node):
+    token = await node.admin()
+    paths = [await create(node, token, b"x") for _ in range(runner.MAX_JOBS + 1)]
+    assert [(await node.get(each, token)).status for each in paths] == [421] + [200] * runner.MAX_JOBS

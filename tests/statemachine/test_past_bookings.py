@@ -1,0 +1,92 @@
+"""Past bookings that are imported as history."""
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.statemachine.archive.rows import decode_personal
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import History, ImportBookings, PastBooking
+from deskraft.statemachine.versions import needed
+from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL
+from tests.statemachine.test_imports import a_world, do, item, result, sound
+
+
+def current():
+    world = a_world()
+    assert world.do(RaiseVersion(3)).ok
+    return world
+
+
+def past(number, days_ago, user="root"):
+    start = NOW_CELL - days_ago * CELLS_PER_DAY
+    return PastBooking(f"p{number}", "hq", "A1", start, start + HOUR, 1, user)
+
+
+def history(*bookings, checked_at=0, entropy=b"entropy"):
+    return ImportBookings((), History(bookings, checked_at, entropy))
+
+
+def test_old_rows_go_to_the_archive_after_the_users_other_bookings_and_count_in_quotas():
+    world = current()
+    state = world.state
+    assert do(world, ImportBookings((item(world, "root", 1),))).ok
+    events = len(state.feed)
+
+    assert result(do(world, history(past(1, 400), past(2, 20), past(3, 2)))).added == 3
+
+    assert [decode_personal(row.personal).position for row in state.archive.view().pending] == [1, 2]
+    assert (list(state.bookings.by_id), state.booking_positions.pinned) == (["i1", "p3"], {"i1": 0})
+    assert state.archive.used_cells("root", "hq", 0, NOW_CELL) == HOUR
+    assert len(state.feed) == events
+    sound(world)
+
+
+def test_a_check_from_before_another_import_is_refused():
+    world = current()
+    assert do(world, history(past(1, 400))).ok
+    assert do(world, history(past(2, 400))).code == "rules-changed"
+    assert do(world, history(past(2, 399), checked_at=1)).ok
+
+
+def test_salts_do_not_follow_from_what_is_public():
+    salts = set()
+    for entropy in (b"one", b"two"):
+        world = current()
+        do(world, history(past(1, 400), past(2, 399), entropy=entropy))
+        salts |= {decode_personal(row.personal).salt for row in world.state.archive.view().pending}
+    assert len(salts) == 4
+
+
+@pytest.mark.parametrize(
+    ("wrong", "code"),
+    [
+        ({}, "seat-taken"),
+        ({"seat_id": "nowhere"}, "unknown-seat"),
+        ({"seat_id": "A2", "user_id": "nobody"}, "user-not-found"),
+        ({"start_cell": FREE_CELL, "end_cell": FREE_CELL + 1}, "booking-not-begun"),
+    ],
+)
+def test_one_refused_row_stores_nothing(wrong, code):
+    world = current()
+    assert result(do(world, history(past(1, 400), replace(past(2, 400), **wrong)))).refused == ((1, code),)
+    assert world.state.archive.mark.rows == world.state.archive.mark.imports == 0
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [
+        {"end_cell": 0},
+        {"end_cell": NOW_CELL},
+        {"booking_id": ""},
+        {"guest": "too"},
+        {"note": "x" * 201},
+        {"created_at_ms": -1},
+    ],
+)
+def test_what_no_node_sends_is_malformed(wrong):
+    assert do(current(), history(replace(past(1, 400), **wrong))).code == "malformed"
+
+
+def test_version_2_has_no_history():
+    assert (needed(history(past(1, 400)), 2), needed(ImportBookings(()), 2)) == (3, 2)
