@@ -26,7 +26,7 @@ from deskraft.api.accounts.sessions import admin as all_sessions
 from deskraft.api.accounts.sessions import browser as browser_session
 from deskraft.api.accounts.sessions import hand_over
 from deskraft.api.accounts.sessions import routes as sessions
-from deskraft.api.accounts.sso import identities, login, logout
+from deskraft.api.accounts.sso import identities, login, logout, trial
 from deskraft.api.accounts.sso.relying_party import RelyingParty
 from deskraft.api.accounts.users import admin as users
 from deskraft.api.accounts.users import me
@@ -78,7 +78,7 @@ from deskraft.api.core.metrics import RequestMetrics
 from deskraft.api.core.openapi import document
 from deskraft.api.core.serializers import BookingTexts
 from deskraft.api.core.services import FeatureServices
-from deskraft.api.delivery import address_consent
+from deskraft.api.delivery import address_consent, mail_check
 from deskraft.api.delivery.calendars import deprecated
 from deskraft.api.delivery.calendars import routes as calendar_feed
 from deskraft.api.delivery.events import routes as events
@@ -123,6 +123,7 @@ API_CALLS = (
     *logout.CALLS,
     *identities.CALLS,
     *sso_settings.CALLS,
+    *trial.CALLS,
     *me.CALLS,
     *notifications.CALLS,
     *address_consent.CALLS,
@@ -174,6 +175,7 @@ API_CALLS = (
     *import_jobs.CALLS,
     *closing_days.CALLS,
     *mail_texts.CALLS,
+    *mail_check.CALLS,
     *exports.CALLS,
     *calendar_feed.CALLS,
     *events.CALLS,

@@ -61,6 +61,7 @@ class Call(Struct, frozen=True):
     token: str | None = None
     min_index: int = 0
     if_match: str = ""  # the revision that the thing must still have
+    outside_seconds: float = 0.0  # how much longer than usual a node may take, waiting for another service
 
     def headers(self) -> dict[str, str]:
         """HTTP headers of every attempt."""
@@ -229,6 +230,7 @@ class Transport:
             course.reasons |= error.reasons
             return None
         timeout_seconds = min(self._attempt_seconds, course.gives_up_at - time.monotonic())
+        timeout_seconds += course.call.outside_seconds
         try:
             answer = await self._send(url, course.call, max(timeout_seconds, MIN_ATTEMPT_SECONDS))
         except aiohttp.ClientConnectorError as error:  # nothing has been sent

@@ -7,17 +7,21 @@ import base64
 import contextlib
 import hashlib
 import secrets
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
+import msgspec
+
+from deskraft.client._loopback import listening
 from deskraft.client._session import BaseClient, decoded
 from deskraft.client._transport import Call
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import AuthOptions, Problem, Session
-from deskraft.wire.sso import IdentitiesView, ProviderView, SsoView
+from deskraft.wire.sso import IdentitiesView, LinkView, SavedProviderView, SsoTestView, SsoView
 
 BROWSER_SECONDS = 600.0
+PROVIDER_SECONDS = 10.0  # that a node gives a provider
 RETRY_SECONDS = (1.0, 3.0, 3.0)  # before each new beginning, while the cluster or the provider is away
 
 _OIDC, _ADMIN, _MINE = "/api/v1/auth/oidc", "/api/v1/admin/sso", "/api/v1/me/identities"
@@ -32,8 +36,6 @@ class SingleSignOn(BaseClient):
         """Log in by a provider, which may be left out where there is one. `open_url` shows an address in a browser on this machine, and returns at
         once. Raises Refused: "provider-not-found", "provider-unavailable", and as `finish_sso`.
         """
-        from aiohttp import web
-
         answer = await self._decided(Call("GET", "/api/v1/auth/options"), signed=False)
         known = [each.id for each in decoded(answer, AuthOptions).providers]
         provider = provider or (known[0] if len(known) == 1 else "")
@@ -47,41 +49,22 @@ class SingleSignOn(BaseClient):
             )
         verifier = secrets.token_urlsafe(32)
         challenge = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest()).rstrip(b"=").decode()
-        brought: asyncio.Future[dict[str, str]] = asyncio.get_running_loop().create_future()
-
         pauses = list(RETRY_SECONDS)
 
         def start_at(server: str) -> str:
-            return (
-                f"{server}{_OIDC}/{_part(provider)}/start?port={runner.addresses[0][1]}&challenge={challenge}"
-            )
+            return f"{server}{_OIDC}/{_part(provider)}/start?port={port}&challenge={challenge}"
 
-        async def take(request: web.BaseRequest) -> web.Response:
-            if request.query.get("state") != challenge or brought.done():
-                return web.Response(status=404)
-            if pauses and request.query.get("error") in ("unavailable", "provider-unavailable"):
+        async def retry(query: Mapping[str, str]) -> str | None:
+            if pauses and query.get("error") in ("unavailable", "provider-unavailable"):
                 await asyncio.sleep(pauses.pop(0))
                 with contextlib.suppress(NoNodeAnswers):  # then the first error is reported
                     alive = await self._decided(Call("GET", "/api/v1/auth/options"), signed=False)
-                    return web.Response(status=302, headers={"Location": start_at(alive.server)})
-            if not brought.done():
-                brought.set_result(dict(request.query))
-            return web.Response(
-                text="Deskraft: close this tab and return to the terminal.\nЗакройте вкладку и вернитесь в терминал.\n"
-            )
+                    return start_at(alive.server)
+            return None
 
-        runner = web.ServerRunner(web.Server(take, access_log=None), shutdown_timeout=1.0)
-        await runner.setup()
-        try:
-            await web.TCPSite(runner, "127.0.0.1", 0).start()
+        async with listening(challenge, retry) as (port, brought):
             open_url(start_at(answer.server))
-            result = await asyncio.wait_for(brought, wait_seconds)
-        except TimeoutError:
-            raise _refused(
-                "sso-failed", 403, "No browser has come back. It has to run on this machine"
-            ) from None
-        finally:
-            await runner.cleanup()
+            result = await _from_browser(brought, wait_seconds)
         if "code" not in result:
             code = result.get("error", "sso-failed")
             raise _refused(
@@ -114,10 +97,38 @@ class SingleSignOn(BaseClient):
 
     async def put_provider(
         self, /, provider: str, name: str, issuer: str, client_id: str, **settings: Any
-    ) -> ProviderView:
-        """Add a provider, or replace all its settings, named as in the API; without `client_secret` that stays. Raises Refused: "issuer-changed"."""
+    ) -> SavedProviderView:
+        """Add a provider, or replace all its settings, named as in the API; an omitted `client_secret`, `verified_claim` or `trusted_domains`
+        stays. `sso_preset` gives settings. Raises Refused: "issuer-changed", or "invalid-body" for a wrong issuer.
+        """
         body = {"name": name, "issuer": issuer, "client_id": client_id, **settings}
-        return await self.send("PUT", f"{_ADMIN}/providers/{_part(provider)}", body, ProviderView)
+        return await self.send("PUT", f"{_ADMIN}/providers/{_part(provider)}", body, SavedProviderView)
+
+    async def sso_preset(self, preset: str) -> dict[str, Any]:
+        """The scopes and claims for `put_provider` that suit "entra", "google", "okta", "keycloak" or "authentik". Raises Refused."""
+        known = {each.id: msgspec.structs.asdict(each) for each in (await self.sso_settings()).presets}
+        if preset not in known:
+            raise _refused("provider-not-found", 404, f"Name one of the presets: {', '.join(known)}")
+        return {name: value for name, value in known[preset].items() if name not in ("id", "name", "issuer")}
+
+    async def test_provider(
+        self, provider: str, open_url: Callable[[str], object], *, wait_seconds: float = BROWSER_SECONDS
+    ) -> SsoTestView:
+        """A test log-in in a browser on this machine, as for `login_sso`. It reports the claims and what they would do, and changes nothing."""
+        state = secrets.token_urlsafe(32)
+        async with listening(state) as (port, brought):
+            body = msgspec.json.encode({"port": port, "state": state})
+            call = Call("POST", f"{_ADMIN}/providers/{_part(provider)}/test", body=body)
+            answer = await self._decided(call, signed=True)
+            open_url(answer.server + decoded(answer, LinkView).path)
+            result = await _from_browser(brought, wait_seconds)
+        return await self.finish_provider_test(result.get("code", ""))
+
+    async def finish_provider_test(self, code: str) -> SsoTestView:
+        """The last step of `test_provider`. Raises Refused: "sso-test-ended"."""
+        body = msgspec.json.encode({"code": code})
+        call = Call("POST", f"{_ADMIN}/test-result", body=body, outside_seconds=PROVIDER_SECONDS)
+        return decoded(await self._decided(call, signed=True), SsoTestView)
 
     async def remove_provider(self, provider: str) -> None:
         """Remove a provider with its links and sessions. Raises Refused: "provider-not-found", "last-way-in"."""
@@ -138,6 +149,13 @@ class SingleSignOn(BaseClient):
     async def decline_applicant(self, applicant_id: str) -> None:
         """Delete a pending applicant."""
         await self.send_no_content("DELETE", f"{_ADMIN}/applicants/{_part(applicant_id)}", None)
+
+
+async def _from_browser(brought: asyncio.Future[dict[str, str]], wait_seconds: float) -> dict[str, str]:
+    try:
+        return await asyncio.wait_for(brought, wait_seconds)
+    except TimeoutError:
+        raise _refused("sso-failed", 403, "No browser has come back. It has to run on this machine") from None
 
 
 def _part(text: str) -> str:

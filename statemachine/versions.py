@@ -267,6 +267,8 @@ SINCE: dict[str, int] = {
     "User.display_name": 3,
     "RegisterUser.display_name": 3,
     "Claims.display_name": 3,
+    "Provider.verified_claim": 3,
+    "Provider.trusted_domains": 3,
     "Invite.display_name": 3,
     "Invite.staff_of": 3,
     "Invitation.display_name": 3,

@@ -2,12 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Annotated
 
 from aiohttp import web
-from msgspec import Meta
+from msgspec import Meta, convert
+from msgspec.structs import asdict
 
-from deskraft.api.accounts.sso.login import PATH, public_origin
+from deskraft.api.accounts.sso.login import PATH
+from deskraft.api.accounts.sso.redirects import public_origin
+from deskraft.api.accounts.sso.relying_party import (
+    AccessDeniedError,
+    ProviderDownError,
+    RelyingParty,
+    SsoError,
+)
+from deskraft.api.accounts.sso.verification import reason_of
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
@@ -17,7 +27,9 @@ from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import empty_answer, json_answer
 from deskraft.api.core.routes import Routes
 from deskraft.node.config import oidc
+from deskraft.node.config.oidc_presets import DEFAULT_SCOPES, PRESETS
 from deskraft.node.config.sealing import seal, unseal
+from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.statemachine.accounts.sso.model import AnswerApplicant, UnlinkIdentity
 from deskraft.statemachine.accounts.sso_settings.model import (
     FirstLogIn,
@@ -26,8 +38,10 @@ from deskraft.statemachine.accounts.sso_settings.model import (
     RemoveProvider,
     SetBreakGlass,
 )
-from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS
-from deskraft.wire.sso import ApplicantView, ProviderView, SsoView
+from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS, MAX_MAIL_DOMAINS
+from deskraft.wire.sso import ApplicantView, PresetView, ProviderView, SavedProviderView, SsoView
+
+CHECK_SHARE = 0.6  # of a request's time, for the check of an issuer; clients do not wait longer for a save
 
 Text = Annotated[str, Meta(min_length=1, max_length=200)]
 
@@ -42,7 +56,7 @@ class ProviderBody(Body, frozen=True, omit_defaults=True):
         Annotated[str, Meta(max_length=oidc.MAX_CLIENT_SECRET_CHARACTERS)] | None,
         Meta(description="Null: as before. Empty: a public client."),
     ] = None
-    scopes: Annotated[tuple[Text, ...], Meta(max_length=oidc.MAX_SCOPES)] = oidc.DEFAULT_SCOPES
+    scopes: Annotated[tuple[Text, ...], Meta(max_length=oidc.MAX_SCOPES)] = DEFAULT_SCOPES
     login_claim: Text = "preferred_username"
     mail_claim: Text = "email"
     groups_claim: Text = "groups"
@@ -58,6 +72,16 @@ class ProviderBody(Body, frozen=True, omit_defaults=True):
     ] = {}  # noqa: RUF012 - msgspec copies it
     first_login: FirstLogIn = "by-registration"
     session_hours: Annotated[int, Meta(ge=1, le=oidc.MAX_SESSION_HOURS)] = oidc.DEFAULT_SESSION_HOURS
+    verified_claim: Annotated[
+        Annotated[str, Meta(max_length=200)] | None,
+        Meta(
+            description="Says that the address is verified. Empty: `mail_claim` with `_verified`. Null: as before."
+        ),
+    ] = None
+    trusted_domains: Annotated[
+        Annotated[tuple[Annotated[str, Meta(max_length=253)], ...], Meta(max_length=MAX_MAIL_DOMAINS)] | None,
+        Meta(description="Addresses in these count as verified without that claim. Null: as before."),
+    ] = None
 
 
 class BreakGlassBody(Body, frozen=True):
@@ -97,23 +121,26 @@ async def show(context: RequestContext, _: None) -> web.Response:
         for each in state.sso.break_glass
         if each in state.accounts.administrators
     ]
-    return json_answer(
-        SsoView([_view(context, each) for each in state.sso.providers.values()], named, applicants),
-        context.index,
-    )
+    providers = [_view(context, each) for each in state.sso.providers.values()]
+    presets = [convert({"id": name, **each._asdict()}, PresetView) for name, each in PRESETS.items()]
+    return json_answer(SsoView(providers, named, applicants, presets), context.index)
 
 
 @CALLS.put(
     "/api/v1/admin/sso/providers/{provider}",
     "Add or change an identity provider",
-    {200: ProviderView},
+    {200: SavedProviderView},
     body=ProviderBody,
     problems=("forbidden", "too-many-providers", "issuer-changed", "unknown-group"),
     step_up="log",
     example={"name": "Example", "issuer": "https://id.example.org", "client_id": "deskraft"},
 )
 async def put(context: RequestContext, body: ProviderBody) -> web.Response:
-    """Omitted settings get their defaults, but an omitted secret is kept."""
+    """Omitted settings get their defaults, but the secret, `verified_claim` and `trusted_domains` are kept.
+
+    A new provider is refused if its issuer has no discovery document, or one that names another issuer. If the issuer does not answer
+    within about a second, the provider is saved with a `warning`.
+    """
     state, _user = await require_admin(context)
     provider_id = path_id_or_empty(context, "provider")
     if not oidc.PROVIDER_ID.fullmatch(provider_id):
@@ -129,14 +156,50 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
         if body.client_secret
         else None
     )
-    if body.client_secret is None and provider_id in state.sso.providers:
-        secret = state.sso.providers[provider_id].secret
+    before = state.sso.providers.get(provider_id)
+    if body.client_secret is None and before is not None:
+        secret = before.secret
+    verified_claim, domains = (before.verified_claim, before.trusted_domains) if before else ("", ())
     provider = Provider(
         provider_id, body.name, body.issuer, body.client_id, secret, body.scopes, body.login_claim, body.mail_claim, body.groups_claim,
         body.admin_group, body.required_group, tuple(sorted(body.groups.items())), body.first_login, body.session_hours,
+        verified_claim if body.verified_claim is None else body.verified_claim,
+        domains if body.trusted_domains is None else _domains(body.trusted_domains),
     )  # fmt: skip
+    warning = None
+    if before is None or before.issuer == body.issuer:  # another one is refused by the rule
+        warning = await _check_issuer(context, body.issuer, is_new=before is None)
     outcome = await submit(context, PutProvider(provider), body)
-    return json_answer(_view(context, provider), outcome.index)
+    return json_answer(SavedProviderView(**asdict(_view(context, provider)), warning=warning), outcome.index)
+
+
+async def _check_issuer(context: RequestContext, issuer: str, *, is_new: bool) -> str | None:
+    """A warning, or None. Raises `Refusal` for a wrong new issuer; an existing provider can be changed whatever its issuer answers."""
+    try:
+        async with asyncio.timeout(context.remaining_seconds() * CHECK_SHARE):
+            await context.services.features[RelyingParty].discover(issuer)
+    except (ProviderDownError, AccessDeniedError, TimeoutError) as error:
+        return f"The issuer could not be checked: {reason_of(error)}"
+    except SsoError as error:
+        why = reason_of(error)
+        if "{tenantid}" in why:
+            why += "; use the address with your tenant's ID, not `common` or `organizations`"
+        if is_new:
+            raise Refusal("invalid-body", f"The issuer is wrong: {why}", errors=[("/issuer", why)]) from None
+        return f"The issuer is wrong: {why}"
+    return None
+
+
+def _domains(given: tuple[str, ...]) -> tuple[str, ...]:
+    domains = [each.lower().removeprefix("@") for each in given]
+    errors = [
+        (f"/trusted_domains/{at}", "must be a domain such as example.org")
+        for at, each in enumerate(domains)
+        if not is_address(f"a@{each}")
+    ]
+    if errors:
+        raise Refusal("invalid-body", errors=errors)
+    return tuple(dict.fromkeys(domains))
 
 
 @CALLS.delete(
@@ -234,5 +297,5 @@ def _view(context: RequestContext, it: Provider) -> ProviderView:
     return ProviderView(
         it.id, it.name, it.issuer, it.client_id, secret, list(it.scopes), it.login_claim, it.mail_claim, it.groups_claim, it.admin_group,
         it.required_group, {each: name for each, name in it.groups if each in groups}, it.first_login, it.session_hours,
-        f"{base}/callback", f"{base}/backchannel-logout", f"{base}/frontchannel-logout",
+        f"{base}/callback", f"{base}/backchannel-logout", f"{base}/frontchannel-logout", it.verified_claim, list(it.trusted_domains),
     )  # fmt: skip

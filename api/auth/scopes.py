@@ -47,6 +47,7 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/admin/security-log", "admin:events"),
     ("/api/v1/admin/webhooks", "admin:events"),
     ("/api/v1/admin/sinks", "admin:events"),
+    ("/api/v1/admin/test-mail", "admin:events"),
     ("/api/v1/admin/", "admin:cluster"),
     ("/api/v1/cluster/backup", "admin:backup"),
     ("/api/v1/cluster", "admin:cluster"),

@@ -55,6 +55,32 @@ class ProgramTicket(Ticket, frozen=True):
     claims: Claims
 
 
+class TrialTicket(Ticket, frozen=True):
+    """Begins a test log-in for this administrator. With `port` its result goes to a program, beside `state`."""
+
+    provider_id: str
+    user_id: str
+    port: int
+    state: str
+
+
+class TrialFlow(Ticket, frozen=True):
+    """In the cookie of a test log-in. A type of its own, so that no node can take it for a real one."""
+
+    flow: Flow
+    trial: TrialTicket
+
+
+class TrialResult(Ticket, frozen=True):
+    """The end of a test log-in in the browser: its flow with the provider's `answer`, or an `error`."""
+
+    provider_id: str
+    user_id: str
+    flow: Flow | None = None
+    answer: dict[str, str] = {}
+    error: str = ""
+
+
 T = TypeVar("T", bound=Ticket)
 
 

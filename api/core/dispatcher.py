@@ -3,7 +3,7 @@
 A dispatcher serves the endpoints of one path, by method. There are no middlewares; what every request needs is done
 here, once: the time limit, `Deskraft-Min-Index`, the body, the mapping of errors, `Deskraft-Index`, CORS, metrics.
 
-Every request is answered within REQUEST_SECONDS. What an answer means when time runs out depends on how far the
+Every request is answered within REQUEST_SECONDS, plus its route's `outside_seconds`. What an answer means when time runs out depends on how far the
 request had come: while its body was arriving (408), before a command was given to the cluster (503 `unavailable`), or
 after (503 `outcome-unknown`).
 """
@@ -21,7 +21,7 @@ from aiohttp.http_exceptions import BadHttpMessage
 from deskraft.api.core.access_log import REQUEST_INFO, RequestInfo, id_of
 from deskraft.api.core.compression import is_shortened, shorten
 from deskraft.api.core.content import LONG_BYTES
-from deskraft.api.core.deadlines import Deadline
+from deskraft.api.core.deadlines import Deadline, Deadlines
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
 from deskraft.api.core.http_context import HttpContext
@@ -82,6 +82,11 @@ class Dispatcher:
         self._calls: dict[str, Endpoint] = {call.method: call for call in calls}
         if "GET" in self._calls:
             self._calls["HEAD"] = self._calls["GET"]
+        self._longer_deadlines = {
+            call: Deadlines(services.deadlines.seconds + call.outside_seconds)
+            for call in self._calls.values()
+            if call.outside_seconds
+        }
         self._for_pages = any(call.access == "page" for call in self._calls.values())
         self._allow = ", ".join([*self._calls, "OPTIONS"])
 
@@ -135,7 +140,9 @@ class Dispatcher:
             return _sent_to_https(request, services.replica.applied_index)
         context = self._new_context(request, call, began + services.budget_seconds)
         try:
-            with Deadline(services.deadlines, began):
+            with Deadline(
+                self._longer_deadlines[call] if call.outside_seconds else services.deadlines, began
+            ):
                 if services.origins.know_names:
                     services.origins.refuse_wrong_host(context.client.origin)
                 if (limit := services.config.web.rate_limit) is not None and call.access != "node":

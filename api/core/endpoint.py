@@ -82,6 +82,7 @@ class Route:
     holds no secret (`compression.py`).
     `with_one_time_password`: a user who must change the password first may call it nevertheless.
     A user who must add a second factor first may call those, and the ones `for_enrolment`.
+    `outside_seconds`: how long it may wait for another service, on top of the usual time limit (`HttpContext.waiting_outside`).
     `external`: a step of a protocol with others, who may add parameters. Those are ignored, and the answer is never cached or stale.
     """
 
@@ -106,6 +107,7 @@ class Route:
     with_one_time_password: bool = False
     for_enrolment: bool = False
     external: bool = False
+    outside_seconds: float = 0.0
     deprecated: Deprecation | None = None
     max_body_bytes: int = MAX_BODY_BYTES
     # For a large body that is one long string: decoding millions of small values instead would stall the node. 0: no limit.

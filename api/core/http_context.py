@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import re
 from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import lru_cache
 from typing import Any
 
@@ -84,6 +86,15 @@ class HttpContext(ABC):
         """The time until the deadline; never negative."""
         seconds = self._deadline - self._loop.time()
         return seconds if seconds > 0.0 else 0.0
+
+    @contextmanager
+    def waiting_outside(self) -> Iterator[None]:
+        """A wait for another service, which does not use up the cluster's time. The route declares it as `outside_seconds`."""
+        began = self._loop.time()
+        try:
+            yield
+        finally:
+            self._deadline += self._loop.time() - began
 
     @property
     def client(self) -> Client:

@@ -187,6 +187,12 @@ KINDS: dict[str, Kind] = {
         "An administrator has to let you in",
         "Try again when they have. If you have an account, log in to it and link it.",
     ),
+    "sso-groups-unavailable": Kind(
+        403,
+        "The identity provider has left out your groups",
+        "You are in too many groups. Ask an administrator to send only those of this application, or its roles.",
+    ),
+    "sso-test-ended": Kind(403, "This test log-in is over, or not yours", "Begin another one."),
     "passwords-off": Kind(
         403, "Passwords are switched off here", "Use single sign-on: on the page, or deskraft login --sso."
     ),

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from deskraft.client._session import BaseClient
+import msgspec
+
+from deskraft.client._session import BaseClient, decoded
+from deskraft.client._transport import Call
 from deskraft.client.models import MailPreview, MailText
-from deskraft.wire.mail_texts import MailTextsView
+from deskraft.wire.mail_texts import MailTestView, MailTextsView
 
 _PATH = "/api/v1/admin/mail-texts"
+_TEST_SECONDS = 20.0  # that a node gives the mail server
 
 
 class MailTexts(BaseClient):
@@ -37,6 +41,12 @@ class MailTexts(BaseClient):
         """A preview of the mail."""
         body = _body(language, kind, subject, opening, space_id)
         return await self.send("POST", f"{_PATH}/preview", body, MailPreview)
+
+    async def send_test_mail(self, address: str, language: str = "en") -> MailTestView:
+        """Send a test mail now, and return the mail server's answer. Raises Refused: "no-mail"."""
+        body = msgspec.json.encode({"address": address, "language": language})
+        call = Call("POST", "/api/v1/admin/test-mail", body=body, outside_seconds=_TEST_SECONDS)
+        return decoded(await self._decided(call, signed=True), MailTestView)
 
 
 def _body(language: str, kind: str, subject: str, opening: str, space_id: str | None) -> dict[str, Any]:

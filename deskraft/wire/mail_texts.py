@@ -47,3 +47,11 @@ class MailPreviewView(Struct, frozen=True):
     subject: str
     text: str
     html: Annotated[str, Meta(description="The same as a page that fetches nothing.")]
+
+
+class MailTestView(Struct, frozen=True):
+    """The result of a test mail. `answer` has the server's last reply, or why there was none. An accepted mail may still bounce."""
+
+    accepted: bool
+    answer: str
+    duration_ms: int

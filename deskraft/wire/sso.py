@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Any
 
 from msgspec import Struct
 
@@ -34,6 +34,62 @@ class ProviderView(ProviderNameView, frozen=True):
     redirect_uri: str
     backchannel_logout_uri: str
     frontchannel_logout_uri: str
+    verified_claim: str = ""
+    trusted_domains: list[str] = []
+
+
+class SavedProviderView(ProviderView, frozen=True):
+    """`warning` says why the issuer could not be checked, or what is wrong with that of an existing provider."""
+
+    warning: str | None = None
+
+
+class PresetView(ProviderNameView, frozen=True):
+    """The settings that suit a well-known provider. Parts of `issuer` in capitals stand for the organisation's own."""
+
+    issuer: str
+    scopes: list[str]
+    login_claim: str
+    mail_claim: str
+    verified_claim: str
+    groups_claim: str
+
+
+class SsoAccountView(Struct, frozen=True):
+    """The account as a successful log-in would leave it. `address` is the one that the provider verifies; only a new account takes it."""
+
+    login: str
+    display_name: str
+    address: str | None
+    role: Annotated[str, known("user", "admin")]
+    groups: list[str]
+
+
+class SsoTestView(Struct, frozen=True):
+    """The result of a test log-in: the claims that arrived, and what a real log-in would do. `error` is why it, or userinfo, has failed."""
+
+    provider: str
+    outcome: Annotated[
+        str,
+        known(
+            "logs-in",
+            "gets-account",
+            "waits",
+            "waits-login-taken",
+            "lacks-group",
+            "deactivated",
+            "blocked",
+            "too-many-users",
+            "fails",
+        ),
+    ]
+    error: str | None = None
+    account: SsoAccountView | None = None
+    notes: list[
+        Annotated[str, known("no-verified-address", "no-groups-claim", "no-auth-time", "userinfo-failed")]
+    ] = []
+    id_token: dict[str, Any] = {}
+    userinfo: dict[str, Any] = {}
 
 
 class ApplicantView(Struct, frozen=True):
@@ -53,6 +109,7 @@ class SsoView(Struct, frozen=True):
     providers: list[ProviderView]
     break_glass: list[str]
     applicants: list[ApplicantView]
+    presets: list[PresetView] = []
 
 
 class IdentityView(Struct, frozen=True):

@@ -9,6 +9,8 @@ from typing import NamedTuple, cast, get_args
 from msgspec.structs import replace
 
 from deskraft.node.config.keyring import Keyring
+from deskraft.node.config.oidc_presets import GENERIC, PRESETS
+from deskraft.node.config.registration import take_domains
 from deskraft.node.config.sealing import seal
 from deskraft.node.config.yaml_source import Mistake, Section, take_items, take_text, take_whole
 from deskraft.statemachine.accounts.sso_settings.model import FirstLogIn, Provider
@@ -23,7 +25,6 @@ _PLACE = (
 ISSUER = re.compile(_PLACE, re.ASCII)
 ENDPOINT = re.compile(_PLACE + r"(?:\?[\w.~%:@+=,/&-]*)?", re.ASCII)
 ISSUER_RULE = "an https:// address without query; http:// only for localhost"
-DEFAULT_SCOPES = ("openid", "profile", "email")
 DEFAULT_SESSION_HOURS = 24
 MAX_SESSION_HOURS = SESSION_MS // 3_600_000
 MAX_SCOPES = 20
@@ -31,6 +32,7 @@ MAX_CLIENT_SECRET_CHARACTERS = 1024
 
 _ENV_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _FIRST_LOGIN = re.compile("|".join(get_args(FirstLogIn)))
+_PRESET = re.compile("|".join(PRESETS))
 
 
 class ProviderSeed(NamedTuple):
@@ -69,16 +71,18 @@ def _seed(key: str, value: object) -> ProviderSeed:
         _FIRST_LOGIN,
         "by-registration, create or approve expected",
     )
+    known = section.optional("preset", "", take_text, _PRESET, f"one of {', '.join(PRESETS)} expected")
+    preset = PRESETS.get(known, GENERIC)
     provider = Provider(
         id=provider_id,
-        name=section.optional("name", provider_id, take_text),
+        name=section.optional("name", preset.name or provider_id, take_text),
         issuer=take_text(*section.take("issuer"), ISSUER, ISSUER_RULE),
         client_id=take_text(*section.take("client_id")),
         secret=None,
-        scopes=section.optional("scopes", DEFAULT_SCOPES, _scopes),
-        login_claim=section.optional("login_claim", "preferred_username", take_text),
-        mail_claim=section.optional("mail_claim", "email", take_text),
-        groups_claim=section.optional("groups_claim", "groups", take_text),
+        scopes=section.optional("scopes", preset.scopes, _scopes),
+        login_claim=section.optional("login_claim", preset.login_claim, take_text),
+        mail_claim=section.optional("mail_claim", preset.mail_claim, take_text),
+        groups_claim=section.optional("groups_claim", preset.groups_claim, take_text),
         admin_group=section.optional("admin_group", "", take_text),
         required_group=section.optional("required_group", "", take_text),
         groups=(),
@@ -86,6 +90,8 @@ def _seed(key: str, value: object) -> ProviderSeed:
         session_hours=section.optional(
             "session_hours", DEFAULT_SESSION_HOURS, take_whole, 1, MAX_SESSION_HOURS
         ),
+        verified_claim=section.optional("verified_claim", preset.verified_claim, take_text),
+        trusted_domains=section.optional("trusted_domains", (), take_domains),
     )
     name = section.optional(
         "client_secret_env", "", take_text, _ENV_NAME, "the name of an environment variable expected"

@@ -18,13 +18,14 @@ def take_registration(key: str, section: Section) -> RegistrationRule | None:
     choice = section.optional(
         "registration", "", take_text, _CHOICE, "invitation, domain, closed or open expected"
     )
-    domains: tuple[str, ...] = section.optional("registration_domains", (), _domains)
+    domains: tuple[str, ...] = section.optional("registration_domains", (), take_domains)
     if (choice == "domain") != bool(domains):
         raise Mistake(f"{key}.registration_domains", "needed with registration: domain, and only then")
     return RegistrationRule(cast("Registration", choice), domains) if choice else None
 
 
-def _domains(key: str, value: object) -> tuple[str, ...]:
+def take_domains(key: str, value: object) -> tuple[str, ...]:
+    """A list of mail domains, in lower case. Raises `Mistake`."""
     domains = tuple(dict.fromkeys(take_text(key, each).lower() for each in take_items(key, value)))
     if len(domains) > MAX_MAIL_DOMAINS or not all(
         "@" not in each and is_address(f"x@{each}") for each in domains

@@ -116,6 +116,10 @@ class OutboxRunner:
     def _wants(self) -> dict[SinkKind, Wants]:
         return {kind: transport.wants for kind, transport in self._transports.items()}
 
+    def transport(self, kind: SinkKind) -> SinkTransport | None:
+        """This node's transport for a kind of sink, if it is configured."""
+        return self._transports.get(kind)
+
     def replace(self, transports: Mapping[SinkKind, SinkTransport]) -> None:
         """Deliver by these from now on. Attempts that are under way end as they began."""
         old, self._transports = self._transports, transports

@@ -224,7 +224,13 @@ async def test_under_a_policy_a_service_account_works_but_promotes_nobody(node: 
     assert (await node.get(bob, made["token"])).ok and (await node.post(f"{bob}/block", {}, made["token"])).ok
 
 
-async def test_every_sensitive_call_needs_a_step_up(node: Node) -> None:
+@pytest.fixture
+async def issuer(node: Node):
+    async with identity_provider(node, "") as idp:
+        yield idp.issuer
+
+
+async def test_every_sensitive_call_needs_a_step_up(node: Node, issuer: str) -> None:
     alice, bob = await enrol(node, await administrator(node)), await node.register("bob")
     program = await access_token(node, alice.token, "admin:people", "admin:reports")
     setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp"}, alice.token))
@@ -232,6 +238,7 @@ async def test_every_sensitive_call_needs_a_step_up(node: Node) -> None:
     bodies = {
         "NewFactorBody": {"ticket": setup["ticket"], "name": "x", "code": next_code(node, setup["secret"])},
         "SettingsBody": {"backups": None},
+        "ProviderBody": {"name": "x", "issuer": issuer, "client_id": "x"},
     }
     calls = {f"{call.method} {call.path}": call for call in API_CALLS if call.step_up}
     assert len(calls) >= 40

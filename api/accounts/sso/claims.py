@@ -9,10 +9,17 @@ from deskraft.api.accounts.sso.relying_party import Json, SsoError
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.core.people import tidy_name
 from deskraft.api.core.problems import Refusal
+from deskraft.node.config.oidc_presets import GOOGLE_ISSUER, HOSTED_DOMAIN
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.statemachine.accounts.sso.model import Claims
 from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS, MAX_TEXT_CHARS
+
+_TRUE = (True, "true", "1")  # Entra ID has sent each of these for `xms_edov`
+
+
+class GroupOverageError(SsoError):
+    """The provider says that it has left the groups out, so their absence means nothing."""
 
 
 def identifier(token: Json, name: str) -> str:
@@ -23,21 +30,35 @@ def identifier(token: Json, name: str) -> str:
     return value
 
 
-def needs_userinfo(provider: Provider, token: Json, *, is_known: bool) -> bool:
-    """Whether the ID token lacks a claim that matters now."""
+def lacks_essentials(provider: Provider, token: Json, *, is_known: bool) -> bool:
+    """Whether the ID token lacks a claim without which this log-in could be judged wrongly."""
     wanted = [] if is_known else [provider.login_claim, provider.mail_claim]
     wanted += [provider.groups_claim] if _named_groups(provider) else []
     return any(_claim(token, name) is None for name in wanted)
+
+
+def lacks_profile(provider: Provider, token: Json) -> bool:
+    """Whether userinfo might give a new account its name or a verified address. Okta has `email_verified` only there."""
+    return not _display_name(token) or not _verified_address(provider, token)
+
+
+def given_groups(provider: Provider, source: Json) -> list[object] | None:
+    """The values of the groups claim; None without the claim."""
+    given = _claim(source, provider.groups_claim)
+    return given if given is None or isinstance(given, list) else [given]
 
 
 def claims_of(provider: Provider, token: Json, userinfo: Json, *, with_name: bool = True) -> Claims:
     """The ID token counts where both have a claim. `with_name`: the cluster's version stores names. Raises SsoError."""
     subject, both = identifier(token, "sub"), userinfo | token
     address = _verified_address(provider, token) or _verified_address(provider, userinfo)
-    given = _claim(both, provider.groups_claim)
-    groups = tuple(
-        name for name in _named_groups(provider) if name in (given if isinstance(given, list) else [given])
-    )
+    given, named = given_groups(provider, both), _named_groups(provider)
+    if given is None and named and _is_overage(provider, both):
+        raise GroupOverageError(
+            f"the provider has left out the claim {provider.groups_claim}, as the user is in too many groups: "
+            "have it send only the groups assigned to the application, or app roles"
+        )
+    groups = tuple(name for name in named if name in (given or ()))
     login, login_key = _login(subject, _claim(both, provider.login_claim), address)
     return Claims(
         provider.id,
@@ -76,10 +97,26 @@ def _claim(source: Json, name: str) -> object:
     return _claim(source[first], rest) if isinstance(source.get(first), dict) else None
 
 
+def _is_overage(provider: Provider, source: Json) -> bool:
+    """Entra ID's two marks in place of more than 200 groups. The first is a distributed claim (OpenID Connect Core 1.0, 5.6.2)."""
+    elsewhere = source.get("_claim_names")
+    return (isinstance(elsewhere, dict) and provider.groups_claim in elsewhere) or (
+        provider.groups_claim == "groups" and source.get("hasgroups") in _TRUE
+    )
+
+
 def _verified_address(provider: Provider, source: Json) -> str:
-    """Both claims come from one source: one address being verified does not vouch for another."""
-    address, verified = _claim(source, provider.mail_claim), _claim(source, f"{provider.mail_claim}_verified")
-    return address if verified in (True, "true") and isinstance(address, str) and is_address(address) else ""
+    """All claims come from one source: one address being verified does not vouch for another."""
+    address = _claim(source, provider.mail_claim)
+    if not isinstance(address, str) or not is_address(address):
+        return ""
+    domain = address.rpartition("@")[2].lower()
+    if provider.issuer == GOOGLE_ISSUER or provider.verified_claim == HOSTED_DOMAIN:
+        # Anybody can keep a personal Google account under an address that they once had. Google vouches only for those that it hosts.
+        is_hosted = domain == "gmail.com" or bool(source.get(HOSTED_DOMAIN))
+        return address if is_hosted and source.get("email_verified") in _TRUE else ""
+    verified = _claim(source, provider.verified_claim or f"{provider.mail_claim}_verified")
+    return address if verified in _TRUE or domain in provider.trusted_domains else ""
 
 
 def _login(subject: str, *preferred: object) -> tuple[str, str]:

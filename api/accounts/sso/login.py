@@ -22,36 +22,56 @@ from msgspec import Meta
 
 from deskraft.api.accounts.sessions.browser import cookie_name, set_cookie, set_session_cookie
 from deskraft.api.accounts.sessions.routes import tokens_answer
-from deskraft.api.accounts.sso.claims import claims_of, identifier, needs_userinfo
+from deskraft.api.accounts.sso.redirects import (
+    allow_retry,
+    end_trial,
+    failure,
+    flow_cookie,
+    is_secure,
+    provider_error,
+    public_origin,
+    redirect,
+    retry_cookie,
+    to_program,
+)
 from deskraft.api.accounts.sso.relying_party import (
-    LEEWAY_SECONDS,
-    Json,
-    ProviderDownError,
+    PROVIDER_SECONDS,
     RelyingParty,
     SsoError,
 )
 from deskraft.api.accounts.sso.upkeep import seeded_state
+from deskraft.api.accounts.sso.verification import (
+    BadTokenError,
+    claims_from,
+    reason_of,
+    redeem,
+)
 from deskraft.api.auth import tickets
 from deskraft.api.auth.pending_login import factor_needed
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.auth.tickets import FLOW_MS, TICKET_MS, Flow, LinkTicket, ProgramTicket, s256
+from deskraft.api.auth.tickets import (
+    FLOW_MS,
+    TICKET_MS,
+    Flow,
+    LinkTicket,
+    ProgramTicket,
+    TrialFlow,
+    TrialTicket,
+    s256,
+)
 from deskraft.api.auth.tokens import ADMINISTRATOR_IDLE_MS, idle_ms
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.endpoint import text_parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import empty_answer
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.node.config.sealing import unseal
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
-from deskraft.statemachine.accounts.display_names.model import DISPLAY_NAMES_VERSION
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.sso.model import Claims, LinkIdentity, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.wire.accounts import TokensView
 
 PATH = "/api/v1/auth/oidc"
-MAX_LOGGED_CHARACTERS = 300
 REAUTHENTICATION_SECONDS = 60  # `max_age` beside `prompt=login`
 
 _ROUTE = re.compile(r"#/[\w/?=&%.:+,-]{0,500}", re.ASCII)
@@ -73,6 +93,7 @@ _START = (
     text_parameter("port", "For a program: where it listens on 127.0.0.1.", "[1-9][0-9]{3,4}"),
     text_parameter("challenge", "For a program: SHA-256 of its verifier, in base64url.", "[A-Za-z0-9_-]{43}"),
     text_parameter("link", "The ticket for linking an account."),
+    text_parameter("test", "The ticket of a test log-in."),
     text_parameter("fresh", "Ask the provider to authenticate the person again."),
     text_parameter("retry", "Set by the page when it tries again by itself."),
     text_parameter("moved", "Set by a node that sends the browser to `public_url`."),
@@ -84,11 +105,6 @@ _CALLBACK = (
     ISS,
 )
 CALLS = Routes()
-
-
-def public_origin(context: RequestContext) -> str:
-    """Where providers send people back to."""
-    return context.services.config.web.public_url or context.client.origin
 
 
 async def provider_in_path(context: RequestContext) -> Provider:
@@ -105,8 +121,9 @@ async def provider_in_path(context: RequestContext) -> Provider:
     {302: None},
     access="public",
     query=_START,
-    problems=("provider-not-found",),
+    problems=("provider-not-found", "sso-test-ended"),
     external=True,
+    outside_seconds=PROVIDER_SECONDS,
 )
 async def start(context: RequestContext, _: None) -> web.Response:
     """Redirects to the provider, with the flow in a cookie; nothing is written to the log. A program passes its loopback `port` and
@@ -117,22 +134,27 @@ async def start(context: RequestContext, _: None) -> web.Response:
     if bool(port) != bool(challenge) or port > 65535 or (port and "link" in query):
         raise parameter_refusal("port", "must be a port, with challenge and without link")
     route = query["next"] if _ROUTE.fullmatch(query.get("next", "")) else "#/book"
-    for_page = not port and "link" not in query
+    trial = _trial_ticket(context)
+    for_page = not port and "link" not in query and trial is None
     if for_page and not _is_wanted(context):
         asked = {"confirm": "1", "provider": context.request.match_info["provider"][:32], "next": route}
-        return _redirect(context, "/#/sso?" + urlencode(asked, errors="replace"))
+        return redirect(context, "/#/sso?" + urlencode(asked, errors="replace"))
     try:
         provider = await provider_in_path(context)
         if _without_port(origin) != _without_port(context.client.origin) and "moved" not in query:
             # The cookie has to be of the host that the browser comes back to.
             moved = urlencode(query | {"moved": "1"})
-            return _redirect(context, f"{origin}{PATH}/{provider.id}/start?{moved}", referrer="origin")
+            return redirect(context, f"{origin}{PATH}/{provider.id}/start?{moved}", referrer="origin")
         session_id = _linking_session(context, provider) if "link" in query else ""
-        async with asyncio.timeout(min(services.features[RelyingParty].seconds, context.remaining_seconds())):
-            endpoint = (await services.features[RelyingParty].metadata(provider)).authorization_endpoint
+        party = services.features[RelyingParty]
+        with context.waiting_outside():
+            async with asyncio.timeout(party.seconds):
+                endpoint = (await party.metadata(provider)).authorization_endpoint
     except _FAILURES as error:
-        retry = [_allow_retry(context)] if for_page else []  # any site can make the other starts fail
-        return _redirect(context, _failure(context, error, port, challenge, linking="link" in query), *retry)
+        if trial is not None:
+            return redirect(context, end_trial(context, trial, None, reason_of(error)))
+        retry = [allow_retry(context)] if for_page else []  # any site can make the other starts fail
+        return redirect(context, failure(context, error, port, challenge, linking="link" in query), *retry)
     state, nonce, verifier = (secrets.token_urlsafe(32) for _each in range(3))
     anew = port or session_id or "fresh" in query  # none of these may happen unnoticed
     usual_age = provider.session_hours * 3600 if services.config.web.authentication.strict_sso else 0
@@ -151,24 +173,40 @@ async def start(context: RequestContext, _: None) -> web.Response:
         session_id,
         REAUTHENTICATION_SECONDS if anew else usual_age,
     )
+    ticket = flow if trial is None else TrialFlow(ends_at_ms, flow, trial)
+    cookie = set_cookie(
+        flow_cookie(context), tickets.write(services, ticket), FLOW_MS, is_secure(context), "Lax"
+    )
+    # A test asks for a log-in too, so that the administrator can try a colleague's account.
+    location = _authorization_url(endpoint, provider, flow, ask_again=bool(anew or trial))
+    return redirect(context, location, cookie)
+
+
+def _trial_ticket(context: RequestContext) -> TrialTicket | None:
+    if "test" not in context.query:
+        return None
+    ticket = tickets.read(context.services, context.query["test"], TrialTicket)
+    if ticket is None or ticket.provider_id != context.request.match_info["provider"]:
+        raise Refusal("sso-test-ended")
+    return ticket
+
+
+def _authorization_url(endpoint: str, provider: Provider, flow: Flow, *, ask_again: bool) -> str:
     request = {
         "response_type": "code",
         "client_id": provider.client_id,
-        "redirect_uri": redirect_uri,
+        "redirect_uri": flow.redirect_uri,
         "scope": " ".join(dict.fromkeys(("openid", *provider.scopes))),
-        "state": state,
-        "nonce": nonce,
-        "code_challenge": s256(verifier),
+        "state": flow.state,
+        "nonce": flow.nonce,
+        "code_challenge": s256(flow.verifier),
         "code_challenge_method": "S256",
     }
-    if anew:
+    if ask_again:
         request["prompt"] = "login"
     if flow.max_age:
         request["max_age"] = str(flow.max_age)
-    cookie = set_cookie(
-        _flow_cookie(context), tickets.write(services, flow), FLOW_MS, _is_secure(context), "Lax"
-    )
-    return _redirect(context, f"{endpoint}{'&' if '?' in endpoint else '?'}{urlencode(request)}", cookie)
+    return f"{endpoint}{'&' if '?' in endpoint else '?'}{urlencode(request)}"
 
 
 @CALLS.get(
@@ -179,25 +217,32 @@ async def start(context: RequestContext, _: None) -> web.Response:
     query=_CALLBACK,
     problems=("outcome-unknown",),
     external=True,
+    outside_seconds=PROVIDER_SECONDS,
 )
 async def callback(context: RequestContext, _: None) -> web.Response:
     """Works on any node. Redirects to the page, or to the program's port with `state` and `code` or `error`."""
-    services, secure = context.services, _is_secure(context)
-    flow = tickets.read(services, context.request.cookies.get(_flow_cookie(context), ""), Flow)
+    services, secure = context.services, is_secure(context)
+    cookie = context.request.cookies.get(flow_cookie(context), "")
+    test = tickets.read(services, cookie, TrialFlow)
+    flow = test.flow if test else tickets.read(services, cookie, Flow)
     if flow is None or not hmac.compare_digest(flow.state, context.query.get("state", "")):
         # The cookie stays: an attacker's link must not end a flow that is under way.
-        return _redirect(
+        return redirect(
             context,
-            _failure(context, SsoError("this browser has no flow with that state"), 0, "", linking=False),
+            failure(context, SsoError("this browser has no flow with that state"), 0, "", linking=False),
         )
-    cookies = [set_cookie(_flow_cookie(context), "", 0, secure, "Lax")]
+    cookies = [set_cookie(flow_cookie(context), "", 0, secure, "Lax")]
+    if test is not None and context.request.match_info["provider"] != flow.provider_id:
+        return redirect(
+            context, end_trial(context, test.trial, None, "another provider has answered"), *cookies
+        )
+    if test is not None:
+        return redirect(context, end_trial(context, test.trial, flow, provider_error(context)), *cookies)
     try:
-        provider = await provider_in_path(context)
-        async with asyncio.timeout(min(services.features[RelyingParty].seconds, context.remaining_seconds())):
-            claims = await _verified(context, provider, flow)
+        claims = await _verified(context, await provider_in_path(context), flow)
         if flow.port:
             ticket = ProgramTicket(services.replica.now_ms() + TICKET_MS, flow.state, flow.challenge, claims)
-            location = _to_program(flow.port, flow.challenge, code=tickets.write(services, ticket))
+            location = to_program(flow.port, flow.challenge, code=tickets.write(services, ticket))
         elif flow.session_id:
             await _link(context, flow, claims)
             location = "/#/account"
@@ -209,10 +254,10 @@ async def callback(context: RequestContext, _: None) -> web.Response:
         if isinstance(error, Refusal) and error.code == "factor-needed":
             location = "/#/factor?" + urlencode({**(error.members or {}), "next": flow.route})
         else:
-            location = _failure(context, error, flow.port, flow.challenge, linking=bool(flow.session_id))
+            location = failure(context, error, flow.port, flow.challenge, linking=bool(flow.session_id))
             if not flow.port and not flow.session_id:
-                cookies.append(_allow_retry(context))
-    return _redirect(context, location, *cookies)
+                cookies.append(allow_retry(context))
+    return redirect(context, location, *cookies)
 
 
 @CALLS.post(
@@ -247,19 +292,11 @@ def _is_wanted(context: RequestContext) -> bool:
     That site could also open the page that tries again by itself: so a retry needs the cookie of a real failure.
     """
     request = context.request
-    if "retry" in context.query and _retry_cookie(context) not in request.cookies:
+    if "retry" in context.query and retry_cookie(context) not in request.cookies:
         return False
     if request.headers.get("Sec-Fetch-Site") not in ("cross-site", "same-site"):
         return True
     return context.services.origins.allows(request.headers.get("Referer", "").removesuffix("/"))
-
-
-def _allow_retry(context: RequestContext) -> tuple[str, str]:
-    return set_cookie(_retry_cookie(context), "1", TICKET_MS, _is_secure(context), "Lax")
-
-
-def _retry_cookie(context: RequestContext) -> str:
-    return f"{_flow_cookie(context)}.retry"
 
 
 def _linking_session(context: RequestContext, provider: Provider) -> str:
@@ -267,7 +304,7 @@ def _linking_session(context: RequestContext, provider: Provider) -> str:
     cookies = context.services.browser_cookies
     ticket = tickets.read(context.services, context.query["link"], LinkTicket)
     held = cookies.read(
-        context.request.cookies.get(cookie_name(cookies.session_name, _is_secure(context)), "")
+        context.request.cookies.get(cookie_name(cookies.session_name, is_secure(context)), "")
     )
     if ticket is None or (ticket.provider_id, ticket.session_id) != (provider.id, held):
         raise SsoError("the ticket for linking is not this browser's")
@@ -275,55 +312,11 @@ def _linking_session(context: RequestContext, provider: Provider) -> str:
 
 
 async def _verified(context: RequestContext, provider: Provider, flow: Flow) -> Claims:
-    query, services = context.query, context.services
-    if (flow.provider_id, flow.issuer) != (provider.id, provider.issuer):
-        raise SsoError("the flow was begun with another provider")
-    if flow.state in services.replica.state.sso.used:
-        raise SsoError("the flow was used before")
-    if "error" in query or "code" not in query:
-        raise SsoError(f"the provider has refused: {query.get('error')}")
-    promised = (
-        await services.features[RelyingParty].metadata(provider)
-    ).authorization_response_iss_parameter_supported
-    if query.get("iss", None if promised else provider.issuer) != provider.issuer:
-        raise SsoError("the answer is not from that issuer")  # RFC 9207
-    secret = b"" if provider.secret is None else unseal(services.secret, provider.secret, provider.issuer)
-    if secret is None:
-        raise SsoError("the secret file does not open the client secret: enter it again")
-    grant = await services.features[RelyingParty].exchange(
-        provider, secret.decode(errors="replace"), query["code"], flow.verifier, flow.redirect_uri
-    )
     try:
-        said = await services.features[RelyingParty].verify(provider, grant.id_token, is_id_token=True)
-        subject = _subject(said, flow)
-        _check_age(said, flow, strict=services.config.web.authentication.strict_sso)
-    except SsoError:  # only from here on: anybody can cause the earlier errors without the provider
+        return claims_from(context.services, provider, await redeem(context, provider, flow, context.query))
+    except BadTokenError:
         context.note_failure("log-in-failed", "", "sso-failed", provider.id)
         raise
-    lacks = needs_userinfo(
-        provider, said, is_known=(provider.id, subject) in services.replica.state.sso.identities
-    )
-    return claims_of(
-        provider,
-        said,
-        await services.features[RelyingParty].userinfo(provider, grant, subject) if lacks else {},
-        with_name=services.replica.state.version >= DISPLAY_NAMES_VERSION,
-    )
-
-
-def _check_age(said: Json, flow: Flow, *, strict: bool) -> None:
-    at, began = said.get("auth_time"), (flow.ends_at_ms - FLOW_MS) / 1000
-    if not at and strict:
-        raise SsoError("the token lacks auth_time, which strict_sso requires")
-    if at and flow.max_age and at < began - flow.max_age - LEEWAY_SECONDS:
-        raise SsoError("the provider has ignored max_age: auth_time is too old")
-
-
-def _subject(said: Json, flow: Flow) -> str:
-    subject = identifier(said, "sub")
-    if said.get("nonce") != flow.nonce or not subject:
-        raise SsoError("wrong in the token: nonce or sub")
-    return subject
 
 
 async def _log_in(
@@ -372,54 +365,5 @@ async def _link(context: RequestContext, flow: Flow, claims: Claims) -> None:
         raise Refusal(outcome.code)
 
 
-def log_failure(context: RequestContext, error: Exception) -> None:
-    """One line with the reason. Anybody can cause them, so a node writes one a second at most."""
-    services = context.services
-    second = services.replica.now_ms() // 1000
-    if second != services.sso_logged_second:
-        services.sso_logged_second = second
-        why = f"{context.request.match_info['provider'][:32]}: {str(error) or type(error).__name__}"
-        audit.warning(
-            "event=sso-failed address=%s why=%r", context.client.address or "-", why[:MAX_LOGGED_CHARACTERS]
-        )
-
-
-def _failure(context: RequestContext, error: Exception, port: int, challenge: str, *, linking: bool) -> str:
-    """Where a browser is redirected. The page tries again when it is given the provider."""
-    log_failure(context, error)
-    match error:
-        case Refusal():
-            code = "unavailable" if error.status == 503 else error.code
-        case ProviderDownError() | TimeoutError():
-            code = "provider-unavailable"
-        case SsoError():
-            code = "sso-failed"
-        case _:
-            code = "unavailable"
-    if port:
-        return _to_program(port, challenge, error=code)
-    again = {} if linking else {"provider": context.request.match_info["provider"][:32]}
-    return "/#/sso?" + urlencode({"problem": code, **again}, errors="replace")
-
-
-def _to_program(port: int, challenge: str, **result: str) -> str:
-    return f"http://127.0.0.1:{port}/?{urlencode({'state': challenge, **result})}"
-
-
-def _redirect(
-    context: RequestContext, location: str, *cookies: tuple[str, str], referrer: str = "no-referrer"
-) -> web.Response:
-    headers = (("Location", location), ("Referrer-Policy", referrer), *cookies)
-    return empty_answer(context.services.replica.applied_index, status=302, extra=headers)
-
-
 def _without_port(origin: str) -> str:
     return re.sub(r":[0-9]+$", "", origin)
-
-
-def _is_secure(context: RequestContext) -> bool:
-    return public_origin(context).startswith("https:")
-
-
-def _flow_cookie(context: RequestContext) -> str:
-    return cookie_name(f"deskraft-sso-{context.services.config.cluster}", _is_secure(context))

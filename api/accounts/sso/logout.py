@@ -13,8 +13,15 @@ import jwt
 from aiohttp import web
 
 from deskraft.api.accounts.sso.claims import identifier
-from deskraft.api.accounts.sso.login import ISS, log_failure, provider_in_path
-from deskraft.api.accounts.sso.relying_party import Json, ProviderDownError, RelyingParty, SsoError
+from deskraft.api.accounts.sso.login import ISS, provider_in_path
+from deskraft.api.accounts.sso.redirects import log_failure
+from deskraft.api.accounts.sso.relying_party import (
+    PROVIDER_SECONDS,
+    Json,
+    ProviderDownError,
+    RelyingParty,
+    SsoError,
+)
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tickets import s256
 from deskraft.api.core.bodies import EmptyBody
@@ -43,6 +50,7 @@ CALLS = Routes()
         "body-too-large",
         "request-timeout",
     ),
+    outside_seconds=PROVIDER_SECONDS,
 )
 async def back_channel(context: RequestContext, _: None) -> web.Response:
     """Ends the sessions with the token's `sid`, or without one all that its `sub` opened through this provider."""
@@ -50,8 +58,9 @@ async def back_channel(context: RequestContext, _: None) -> web.Response:
     provider, services = await provider_in_path(context), context.services
     token = form.get("logout_token", [""])[0]
     try:
-        async with asyncio.timeout(services.features[RelyingParty].seconds):
-            said = await services.features[RelyingParty].verify(provider, token, is_id_token=False)
+        with context.waiting_outside():
+            async with asyncio.timeout(services.features[RelyingParty].seconds):
+                said = await services.features[RelyingParty].verify(provider, token, is_id_token=False)
         _check_type(token, strict=services.config.web.authentication.strict_sso)
         command = _command(provider.id, said)
     except (ProviderDownError, TimeoutError) as error:

@@ -22,7 +22,7 @@ from deskraft.node.config.oidc import ENDPOINT
 from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.statemachine.limits import MAX_PROVIDERS
 
-PROVIDER_SECONDS = 1.5  # for all calls of one request
+PROVIDER_SECONDS = 10.0  # for all calls of one request
 CACHED_MS = 10 * 60 * 1000
 REFETCH_MS = 5_000  # forged tokens make a node fetch the keys no more often
 LEEWAY_SECONDS = 60
@@ -50,11 +50,15 @@ Json = dict[str, Any]
 
 
 class SsoError(Exception):
-    """A log-in cannot be trusted. The message is for the node's log, never for the browser."""
+    """A log-in cannot be trusted. The message is for the node's log and administrators, never for the user."""
 
 
 class ProviderDownError(SsoError):
     """The provider does not answer now."""
+
+
+class AccessDeniedError(SsoError):
+    """401 or 403: the provider, or a firewall before it, refuses this node."""
 
 
 class Metadata(Struct, frozen=True):
@@ -110,22 +114,25 @@ class RelyingParty:
         known = self._known_of(provider)
         async with known.lock:
             if known.metadata is None or self._now_ms() - known.metadata_at_ms > CACHED_MS:
-                found = await self._fetch(
-                    provider.issuer.rstrip("/") + "/.well-known/openid-configuration", Metadata
-                )
-                if found.issuer != provider.issuer:
-                    raise SsoError(f"its discovery document names the issuer {found.issuer}")
-                schemes = ("https:", provider.issuer.partition("/")[0])
-                for url in (
-                    found.authorization_endpoint,
-                    found.token_endpoint,
-                    found.jwks_uri,
-                    found.userinfo_endpoint or found.issuer,
-                ):
-                    if not ENDPOINT.fullmatch(url) or not url.startswith(schemes):
-                        raise SsoError(f"its endpoint is no https address: {url}")
+                found = await self.discover(provider.issuer)
                 known.metadata, known.metadata_at_ms = found, self._now_ms()
             return known.metadata
+
+    async def discover(self, issuer: str) -> Metadata:
+        """Fetch and check the discovery document, past the cache."""
+        found = await self._fetch(issuer.rstrip("/") + "/.well-known/openid-configuration", Metadata)
+        if found.issuer != issuer:
+            raise SsoError(f"its discovery document names the issuer {found.issuer}")
+        schemes = ("https:", issuer.partition("/")[0])
+        for url in (
+            found.authorization_endpoint,
+            found.token_endpoint,
+            found.jwks_uri,
+            found.userinfo_endpoint or found.issuer,
+        ):
+            if not ENDPOINT.fullmatch(url) or not url.startswith(schemes):
+                raise SsoError(f"its endpoint is no https address: {url}")
+        return found
 
     async def exchange(
         self, provider: Provider, secret: str, code: str, verifier: str, redirect_uri: str
@@ -202,13 +209,20 @@ class RelyingParty:
                     if len(body) > MAX_ANSWER_BYTES:
                         raise SsoError(f"{url}: the answer is too large")
             if answer.status != 200:
-                failure = ProviderDownError if answer.status >= 500 or answer.status == 429 else SsoError
-                raise failure(f"{url}: status {answer.status} {_oauth_error(body)}")
+                raise _failure_of(answer.status)(
+                    f"{url}: status {answer.status} {_oauth_error(body)}".strip()
+                )
             return msgspec.json.decode(body, type=kind)
         except (aiohttp.ClientError, OSError) as error:
             raise ProviderDownError(f"{url}: {error}") from error
         except (ValueError, RecursionError) as error:
             raise SsoError(f"{url}: {error}") from error
+
+
+def _failure_of(status: int) -> type[SsoError]:
+    if status >= 500 or status in (408, 429):
+        return ProviderDownError
+    return AccessDeniedError if status in (401, 403) else SsoError
 
 
 def _oauth_error(body: bytes) -> str:

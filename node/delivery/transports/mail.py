@@ -25,6 +25,7 @@ from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecre
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery import account_letters, mail_content
 from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
+from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
 from deskraft.node.delivery.monthly_report import report_of
@@ -71,6 +72,16 @@ _COMPLETE = (
     CodesThrottled,
 )
 """Events whose letters say nothing of notifications at their end: their readers have turned none on."""
+_TEST: dict[Language, tuple[str, str]] = {
+    "en": (
+        "Test email from Deskraft",
+        "An administrator of {cluster} sent this to check the email settings. They work.",
+    ),
+    "ru": (
+        "Тестовое письмо от Deskraft",
+        "Администратор {cluster} отправил это письмо, чтобы проверить настройки почты. Всё работает.",
+    ),
+}
 
 
 class MailTransport:
@@ -86,6 +97,7 @@ class MailTransport:
         self._refusals = RefusalLinks(secret)
         self._invitations = DerivedSecrets(secret, INVITATION)
         self._resets = DerivedSecrets(secret, RESET)
+        self._smtp = smtp
         self._server = MailServer(smtp, self._sender.addr_spec)
 
     def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
@@ -111,6 +123,15 @@ class MailTransport:
             return Delivered()
         make = self._mail(delivery, settings, letter)
         return await self._server.send(settings.address, await asyncio.to_thread(make))
+
+    async def send_test(self, address: str, language: Language, name: str, now_ms: int) -> tuple[bool, str]:
+        """Send a test mail; whether it was accepted, and the server's reply. It logs in afresh and leaves real deliveries unaffected."""
+        subject, opening = _TEST[language]
+        letter = MailContent(language, subject, opening.format(cluster=self._sender.cluster))
+        data = await asyncio.to_thread(mail_of, letter, self._sender, address, f"test.{name}", now_ms)
+        server = MailServer(self._smtp, self._sender.addr_spec)
+        result = await server.send(address, data)
+        return (True, server.last_reply) if isinstance(result, Delivered) else (False, result.why)
 
     async def close(self) -> None:
         """Nothing is kept between mails."""

@@ -10,8 +10,9 @@ mail alone (RFC 5321, 4.2.1). A connection that breaks in the middle counts agai
 would hold back all the others for ever.
 
 **Sending limits.** Providers also answer 5yz when the sending mailbox is over a limit. Known replies of that kind mean that the sink is
-away. So do refusals of the content for `REFUSALS_IN_A_ROW` different recipients; as that is a guess, each mail then holds up the others
-for `SUSPECTED_LIMIT_SECONDS` at most.
+away. Any other refusal of the content may be a limit too, so the mail is retried, and rejected only if it is refused again after the server
+has accepted another. Such refusals for `REFUSALS_IN_A_ROW` different recipients mean that the sink is away; as that is a guess, each mail
+then holds up the others for `SUSPECTED_LIMIT_SECONDS` at most.
 
 One connection for each mail, without a pool: a mail is rare, and what is not kept cannot be stale.
 """
@@ -52,10 +53,12 @@ _ABOUT_THE_SENDER = re.compile(
     """,
     re.VERBOSE | re.IGNORECASE,
 )
-# Replies about one mail's address or size. Exchange Online reports some of them as 554 5.2.0.
+# Replies about one mail's address, size or format. Exchange Online reports some of them as 554 5.2.0.
 _ABOUT_THE_MAIL = re.compile(
-    r"552\b|\d+ 5\.(1\.[0-6]|1\.10|2\.3|3\.4)\b|.*(InvalidRecipientsException|MessageSubmissionExceeded)"
+    r"552\b|\d+ 5\.(1\.[0-6]|1\.10|2\.[12]\b(?!.*STOREDRV)|2\.3|3\.4|6\.\d+)\b|.*(InvalidRecipientsException|MessageSubmissionExceeded)"
 )
+# Of the other refusals of an address, only these may be about the sender.
+_MAY_BE_A_LIMIT = re.compile(r".*\b(limit|quota|too many|rate)\b", re.IGNORECASE)
 
 
 class MailServer:
@@ -70,6 +73,8 @@ class MailServer:
         )
         self._tokens = None if smtp.oauth is None else AccessTokens(smtp.oauth, smtp.password, smtp.ca_file)
         self._refused: dict[str, float] = {}  # recipients since the last accepted mail, and since when
+        self._refused_alone: set[str] = set()  # refused recipients after whom another mail was accepted
+        self.last_reply = ""  # to the last accepted mail
 
     async def send(self, recipient: str, data: bytes) -> Result:
         """Make one attempt."""
@@ -116,11 +121,14 @@ class MailServer:
             step = "the address"
             await client.rcpt(recipient)
             step = "the mail"
-            await client.data(data, timeout=DATA_SECONDS)
+            reply = await client.data(data, timeout=DATA_SECONDS)
         except SMTPResponseException as error:
             return self._refusal(step, error, recipient)
         except (SMTPException, OSError) as error:
             return Retry(_why("the connection to the mail server broke", error, recipient))
+        self.last_reply = " ".join(f"{reply.code} {reply.message}".split())
+        self._refused_alone.update(self._refused)
+        self._refused_alone.discard(recipient)
         self._refused.clear()
         with suppress(SMTPException, OSError):  # it has the mail; how it says goodbye does not matter
             await client.quit(timeout=QUIT_SECONDS)
@@ -134,12 +142,14 @@ class MailServer:
             return Retry(why, away=True)
         if error.code < FIRST_PERMANENT:
             return Retry(why)
-        if step == "the address" or about_the_mail:
+        unknown_address = step == "the address" and not _MAY_BE_A_LIMIT.match(reply)
+        if about_the_mail or unknown_address or recipient in self._refused_alone:
+            self._refused_alone.discard(recipient)
             return Rejected(why)
         now = time.monotonic()
         since = self._refused.setdefault(recipient, now)
         if len(self._refused) < REFUSALS_IN_A_ROW:
-            return Rejected(why)
+            return Retry(why)
         if now - since < SUSPECTED_LIMIT_SECONDS:
             return Retry(why, away=True)
         self._refused[recipient] = now

@@ -293,6 +293,8 @@ class Guide:
             body["url"] = (
                 f"http://{self._ground.closed[0]}/hook"  # webhooks are sent: not to addresses made up here
             )
+        if isinstance(body.get("issuer"), str):
+            body["issuer"] = f"http://{self._ground.closed[0]}"  # an issuer is contacted when it is saved
         if path == "/api/v1/events" and not {"after", "limit"} & set(case.query or {}):
             case.query = {**(case.query or {}), "limit": 5}  # the stream has no end
         if path == "/api/v1/cluster/transfer" and isinstance(body.get("to"), str):

@@ -34,6 +34,9 @@ class ScriptedProvider:
         self.sign: Callable[[dict[str, Any]], str] = lambda claims: jwt.encode(claims, self.key, "ES256")
         self.checks_pkce = True
         self.trouble = ""
+        self.statuses: dict[str, int] = {}  # by path, instead of an answer
+        self.delays: dict[str, float] = {}  # seconds, by path
+        self.refusal: dict[str, str] = {}  # what the browser brings back instead of a code
         self.asked: list[str] = []
         self._codes: dict[str, tuple[str, dict[str, Any]]] = {}
 
@@ -57,8 +60,14 @@ class ScriptedProvider:
             await asyncio.Event().wait()
         if self.trouble:
             return web.Response(status=503 if self.trouble == "down" else 200, text=self.trouble)
+        await asyncio.sleep(self.delays.get(request.path, 0))
+        if request.path in self.statuses:
+            return web.Response(status=self.statuses[request.path])
         query = request.query
         match request.path:
+            case "/authorization_endpoint" if self.refusal:
+                back = URL(query["redirect_uri"]).with_query(state=query["state"], **self.refusal)
+                return web.Response(status=302, headers={"Location": str(back)})
             case "/authorization_endpoint":
                 code = secrets.token_hex()
                 self._codes[code] = query["code_challenge"], {"nonce": query["nonce"]} | self.claims

@@ -78,11 +78,11 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         sso.providers[claims.provider_id],
         sso.identities.get((claims.provider_id, claims.subject)),
     )
-    if identity is None and _is_full(tables):
+    if identity is None and is_full(tables):
         return context.refuse("too-many-users")
     if identity is not None and users.is_blocked(tables, identity.user_id):
         return context.refuse("user-blocked")
-    allowed, user_id = _is_allowed(provider, claims), identity.user_id if identity else ""
+    allowed, user_id = is_allowed(provider, claims), identity.user_id if identity else ""
     if allowed and (
         obstacle := factor_checks.admit(tables, context, user_id, command.session_id, command.proof)
     ):
@@ -93,7 +93,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     if not allowed or (identity is not None and sessions.is_deactivated(tables, identity.user_id)):
         return context.refuse("sso-not-allowed")
     if identity is None:
-        if not _gets_account(tables, provider, claims):
+        if not gets_account(tables, provider, claims):
             sso.add_applicant(Applicant(command.new_id, replace(claims, sid="", groups=()), context.now_ms))
             return context.refuse("sso-approval-needed")
         _make_account(tables, context, command.new_id, claims)
@@ -144,13 +144,13 @@ def link(tables: Tables, context: ApplyContext, envelope: Envelope, command: Lin
     claims, sso, user_id = command.claims, tables.sso, tables.accounts.sessions[envelope.session_id].user_id
     if (obstacle := _why_not(tables, command.flow_id, claims)) is not None:
         return context.refuse(obstacle)
-    if not _is_allowed(sso.providers[claims.provider_id], claims):
+    if not is_allowed(sso.providers[claims.provider_id], claims):
         return context.refuse("sso-not-allowed")
     if (claims.provider_id, claims.subject) in sso.identities or claims.provider_id in sso.by_user.get(
         user_id, ()
     ):
         return context.refuse("identity-taken")
-    if _is_full(tables):
+    if is_full(tables):
         return context.refuse("too-many-users")
     sso.use(UsedFlow(command.flow_id, context.now_ms))
     sso.put_identity(
@@ -207,7 +207,7 @@ def answer_applicant(
         return context.refuse("forbidden")
     if claims.provider_id in sso.by_user.get(user_id, ()):
         return context.refuse("identity-taken")
-    if _is_full(tables):
+    if is_full(tables):
         return context.refuse("too-many-users")
     if not command.existing:
         _make_account(
@@ -252,15 +252,18 @@ def _why_not(tables: Tables, flow_id: str, claims: Claims) -> Code | None:
     )
 
 
-def _is_allowed(provider: Provider, claims: Claims) -> bool:
+def is_allowed(provider: Provider, claims: Claims) -> bool:
+    """Whether the claims have the required group, if there is one."""
     return not provider.required_group or provider.required_group in claims.groups
 
 
-def _is_full(tables: Tables) -> bool:
+def is_full(tables: Tables) -> bool:
+    """Whether there is no room for another account or link."""
     return len(tables.sso.identities) >= MAX_IDENTITIES or len(tables.accounts.users) >= MAX_USERS
 
 
-def _gets_account(tables: Tables, provider: Provider, claims: Claims) -> bool:
+def gets_account(tables: Tables, provider: Provider, claims: Claims) -> bool:
+    """Whether a first log-in creates an account without approval."""
     if provider.first_login == "approve" or claims.login_key in tables.accounts.users_by_login:
         return False
     rule = tables.registration.rule
@@ -320,15 +323,21 @@ def _set_active(tables: Tables, context: ApplyContext, identity: LinkedIdentity,
 def _follow_role(
     tables: Tables, context: ApplyContext, user: User, provider: Provider, claims: Claims
 ) -> None:
-    wanted = provider.admin_group in claims.groups
-    if provider.admin_group and wanted != (user.role == "admin") and not _is_protected(tables, user):
+    wanted = is_admin_after(tables, user, provider, claims)
+    if wanted != (user.role == "admin"):
         users.change_role(tables, context, "", user, "admin" if wanted else "user")
 
 
-def _follow_groups(
-    tables: Tables, context: ApplyContext, user_id: str, provider: Provider, claims: Claims
-) -> None:
-    """Sync the user's membership of the mapped groups, within their size limits. Other groups are unchanged."""
+def is_admin_after(tables: Tables, user: User | None, provider: Provider, claims: Claims) -> bool:
+    """Whether a log-in leaves the user an administrator. None stands for a new account."""
+    is_admin, wanted = user is not None and user.role == "admin", provider.admin_group in claims.groups
+    if not provider.admin_group or wanted == is_admin or (user is not None and _is_protected(tables, user)):
+        return is_admin
+    return wanted
+
+
+def groups_after(tables: Tables, user_id: str, provider: Provider, claims: Claims) -> tuple[str, ...]:
+    """The user's groups after a log-in: the mapped ones follow the claims, within their size limits, and others are unchanged."""
     accounts, mapped = tables.accounts, dict(provider.groups)
     before = accounts.groups_of(user_id)
     kept = [each for each in before if each not in mapped or mapped[each] in claims.groups]
@@ -340,8 +349,14 @@ def _follow_groups(
         and each not in before
         and len(accounts.members.get(each, ())) < MAX_GROUP_MEMBERS
     ]
-    groups = tuple(sorted((kept + gained)[:MAX_GROUPS_PER_USER]))
-    if groups != before:
+    return tuple(sorted((kept + gained)[:MAX_GROUPS_PER_USER]))
+
+
+def _follow_groups(
+    tables: Tables, context: ApplyContext, user_id: str, provider: Provider, claims: Claims
+) -> None:
+    groups = groups_after(tables, user_id, provider, claims)
+    if groups != tables.accounts.groups_of(user_id):
         users.put_groups(tables, context, user_id, groups)
         position = context.record(GroupsChanged(user_id, groups, "", context.now_ms))
         audit.record(tables, context.index, position, "", "groups-changed", user_id, " ".join(groups))

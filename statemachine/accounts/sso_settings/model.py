@@ -38,6 +38,8 @@ class Provider(Record, frozen=True):
     groups: tuple[tuple[str, str], ...]
     first_login: FirstLogIn
     session_hours: int
+    verified_claim: str = ""  # says that the address is verified; empty: `mail_claim` with "_verified"
+    trusted_domains: tuple[str, ...] = ()  # addresses there count as verified without that claim
 
 
 class SsoSettings(Record, frozen=True):

@@ -24,7 +24,13 @@ from deskraft.statemachine.accounts.sso_settings.model import (
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 from deskraft.statemachine.booking.policies import is_administrator
-from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS, MAX_PROVIDERS, SESSION_MS
+from deskraft.statemachine.limits import (
+    MAX_BREAK_GLASS,
+    MAX_GROUPS,
+    MAX_MAIL_DOMAINS,
+    MAX_PROVIDERS,
+    SESSION_MS,
+)
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
@@ -143,6 +149,10 @@ def set_break_glass(
 def _put(tables: Tables, context: ApplyContext, actor_id: str, provider: Provider) -> Outcome:
     tables.sso.put_provider(provider)
     detail = f"{provider.issuer} first_login={provider.first_login} admin_group={provider.admin_group} required_group={provider.required_group}"
+    if provider.verified_claim or provider.trusted_domains:  # they decide who may register
+        detail += (
+            f" verified_claim={provider.verified_claim} trusted_domains={','.join(provider.trusted_domains)}"
+        )
     return noted(tables, context, actor_id, "provider-set", provider.id, detail)
 
 
@@ -159,5 +169,6 @@ def _is_sound(provider: Provider) -> bool:
         validation.is_id(provider.id)
         and all(map(validation.is_text, (provider.name, provider.issuer, provider.client_id)))
         and len(provider.groups) <= MAX_GROUPS
+        and len(provider.trusted_domains) <= MAX_MAIL_DOMAINS
         and 0 < provider.session_hours * HOUR_MS <= SESSION_MS
     )

@@ -55,6 +55,7 @@ async def test_a_sending_limit_makes_mail_wait(step: str, reply: str) -> None:
     [
         {"RCPT": "550 no such user"},
         {"RCPT": "552 5.2.2 mailbox full"},
+        {"RCPT": "550 5.2.2 The recipient is over quota"},
         {"DATA": "552 5.3.4 too large"},
         {"DATA": "554 5.2.0 STOREDRV.Submission.Exception:InvalidRecipientsException"},
     ],
@@ -66,11 +67,16 @@ async def test_bad_mails_in_a_row_do_not_stop_the_others(refusals: dict[str, str
             assert isinstance(await client.send(f"u{n}@example.com", MAIL), Rejected)
 
 
-async def test_a_run_of_unknown_refusals_counts_as_a_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    "refusals",
+    [{"DATA": "554 5.7.1 Message rejected under suspicion of SPAM"}, {"RCPT": "550 Hourly quota exceeded"}],
+)
+async def test_a_run_of_unknown_refusals_counts_as_a_limit(refusals, monkeypatch) -> None:
     async with mail_server() as server:
-        refusals = server.refusals = {"DATA": "554 5.7.1 Message rejected under suspicion of SPAM"}
+        server.refusals = refusals
         client = Client(smtp(server), "desk@example.org")
         results = [await client.send(f"u{n}@example.com", MAIL) for n in (1, 1, 2, 3, 3)]
+        assert all(isinstance(each, Retry) for each in results)
         assert [is_away(each) for each in results] == [False, False, False, True, True]
         monkeypatch.setattr(smtp_module, "SUSPECTED_LIMIT_SECONDS", 0)
         assert await client.send("u3@example.com", MAIL) == Retry(results[-1].why)

@@ -4,7 +4,7 @@ import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { apiLanguage, knows, say } from "../../lib/i18n.js";
 import { toast } from "../../lib/ui.js";
-import { button, choice, field, fill, form, frame, load, spaceChoices, t } from "./common.js";
+import { button, choice, field, fill, form, frame, load, settings, spaceChoices, t } from "./common.js";
 
 const PATH = "/api/v1/admin/mail-texts";
 
@@ -33,6 +33,30 @@ const howToSetUp = () =>
     el("pre", { text: SMTP_EXAMPLE }),
     el("p", { text: t("noMailThen") }),
   );
+
+/** Sends a test email, and shows the mail server's own answer. */
+function testCard(ownAddress) {
+  const address = el("input", { name: "address", type: "email", required: true, value: ownAddress ?? "" });
+  const result = el("div", { "aria-live": "polite" });
+  const send = async () => {
+    fill(result, el("p", { class: "note", text: t("testMail.sending") }));
+    try {
+      const body = { address: address.value, language: apiLanguage() };
+      const { accepted, answer } = (await ask("POST", "/api/v1/admin/test-mail", { body, slow: true })).body;
+      const text = t(accepted ? "testMail.accepted" : "testMail.failed");
+      fill(
+        result,
+        el("p", { class: accepted ? null : "bad", text, data: { accepted: String(accepted) } }),
+        el("p", { class: "admin-answer", text: answer }),
+      );
+    } catch (problem) {
+      fill(result);
+      throw problem;
+    }
+  };
+  const content = [el("h2", { text: t("testMail") }), field(t("testMail.address"), address), result];
+  return settings(content, send, [], t("testMail.send"));
+}
 
 /** Change one text. It can be tried before, and taken back. */
 async function edit(text, spaceId, redraw) {
@@ -99,7 +123,7 @@ export default {
   show(container) {
     const body = frame(container, "mails", t("mails"));
     load(body, async () => {
-      const [{ items }, { available }] = await Promise.all(
+      const [{ items }, { available, address }] = await Promise.all(
         ["admin/spaces", "me/notifications"].map(async (path) => (await ask("GET", `/api/v1/${path}`)).body),
       );
       const space = choice([["", t("allSpaces")], ...spaceChoices(items)], "");
@@ -138,7 +162,7 @@ export default {
       for (const each of [space, tongue]) each.addEventListener("change", draw);
       fill(
         body,
-        !available && howToSetUp(),
+        available ? testCard(address) : howToSetUp(),
         el("p", { class: "note", text: t("mailsHint") }),
         el(
           "div",

@@ -3,12 +3,27 @@
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { hash } from "../../lib/route.js";
 import { mayLeave, toast } from "../../lib/ui.js";
-import { button, check, choice, field, fill, form, frame, here, load, settings, t } from "./common.js";
+import {
+  button,
+  check,
+  choice,
+  field,
+  fill,
+  folded,
+  form,
+  frame,
+  here,
+  load,
+  settings,
+  t,
+} from "./common.js";
+import { beginTest, testResult } from "./sso_test.js";
 
 const PATH = "/api/v1/admin/sso";
 const FIRST = ["by-registration", "create", "approve"];
-const CLAIMS = ["login_claim", "mail_claim", "groups_claim"];
+const CLAIMS = ["login_claim", "mail_claim", "verified_claim", "groups_claim"];
 const ADDRESSES = {
   redirect_uri: "Redirect URI",
   backchannel_logout_uri: "Back-channel logout URI",
@@ -19,6 +34,8 @@ const NEW = {
   login_claim: "preferred_username",
   mail_claim: "email",
   groups_claim: "groups",
+  verified_claim: "",
+  trusted_domains: [],
   groups: {},
   session_hours: 24,
 };
@@ -27,18 +44,41 @@ const words = (text) => text.split(/[\s,]+/).filter(Boolean);
 const input = (name, value, more = {}) =>
   el("input", { name, value, autocomplete: "off", autocapitalize: "none", spellcheck: "false", ...more });
 
-async function edit(now) {
+/** Choosing a preset fills in the fields of its form. */
+function presetField(presets) {
+  const hint = el("small", { "aria-live": "polite" });
+  const select = choice([["", t("sso.preset.other")], ...presets.map(({ id, name }) => [id, name])], "");
+  let before = { id: "", name: "", issuer: "" };
+  select.addEventListener("change", () => {
+    const preset = presets.find(({ id }) => id === select.value) ?? { ...NEW, id: "", name: "", issuer: "" };
+    const fields = select.form.elements;
+    for (const name of CLAIMS) fields.namedItem(name).value = preset[name];
+    fields.namedItem("scopes").value = preset.scopes.join(" ");
+    // What the administrator has typed here stays.
+    for (const name of ["id", "name", "issuer"]) {
+      const each = fields.namedItem(name);
+      if (!each.value || each.value === before[name]) each.value = preset[name];
+    }
+    before = preset;
+    hint.textContent = preset.id && t(`sso.preset.${preset.id}`);
+  });
+  return el("label", { class: "field" }, el("span", { text: t("sso.preset") }), select, hint);
+}
+
+/** Resolves with the provider as it was saved. */
+async function edit(now, presets = []) {
   const groups = (await ask("GET", "/api/v1/admin/groups")).body.items;
   const mapped = groups.map(({ id }) => input(null, now.groups[id]));
-  const line = (name, more = {}) => field(t(`sso.${name}`), input(name, now[name], more));
+  const line = (name, more = {}, hint = "") => field(t(`sso.${name}`), input(name, now[name], more), hint);
   const fixed = { required: true, readonly: Boolean(now.id) };
-  await form({
+  return form({
     title: now.name ?? t("sso.add"),
     send: t("save"),
     content: [
-      line("id", { ...fixed, pattern: "[a-z][a-z0-9_\\-]{0,31}", placeholder: "corp" }),
-      field(t("name"), input("name", now.name, { required: true })),
-      line("issuer", { ...fixed, type: "url" }),
+      !now.id && presetField(presets),
+      field(t("sso.name"), input("name", now.name, { required: true })),
+      line("id", { ...fixed, pattern: "[a-z][a-z0-9_\\-]{0,31}", placeholder: "corp" }, t("sso.idHint")),
+      line("issuer", { ...fixed, type: "url" }, !now.id && t("sso.issuerHint")),
       line("client_id", { required: true }),
       line("client_secret", {
         type: "password",
@@ -56,27 +96,33 @@ async function edit(now) {
       line("required_group"),
       line("admin_group"),
       ...groups.map(({ name }, at) => field(t("sso.group", { name }), mapped[at])),
-      line("session_hours", { type: "number", min: 1, max: 720, required: true }),
-      line("scopes", { value: now.scopes.join(" ") }),
-      ...CLAIMS.map((each) => line(each, { required: true })),
+      folded(t("sso.advanced"), [
+        line("trusted_domains", { value: now.trusted_domains.join(", ") }, t("sso.trustedHint")),
+        line("scopes", { value: now.scopes.join(" ") }),
+        ...CLAIMS.map((each) =>
+          line(each, each === "verified_claim" ? { placeholder: "email_verified" } : { required: true }),
+        ),
+        line("session_hours", { type: "number", min: 1, max: 720, required: true }),
+      ]),
     ],
-    work: (shape) => {
+    work: async (shape) => {
       const { id, ...given } = Object.fromEntries(new FormData(shape));
       const body = {
         ...given,
         client_secret: given.client_secret || null,
         scopes: words(given.scopes),
+        trusted_domains: words(given.trusted_domains),
         session_hours: Number(given.session_hours),
         groups: Object.fromEntries(
           groups.map((each, at) => [each.id, mapped[at].value]).filter(([, name]) => name),
         ),
       };
-      return ask("PUT", `${PATH}/providers/${id}`, { body });
+      return (await ask("PUT", `${PATH}/providers/${id}`, { body })).body;
     },
   });
 }
 
-function providerCard(each, act) {
+function providerCard(each, act, warning) {
   const remove = () =>
     form({
       title: each.name,
@@ -90,6 +136,8 @@ function providerCard(each, act) {
     { class: "card admin-form", data: { provider: each.id } },
     el("h2", { text: each.name }),
     each.secret === "lost" && el("p", { class: "bad", text: t("sso.lost") }),
+    warning && el("p", { class: "bad", role: "alert", text: t("sso.unchecked") }),
+    warning && el("p", { class: "admin-answer", text: warning }),
     el("p", { class: "note", text: t("sso.addresses") }),
     ...Object.entries(ADDRESSES).map(([name, label]) =>
       field(label, input(name, each[name], { readonly: true })),
@@ -97,6 +145,7 @@ function providerCard(each, act) {
     el(
       "div",
       { class: "row" },
+      button(t("sso.test"), async () => (await mayLeave()) && beginTest(each), ""),
       act(t("edit"), () => edit(each)),
       act(t("removeSink"), remove),
     ),
@@ -139,20 +188,23 @@ function passwords(named) {
   });
 }
 
-function show(container) {
+function show(container, { code = "" }) {
+  if (code) history.replaceState(history.state, "", hash("admin/sso")); // it works only once
+  const result = code && testResult(code);
   const act = (text, work, kind = "quiet") =>
     button(text, async () => (await mayLeave()) && work().then(draw), kind);
   const body = frame(
     container,
     "sso",
     t("sso"),
-    act(t("sso.add"), () => edit(NEW), "main"),
+    act(t("sso.add"), async () => edit(NEW, (await ask("GET", PATH)).body.presets), "main"),
   );
-  const draw = () =>
+  const draw = (saved) =>
     load(body, async () => {
       const { providers, applicants, break_glass: named } = (await ask("GET", PATH)).body;
       fill(
         body,
+        result,
         applicants.length > 0 &&
           el(
             "section",
@@ -164,7 +216,7 @@ function show(container) {
               applicants.map((each) => applicantRow(each, act)),
             ),
           ),
-        providers.map((each) => providerCard(each, act)),
+        providers.map((each) => providerCard(each, act, saved?.id === each.id && saved.warning)),
         providers.length ? passwords(named) : el("p", { text: t("sso.none") }),
       );
     });

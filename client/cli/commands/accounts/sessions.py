@@ -38,7 +38,7 @@ def login(login: str | None, sso: bool, provider: str) -> None:
     async def work(client: Client) -> str:
         await client.cluster()  # so that the session is kept for every node and not only for the one asked
         if login is None:
-            return (await client.login_sso(_open_browser, provider)).login
+            return (await client.login_sso(open_browser, provider)).login
         return (await client.login(login, secret)).login
 
     name = context.run(work)
@@ -46,7 +46,8 @@ def login(login: str | None, sso: bool, provider: str) -> None:
     context.show({"login": name}, message)
 
 
-def _open_browser(url: str) -> None:
+def open_browser(url: str) -> None:
+    """Show an address in a browser, and print it in case none opens."""
     import threading
     import webbrowser
 

@@ -90,5 +90,11 @@ def unlink(provider: str, who: str | None) -> None:
     context.show({"unlinked": provider}, f"Not linked to {provider} any more.")
 
 
-for _command in (sso_settings.show, sso_settings.set_provider, sso_settings.remove, sso_settings.passwords):
+for _command in (
+    sso_settings.show,
+    sso_settings.set_provider,
+    sso_settings.test_provider,
+    sso_settings.remove,
+    sso_settings.passwords,
+):
     sso.add_command(_command)

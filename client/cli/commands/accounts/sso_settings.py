@@ -8,14 +8,33 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
-from deskraft.client.cli import context, render
+from deskraft.client.cli import context, render, terminal
+from deskraft.client.cli.commands.accounts.sessions import open_browser
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
-    from deskraft.wire.sso import ProviderView
+    from deskraft.wire.sso import SavedProviderView
 
 
 _NO_SETTINGS = ("id", "secret", "redirect_uri", "backchannel_logout_uri", "frontchannel_logout_uri")
+_KEPT = ("verified_claim", "trusted_domains")  # by the cluster, unless they are sent
+_OUTCOMES = {
+    "logs-in": "This person would log in to their account.",
+    "gets-account": "This person would get a new account.",
+    "waits": "This person would wait for an administrator's approval.",
+    "waits-login-taken": "This person would wait for approval, because their login is taken.",
+    "lacks-group": "This person would be refused: the required group is missing.",
+    "deactivated": "This person would be refused: another provider has deactivated the account.",
+    "blocked": "This person would be refused: the account is blocked.",
+    "too-many-users": "This person would be refused: there is no room for another account.",
+    "fails": "The log-in would fail.",
+}
+_NOTES = {
+    "no-verified-address": "No verified address arrived. See --verified-claim and --trusted-domain.",
+    "no-groups-claim": "The groups claim did not arrive, which counts as being in no group.",
+    "no-auth-time": "auth_time did not arrive, so a fresh log-in cannot be checked.",
+    "userinfo-failed": "The request for userinfo failed, so only the ID token counts.",
+}
 
 
 @click.command()
@@ -44,6 +63,9 @@ def show() -> None:
 
 @click.command("set")
 @click.argument("provider")
+@click.option(
+    "--preset", metavar="NAME", help="The scopes and claims for entra, google, okta, keycloak or authentik."
+)
 @click.option("--name", help="On its button.")
 @click.option("--issuer", metavar="URL", help="Exactly as in its discovery document.")
 @click.option("--client-id", help="From the provider.")
@@ -51,6 +73,14 @@ def show() -> None:
 @click.option("--scope", "scopes", multiple=True, help="Instead of openid, profile and email.")
 @click.option("--login-claim", help="Instead of preferred_username.")
 @click.option("--mail-claim", help="Instead of email.")
+@click.option("--verified-claim", help="Says that the address is verified, instead of email_verified.")
+@click.option(
+    "--trusted-domain",
+    "trusted_domains",
+    multiple=True,
+    metavar="DOMAIN",
+    help='Addresses there count as verified; "" for none.',
+)
 @click.option("--groups-claim", help="Instead of groups.")
 @click.option("--admin-group", help="Its members are administrators, and others are not.")
 @click.option("--required-group", help="Whoever is not in it is deactivated.")
@@ -68,7 +98,9 @@ def show() -> None:
 )
 @click.option("--session-hours", type=click.IntRange(1, 720), help="Then people log in again.")
 @context.writing
-def set_provider(provider: str, secret_env: str | None, groups: tuple[str, ...], **options: Any) -> None:
+def set_provider(
+    provider: str, preset: str | None, secret_env: str | None, groups: tuple[str, ...], **options: Any
+) -> None:
     """Add a PROVIDER, or change some of its settings.
 
     \b
@@ -76,6 +108,8 @@ def set_provider(provider: str, secret_env: str | None, groups: tuple[str, ...],
       deskraft sso set corp --issuer https://id.example.org --client-id desks --secret-env SECRET
     """
     given = {name: value for name, value in options.items() if value not in (None, ())}
+    if "trusted_domains" in given:
+        given["trusted_domains"] = list(filter(None, given["trusted_domains"]))
     if secret_env is not None:
         if secret_env not in os.environ:
             raise click.UsageError("--secret-env names a variable that is not set")
@@ -83,10 +117,11 @@ def set_provider(provider: str, secret_env: str | None, groups: tuple[str, ...],
     if not all("=" in each for each in groups):
         raise click.UsageError("--group takes ID=NAME")
 
-    async def work(client: Client) -> ProviderView:
+    async def work(client: Client) -> SavedProviderView:
         known = {each.id: msgspec.structs.asdict(each) for each in (await client.sso_settings()).providers}
         before = known.get(provider, {"name": provider, "groups": {}})
-        settings = {name: value for name, value in before.items() if name not in _NO_SETTINGS} | given
+        settings = {name: value for name, value in before.items() if name not in _NO_SETTINGS + _KEPT}
+        settings |= (await client.sso_preset(preset) if preset else {}) | given
         if not {"issuer", "client_id"} <= settings.keys():
             raise click.UsageError("a new provider needs --issuer and --client-id")
         mapped = settings["groups"] | dict(each.split("=", 1) for each in groups)
@@ -94,6 +129,8 @@ def set_provider(provider: str, secret_env: str | None, groups: tuple[str, ...],
         return await client.put_provider(provider, **settings)
 
     made = context.run(work)
+    if made.warning:
+        terminal.echo(made.warning, err=True)
     context.show(
         made,
         f"Saved {made.id}. Enter at the provider:",
@@ -101,6 +138,38 @@ def set_provider(provider: str, secret_env: str | None, groups: tuple[str, ...],
         f"  back-channel log-out   {made.backchannel_logout_uri}",
         f"  front-channel log-out  {made.frontchannel_logout_uri}",
     )
+
+
+@click.command("test")
+@click.argument("provider")
+@context.everywhere
+def test_provider(provider: str) -> None:
+    """Try a log-in by a PROVIDER, changing nothing.
+
+    Opens a browser on this machine, then shows the claims that arrived and what a real log-in would do.
+
+    \b
+    Example:
+      deskraft sso test corp
+    """
+    report = context.run(lambda client: client.test_provider(provider, open_browser))
+    lines = [_OUTCOMES.get(report.outcome, report.outcome), report.error or ""]
+    if account := report.account:
+        lines += [
+            f"  login             {account.login}",
+            f"  name              {account.display_name or '-'}",
+            f"  verified address  {account.address or '-'}",
+            f"  role              {account.role}",
+            f"  groups            {', '.join(account.groups) or '-'}",
+        ]
+    lines += [_NOTES.get(each, each) for each in report.notes]
+    claims = render.table("Source", "Claim", "Value")
+    for source, values in (("ID token", report.id_token), ("userinfo", report.userinfo)):
+        for name, value in values.items():
+            claims.add_row(source, name, msgspec.json.encode(value).decode())
+    context.show(report, *filter(None, lines), *([claims] if report.id_token else []))
+    if report.outcome == "fails":
+        raise click.exceptions.Exit(1)
 
 
 @click.command()

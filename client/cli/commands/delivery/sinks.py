@@ -256,3 +256,20 @@ def remove(sink_id: str, yes: bool) -> None:
         click.confirm(f"Remove {sink_id} and delete what waits for it?", abort=True, err=True)
     context.run(lambda client: client.sinks.remove(sink_id), hints.advise)
     context.show({"removed": sink_id}, f"Removed {sink_id}.")
+
+
+@sink.command("test-mail")
+@click.argument("address")
+@click.option("--language", type=click.Choice(["en", "ru"]), default="en", help="Of the email.")
+@context.everywhere
+def test_mail(address: str, language: str) -> None:
+    """Send a test email, and show the server's answer.
+
+    \b
+    Example:
+      deskraft sink test-mail ada@example.org
+    """
+    result = context.run(lambda client: client.send_test_mail(address, language))
+    context.show(result, f"{'Accepted' if result.accepted else 'Not sent'}: {result.answer}")
+    if not result.accepted:
+        raise click.exceptions.Exit(1)

@@ -1,0 +1,124 @@
+"""From an authorization code to verified claims: the part of a log-in that a test log-in shares."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from deskraft.api.accounts.sso.claims import claims_of, identifier, lacks_essentials, lacks_profile
+from deskraft.api.accounts.sso.relying_party import (
+    LEEWAY_SECONDS,
+    Grant,
+    Json,
+    ProviderDownError,
+    RelyingParty,
+    SsoError,
+)
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.services import Services
+from deskraft.api.auth.tickets import FLOW_MS, Flow
+from deskraft.node.config.sealing import unseal
+from deskraft.statemachine.accounts.display_names.model import DISPLAY_NAMES_VERSION
+from deskraft.statemachine.accounts.sso.model import Claims
+from deskraft.statemachine.accounts.sso_settings.model import Provider
+
+MAX_LOGGED_CHARACTERS = 300
+
+audit = logging.getLogger("deskraft.audit")
+
+
+class Received(NamedTuple):
+    """The claims of a verified ID token, and those of userinfo; empty if that was not asked, or failed."""
+
+    token: Json
+    userinfo: Json
+    userinfo_error: str = ""
+
+
+class BadTokenError(SsoError):
+    """The provider has issued an ID token that does not pass. Nobody can cause this without the provider."""
+
+
+async def redeem(
+    context: RequestContext,
+    provider: Provider,
+    flow: Flow,
+    answer: Mapping[str, str],
+    *,
+    is_test: bool = False,
+) -> Received:
+    """Exchange the code in the provider's `answer`. A test always asks userinfo. Raises SsoError or TimeoutError."""
+    services = context.services
+    party = services.features[RelyingParty]
+    ends_at = asyncio.get_running_loop().time() + party.seconds
+    with context.waiting_outside():
+        async with asyncio.timeout_at(ends_at):
+            grant = await _exchange(services, provider, flow, answer)
+            token = await _verify(services, provider, flow, grant)
+            is_known = (provider.id, token["sub"]) in services.replica.state.sso.identities
+            if lacks_essentials(provider, token, is_known=is_known):
+                return Received(token, await party.userinfo(provider, grant, token["sub"]))
+        if not is_test and (is_known or not lacks_profile(provider, token)):
+            return Received(token, {})
+        try:
+            async with asyncio.timeout_at(ends_at):
+                return Received(token, await party.userinfo(provider, grant, token["sub"]))
+        except (SsoError, TimeoutError) as error:  # a log-in can do without a name or an address
+            why = reason_of(error)
+            audit.warning("event=sso-userinfo-failed provider=%s why=%r", provider.id, why)
+            return Received(token, {}, why)
+
+
+def claims_from(services: Services, provider: Provider, received: Received) -> Claims:
+    """The claims as this cluster's version stores them. Raises SsoError."""
+    with_name = services.replica.state.version >= DISPLAY_NAMES_VERSION
+    return claims_of(provider, received.token, received.userinfo, with_name=with_name)
+
+
+def reason_of(error: Exception) -> str:
+    """One short line for the node's log or an administrator."""
+    if isinstance(error, TimeoutError):
+        return "no answer in time"
+    return (str(error) or type(error).__name__)[:MAX_LOGGED_CHARACTERS]
+
+
+async def _exchange(services: Services, provider: Provider, flow: Flow, answer: Mapping[str, str]) -> Grant:
+    party = services.features[RelyingParty]
+    if (flow.provider_id, flow.issuer) != (provider.id, provider.issuer):
+        raise SsoError("the flow was begun with another provider")
+    if flow.state in services.replica.state.sso.used:
+        raise SsoError("the flow was used before")
+    if "error" in answer or "code" not in answer:
+        raise SsoError(f"the provider has refused: {answer.get('error')}")
+    promised = (await party.metadata(provider)).authorization_response_iss_parameter_supported
+    if answer.get("iss", None if promised else provider.issuer) != provider.issuer:
+        raise SsoError("the answer is not from that issuer")  # RFC 9207
+    secret = b"" if provider.secret is None else unseal(services.secret, provider.secret, provider.issuer)
+    if secret is None:
+        raise SsoError("the secret file does not open the client secret: enter it again")
+    return await party.exchange(
+        provider, secret.decode(errors="replace"), answer["code"], flow.verifier, flow.redirect_uri
+    )
+
+
+async def _verify(services: Services, provider: Provider, flow: Flow, grant: Grant) -> Json:
+    try:
+        token = await services.features[RelyingParty].verify(provider, grant.id_token, is_id_token=True)
+        _check_flow(token, flow, strict=services.config.web.authentication.strict_sso)
+    except ProviderDownError:
+        raise
+    except SsoError as error:
+        raise BadTokenError(str(error)) from error
+    return token
+
+
+def _check_flow(token: Json, flow: Flow, *, strict: bool) -> None:
+    if not identifier(token, "sub") or token.get("nonce") != flow.nonce:
+        raise SsoError("wrong in the token: nonce or sub")
+    at, began = token.get("auth_time"), (flow.ends_at_ms - FLOW_MS) / 1000
+    if not at and strict:
+        raise SsoError("the token lacks auth_time, which strict_sso requires")
+    if at and flow.max_age and at < began - flow.max_age - LEEWAY_SECONDS:
+        raise SsoError("the provider has ignored max_age: auth_time is too old")

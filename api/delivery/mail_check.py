@@ -1,0 +1,62 @@
+"""The test mail. The node that is asked sends it at once and once; it does not pass through the log."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.handlers import require_admin
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.transports.mail import MailTransport
+from deskraft.statemachine.delivery.notifications.model import Language
+from deskraft.wire.mail_texts import MailTestView
+
+TEST_MAIL_SECONDS = 20.0  # for the mail server to take a test mail
+
+
+class MailTestBody(Body, frozen=True, omit_defaults=True):
+    """Who gets the test mail."""
+
+    address: Annotated[str, Meta(max_length=254)]
+    language: Language = "en"
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    "/api/v1/admin/test-mail",
+    "Send a test email now",
+    {200: MailTestView},
+    body=MailTestBody,
+    keyed=False,
+    problems=("forbidden", "no-mail"),
+    outside_seconds=TEST_MAIL_SECONDS,
+    example={"address": "ada@example.org"},
+)
+async def send(context: RequestContext, body: MailTestBody) -> web.Response:
+    """Uses the `smtp` settings of this node, even while mail is paused, and returns the server's answer. It may take 20 seconds."""
+    await require_admin(context)
+    if not is_address(body.address):
+        raise Refusal("invalid-body", errors=[("/address", "is not an email address")])
+    outbox = context.services.outbox
+    transport = outbox.transport("mail") if outbox else None
+    if not isinstance(transport, MailTransport):
+        raise Refusal("no-mail")
+    now_ms, loop = context.services.replica.now_ms(), asyncio.get_running_loop()
+    began = loop.time()
+    try:
+        async with asyncio.timeout(TEST_MAIL_SECONDS):
+            accepted, answer = await transport.send_test(body.address, body.language, uuid7(now_ms), now_ms)
+    except TimeoutError:
+        accepted, answer = False, f"the mail server has not finished within {TEST_MAIL_SECONDS:g} s"
+    return json_answer(MailTestView(accepted, answer, int(1000 * (loop.time() - began))), context.index)

@@ -1,0 +1,78 @@
+// The test log-in: sends the browser to a provider, and shows which claims came back and what they would do.
+
+import { ask } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { button, fill, folded, load, t } from "./common.js";
+
+const PATH = "/api/v1/admin/sso";
+
+export async function beginTest(provider) {
+  location.assign((await ask("POST", `${PATH}/providers/${provider.id}/test`, { body: {} })).body.path);
+}
+
+const facts = (rows) =>
+  el(
+    "dl",
+    { class: "admin-facts" },
+    rows.flatMap(([name, value]) => [el("dt", { text: name }), el("dd", { text: value })]),
+  );
+
+const claimList = (title, claims, open) =>
+  Object.keys(claims).length > 0 &&
+  folded(
+    title,
+    facts(
+      Object.entries(claims).map(([name, value]) => [
+        name,
+        typeof value === "string" ? value : JSON.stringify(value),
+      ]),
+    ),
+    open,
+  );
+
+const accountFacts = (account, groups) =>
+  facts([
+    [t("sso.test.login"), account.login],
+    [t("sso.test.name"), account.display_name || "—"],
+    [t("sso.test.address"), account.address ?? "—"],
+    [t("sso.test.role"), t(`sso.test.role.${account.role}`)],
+    [
+      t("sso.test.groups"),
+      account.groups.map((id) => groups.find((each) => each.id === id)?.name ?? id).join(", ") || "—",
+    ],
+  ]);
+
+/** The card for the `code` that the browser has brought back. */
+export function testResult(code) {
+  const body = el("div", { "aria-live": "polite" }, el("p", { text: t("sso.test.asking") }));
+  load(body, async () => {
+    const groups = (await ask("GET", "/api/v1/admin/groups")).body.items;
+    const report = (await ask("POST", `${PATH}/test-result`, { body: { code }, slow: true })).body;
+    const isGood = ["logs-in", "gets-account"].includes(report.outcome);
+    fill(
+      body,
+      el(
+        "p",
+        { class: isGood ? null : "bad", data: { outcome: report.outcome } },
+        el("b", { text: t(`sso.test.${report.outcome}`) }),
+      ),
+      report.error && el("p", { class: "admin-answer", text: report.error }),
+      report.account && accountFacts(report.account, groups),
+      report.notes.map((each) => el("p", { class: "note", text: t(`sso.test.${each}`) })),
+      claimList(t("sso.test.idToken"), report.id_token, true),
+      claimList(t("sso.test.userinfo"), report.userinfo, false),
+      el(
+        "div",
+        { class: "row" },
+        button(t("sso.test.again"), () => beginTest({ id: report.provider })),
+      ),
+    );
+  });
+  return el(
+    "section",
+    { class: "card admin-report" },
+    el("h2", { text: t("sso.test.title") }),
+    el("p", { class: "note", text: t("sso.test.hint") }),
+    body,
+  );
+}

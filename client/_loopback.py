@@ -1,0 +1,38 @@
+"""A port on this machine to which a browser brings the result of a single sign-on (RFC 8252, 7.3)."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import asynccontextmanager
+
+Redirect = Callable[[Mapping[str, str]], Awaitable[str | None]]
+
+
+@asynccontextmanager
+async def listening(
+    state: str, redirect: Redirect | None = None
+) -> AsyncIterator[tuple[int, asyncio.Future[dict[str, str]]]]:
+    """The port, and the query of the first request that has this `state`. `redirect` may send a request elsewhere instead."""
+    from aiohttp import web
+
+    brought: asyncio.Future[dict[str, str]] = asyncio.get_running_loop().create_future()
+
+    async def take(request: web.BaseRequest) -> web.Response:
+        if request.query.get("state") != state or brought.done():
+            return web.Response(status=404)
+        if redirect is not None and (location := await redirect(request.query)):
+            return web.Response(status=302, headers={"Location": location})
+        if not brought.done():
+            brought.set_result(dict(request.query))
+        return web.Response(
+            text="Deskraft: close this tab and return to the terminal.\nЗакройте вкладку и вернитесь в терминал.\n"
+        )
+
+    runner = web.ServerRunner(web.Server(take, access_log=None), shutdown_timeout=1.0)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, "127.0.0.1", 0).start()
+        yield runner.addresses[0][1], brought
+    finally:
+        await runner.cleanup()

@@ -1,0 +1,57 @@
+"""What `rules.log_in` would do with claims, without doing it."""
+
+from __future__ import annotations
+
+from typing import Literal, NamedTuple
+
+from deskraft.statemachine.accounts.sso import rules
+from deskraft.statemachine.accounts.sso.model import Claims
+from deskraft.statemachine.accounts.sso_settings.model import Provider
+from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.store.tables import Tables
+
+Verdict = Literal[
+    "logs-in",
+    "gets-account",
+    "waits",
+    "waits-login-taken",
+    "lacks-group",
+    "deactivated",
+    "blocked",
+    "too-many-users",
+]
+
+
+class Preview(NamedTuple):
+    """`user` is the linked account. `is_admin` and `groups` are what it would have after a successful log-in."""
+
+    verdict: Verdict
+    user: User | None
+    is_admin: bool
+    groups: tuple[str, ...]
+
+
+def preview(tables: Tables, provider: Provider, claims: Claims) -> Preview:
+    """Assumes that the user presents a second factor if asked."""
+    identity = tables.sso.identities.get((provider.id, claims.subject))
+    user = tables.accounts.users[identity.user_id] if identity else None
+    is_admin = rules.is_admin_after(tables, user, provider, claims)
+    groups = rules.groups_after(tables, user.id if user else "", provider, claims)
+    return Preview(_verdict(tables, provider, claims, user), user, is_admin, groups)
+
+
+def _verdict(tables: Tables, provider: Provider, claims: Claims, user: User | None) -> Verdict:
+    if user is None and rules.is_full(tables):
+        return "too-many-users"
+    if user is not None and users.is_blocked(tables, user.id):
+        return "blocked"
+    if not rules.is_allowed(provider, claims):
+        return "lacks-group"
+    if user is not None:
+        links = tables.sso.by_user[user.id].values()
+        elsewhere = any(each.deactivated and each.provider_id != provider.id for each in links)
+        return "deactivated" if elsewhere else "logs-in"
+    if rules.gets_account(tables, provider, claims):
+        return "gets-account"
+    return "waits-login-taken" if claims.login_key in tables.accounts.users_by_login else "waits"

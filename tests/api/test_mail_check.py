@@ -1,0 +1,50 @@
+"""The test mail, against a real mail server."""
+
+import random
+from contextlib import asynccontextmanager
+
+import pytest
+
+from deskraft.api.app import SERVICES
+from deskraft.client._async_client import Client
+from deskraft.node.delivery.runner import OutboxRunner
+from deskraft.node.delivery.transports.mail import MailTransport
+from scripts.tools.servers.mail_server import mail_server
+from tests.api.conftest import PASSWORD, SECRET, expect_problem
+from tests.node.transports.test_smtp import smtp
+
+pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
+
+PATH, BODY = "/api/v1/admin/test-mail", {"address": "ada@example.org"}
+
+
+@asynccontextmanager
+async def with_mail_server(node):
+    async with mail_server() as server:
+        transports = {"mail": MailTransport("demo", smtp(server), SECRET)}
+        node.client.app[SERVICES].outbox = OutboxRunner(node.replica, transports, "demo", random.Random(1))
+        yield server
+
+
+async def test_the_servers_own_answer_is_shown(node):
+    alice = await node.register("alice")
+    assert (await node.post(f"/api/v1/admin/users/{alice}/promote", {}, await node.admin())).ok
+    async with Client(str(node.client.make_url("")), attempt_seconds=30) as client:
+        await client.login("alice", PASSWORD)
+        async with with_mail_server(node) as server:
+            sent = await client.send_test_mail("ada@example.org", "ru")
+            assert sent.accepted and sent.answer.startswith("250 ")
+            server.refusals = {"DATA": "550 5.4.5 Daily user sending limit exceeded."}
+            refused = await client.send_test_mail("ada@example.org")
+            assert not refused.accepted and server.refusals["DATA"] in refused.answer
+    (mail,) = server.received
+    assert (mail.recipient, mail.message["Subject"]) == ("ada@example.org", "Тестовое письмо от Deskraft")
+
+
+async def test_it_needs_an_administrator_a_mail_server_and_an_address(node):
+    admin = await node.admin()
+    await expect_problem(await node.post(PATH, BODY, admin), 409, "no-mail")
+    async with with_mail_server(node) as server:
+        await expect_problem(await node.post(PATH, BODY, await node.user()), 403, "forbidden")
+        await expect_problem(await node.post(PATH, {"address": "ada"}, admin), 422, "invalid-body")
+    assert not server.received

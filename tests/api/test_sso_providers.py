@@ -1,0 +1,251 @@
+"""Single sign-on against local servers that send what Entra ID, Google, Okta, Keycloak and authentik document, and the test log-in."""
+
+import asyncio
+
+import pytest
+from msgspec.structs import replace
+from yarl import URL
+
+from deskraft.api.accounts.sso.claims import claims_of
+from deskraft.client._async_client import Client
+from deskraft.node.config.oidc import take_providers
+from deskraft.statemachine.accounts.registration.model import RegistrationRule
+from tests.api.conftest import PASSWORD, expect_problem, give_birth, serving
+from tests.api.identity_provider import CLIENT_SECRET, SSO, Visitor, identity_provider
+
+pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
+
+ADA = "ada@example.org"
+OVERAGE = {"_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {"endpoint": "unused"}}}
+
+
+@pytest.fixture
+async def idp(node):
+    async with identity_provider(node) as made:
+        yield made
+
+
+async def preset(node, name):
+    presets = (await (await node.get(SSO, await node.admin())).json())["presets"]
+    found = next(each for each in presets if each["id"] == name)
+    return {key: value for key, value in found.items() if key not in ("id", "issuer")}
+
+
+async def begin_test(node, token):
+    path = (await (await node.post(f"{SSO}/providers/corp/test", {}, token)).json())["path"]
+    visitor = Visitor(node)
+    location = await visitor.go(path)
+    while not location.startswith("/#/admin/sso?"):
+        location = await visitor.go(location)
+    assert not await visitor.me()
+    return {"code": URL(location.removeprefix("/#")).query["code"]}
+
+
+async def report_of(node):
+    admin = await node.admin()
+    before = node.replica.applied_index
+    answer = await node.post(f"{SSO}/test-result", await begin_test(node, admin), admin)
+    assert (answer.status, node.replica.applied_index) == (200, before), await answer.text()
+    return await answer.json()
+
+
+@pytest.fixture
+def by_domain(node, monkeypatch):
+    """Only people with a verified address at example.org get an account at once."""
+    rule = RegistrationRule("domain", ("example.org",))
+    monkeypatch.setattr(type(node.replica.state.registration), "rule", rule)
+
+
+@pytest.mark.usefixtures("by_domain")
+@pytest.mark.parametrize(
+    ("name", "settings", "token", "userinfo", "is_verified"),
+    [
+        ("okta", {}, {}, {"email": ADA, "email_verified": True}, True),
+        ("okta", {}, {}, {"email": ADA, "email_verified": False}, False),
+        ("okta", {}, {}, {"email_verified": True}, False),
+        ("entra", {}, {"xms_edov": True}, {"email": ADA}, True),
+        ("entra", {}, {"xms_edov": "1"}, {"email": ADA}, True),
+        ("entra", {}, {"xms_edov": "0"}, {"email": ADA}, False),
+        ("entra", {}, {}, {"email": ADA}, False),
+        ("google", {}, {"email_verified": True, "hd": "example.org"}, {}, True),
+        ("google", {}, {"email_verified": False, "hd": "example.org"}, {}, False),
+        ("google", {"trusted_domains": ["example.org"]}, {"email_verified": True}, {}, False),
+        ("keycloak", {}, {"email_verified": True}, {}, True),
+        ("authentik", {"trusted_domains": ["@Example.org"]}, {"email_verified": False}, {}, True),
+        ("authentik", {"trusted_domains": ["ample.org"]}, {"email_verified": False}, {}, False),
+    ],
+)
+async def test_an_employee_gets_an_account_if_the_provider_verifies_the_address(
+    node, idp, name, settings, token, userinfo, is_verified
+):
+    await idp.configure(**await preset(node, name) | settings)
+    idp.claims |= {"email": ADA, "name": "Ada", **token}
+    idp.userinfo = userinfo
+    report = await report_of(node)
+    assert (report["outcome"], report["account"]["address"]) == (
+        ("gets-account", ADA) if is_verified else ("waits", None)
+    )
+    assert ("no-verified-address" in report["notes"]) != is_verified
+    assert await Visitor(node).log_in() == ("ok" if is_verified else "sso-approval-needed")
+
+
+def test_googles_issuer_needs_hd_without_any_setting(request_seconds):
+    (seed,) = take_providers("oidc", [{"id": "g", "issuer": "https://accounts.google.com", "client_id": "c"}])
+
+    def address(provider=seed.provider, **token):
+        return claims_of(provider, {"sub": "1", "email": ADA, "email_verified": True} | token, {}).address
+
+    assert (address(), address(hd="example.org"), address(email="a@gmail.com")) == ("", ADA, "a@gmail.com")
+    assert address(replace(seed.provider, issuer="https://id.example.org")) == ADA
+
+
+def test_cluster_yml_takes_a_preset(request_seconds):
+    given = {"id": "c", "issuer": "https://a.example", "client_id": "c", "trusted_domains": ["Example.org"]}
+    ((it, _),) = take_providers("oidc", [given | {"preset": "google", "groups_claim": "teams"}])
+    assert (it.name, it.verified_claim, it.groups_claim) == ("Google", "hd", "teams")
+    assert it.trusted_domains == ("example.org",)
+
+
+async def test_userinfo_names_a_new_account_and_is_not_asked_again(node, idp):
+    idp.claims |= {"email": ADA, "email_verified": True}
+    idp.userinfo, visitor = {"name": "Ada Lovelace"}, Visitor(node)
+    assert [await visitor.log_in(), await visitor.log_in()] == ["ok", "ok"]
+    assert (await visitor.me())["display_name"] == "Ada Lovelace"
+    assert idp.asked.count("/userinfo_endpoint") == 1
+
+
+async def test_broken_userinfo_stops_a_log_in_only_if_it_decides(node, idp):
+    idp.claims |= {"email": ADA}
+    idp.statuses["/userinfo_endpoint"] = 503
+    assert "userinfo-failed" in (await report_of(node))["notes"]
+    assert await Visitor(node).log_in() == "ok"
+    await idp.configure(admin_group="root")
+    assert await Visitor(node).log_in() == "provider-unavailable"
+
+
+@pytest.mark.parametrize("mark", [OVERAGE, {"hasgroups": True}])
+async def test_group_overage_changes_nothing(node, idp, mark):
+    await idp.configure(admin_group="root", required_group="staff")
+    idp.claims["groups"], visitor = ["root", "staff"], Visitor(node)
+    assert await visitor.log_in() == "ok"
+    idp.claims |= {"groups": None, **mark}
+    before = node.replica.applied_index
+    assert await Visitor(node).log_in() == "sso-groups-unavailable"
+    assert node.replica.applied_index == before
+    assert (await visitor.me())["role"] == "admin"
+    report = await report_of(node)
+    assert report["outcome"] == "fails" and "too many groups" in report["error"]
+    assert report["id_token"].items() >= mark.items()
+
+    await idp.configure()  # no setting depends on groups
+    assert await Visitor(node).log_in() == "ok"
+    await idp.configure(groups_claim="roles", admin_group="root")  # app roles are never left out
+    assert (await visitor.log_in(), (await visitor.me())["role"]) == ("ok", "user")
+
+
+async def test_the_test_log_in_predicts_role_groups_and_refusals(node, idp):
+    admin, visitor = await node.admin(), Visitor(node)
+    assert (await node.post("/api/v1/admin/groups", {"id": "dev", "name": "Dev"}, admin)).ok
+    await idp.configure(admin_group="root", required_group="staff", groups={"dev": "R&D"})
+    await node.register("taken")
+    for claims, outcome, code in (
+        ({}, "lacks-group", "sso-not-allowed"),
+        ({"groups": ["staff"], "preferred_username": "taken"}, "waits-login-taken", "sso-approval-needed"),
+        ({"groups": ["staff", "root", "R&D"], "preferred_username": "ada"}, "gets-account", "ok"),
+        ({"groups": []}, "lacks-group", "sso-not-allowed"),
+        ({"groups": "staff", "preferred_username": "renamed"}, "logs-in", "ok"),
+    ):
+        idp.claims |= claims
+        report = await report_of(node)
+        assert (report["outcome"], await visitor.log_in()) == (outcome, code)
+        assert ("no-groups-claim" in report["notes"]) == (not claims)
+        if code == "ok":
+            me, account = await visitor.me(), report["account"]
+            assert (account["login"], account["role"]) == (me["login"], me["role"])
+            assert len(account["groups"]) == len(me["groups"])
+    assert (await node.post(f"/api/v1/admin/users/{me['id']}/block", {}, admin)).ok
+    assert (await report_of(node))["outcome"] == "blocked"
+
+
+async def test_the_test_log_in_gives_the_reason_of_a_failure(node, idp):
+    await idp.configure(client_secret="wrong")
+    assert "status 400 invalid_grant" in (await report_of(node))["error"]
+    idp.refusal = {"error": "invalid_scope", "error_description": "No scope\ngroups."}
+    assert (await report_of(node))["error"] == "the provider has refused: invalid_scope No scope groups."
+    idp.trouble = "down"
+    node.replica.advance(601)  # the discovery document is no longer cached
+    assert "status 503" in (await report_of(node))["error"]
+
+
+async def test_a_test_log_in_is_for_the_administrator_who_began_it(node, idp):
+    admin, other_id = await node.admin(), await node.register("bob")
+    other = (await (await node.post("/api/v1/auth/login", {"login": "bob", "password": PASSWORD})).json())[
+        "access_token"
+    ]
+    body = await begin_test(node, admin)
+    await expect_problem(await node.post(f"{SSO}/providers/corp/test", {}, other), 403, "forbidden")
+    await expect_problem(await node.post(f"{SSO}/test-result", body, other), 403, "forbidden")
+    assert (await node.post(f"/api/v1/admin/users/{other_id}/promote", {}, admin)).ok
+    await expect_problem(await node.post(f"{SSO}/test-result", body, other), 403, "sso-test-ended")
+    as_log_in = await node.post("/api/v1/auth/oidc/token", body | {"verifier": "v" * 43})
+    await expect_problem(as_log_in, 403, "sso-failed")
+
+
+async def test_the_client_saves_a_preset_and_tests_it(node, idp):
+    async def browse(url):
+        visitor = Visitor(node)
+        await visitor.ask("GET", await visitor.go(await visitor.begin(url)))
+
+    visits = []
+    alice = await node.register("alice")
+    assert (await node.post(f"/api/v1/admin/users/{alice}/promote", {}, await node.admin())).ok
+    async with Client(str(node.client.make_url("")), attempt_seconds=30) as client:
+        await client.login("alice", PASSWORD)
+        saved = await client.put_provider(
+            "corp", "C", idp.issuer, "desks", **await client.sso_preset("entra")
+        )
+        assert (saved.verified_claim, saved.warning) == ("xms_edov", None)
+        kept = await client.put_provider("corp", "C", idp.issuer, "desks")  # as an older program would
+        assert kept.verified_claim == "xms_edov"
+        report = await client.test_provider(
+            "corp", lambda url: visits.append(asyncio.create_task(browse(url)))
+        )
+        await asyncio.gather(*visits, return_exceptions=True)
+    assert (report.outcome, report.id_token["sub"]) == ("gets-account", "s-ada")
+
+
+async def test_a_wrong_issuer_is_refused_and_a_silent_one_warned_of(node):
+    admin = await node.admin()
+    async with identity_provider(node, "") as idp:
+
+        async def save():
+            body = {"name": "C", "issuer": idp.issuer, "client_id": "desks", "client_secret": CLIENT_SECRET}
+            answer = await node.put(f"{SSO}/providers/corp", body, admin)
+            return answer.status, await answer.json()
+
+        for issuer, hint in (
+            (idp.issuer + "/", idp.issuer + "/"),
+            (idp.issuer + "/{tenantid}/v2.0", "tenant's ID"),
+        ):
+            idp.metadata = {"issuer": issuer}
+            status, problem = await save()
+            assert (status, problem["errors"][0]["pointer"]) == (422, "/issuer") and hint in problem["detail"]
+        idp.statuses["/.well-known/openid-configuration"] = 404
+        assert (await save())[0] == 422 and not node.replica.state.sso.providers
+        for code, warning in (
+            (503, "could not be checked"),
+            (403, "could not be checked"),
+            (404, "is wrong"),
+        ):
+            idp.statuses["/.well-known/openid-configuration"] = code
+            status, saved = await save()
+            assert status == 200 and warning in saved["warning"]
+
+
+@pytest.mark.parametrize("seconds", [pytest.param(0.8), pytest.param(4.0, marks=pytest.mark.nightly)])
+async def test_a_slow_provider_may_outlast_the_usual_time_of_a_request(replica, request_seconds, seconds):
+    await give_birth(replica)
+    async with serving(replica, request_seconds) as patient, identity_provider(patient) as idp:
+        idp.delays = {"/token_endpoint": seconds, "/userinfo_endpoint": seconds}
+        async with serving(replica, 1.5) as node:
+            assert await Visitor(node).log_in() == "ok"
