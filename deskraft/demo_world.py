@@ -1,5 +1,5 @@
-"""Sample data for `deskraft demo`: a 40-desk office on its floor plan, a small second space, invented members and guests with their
-bookings, a broken lamp, a closed day, and a waitlist entry for the administrator.
+"""Sample data for `deskraft demo`: a 40-desk office on its floor plan, a small second space, invented members and guests with
+four weeks of past bookings and two of upcoming ones, a broken lamp, a closed day, and a waitlist entry for the administrator.
 
 All of it is made through the public API. Usernames, a group and the bookings' notes mark it as a sample. The page translates the texts
 that `api/sample_texts.py` lists.
@@ -11,14 +11,12 @@ import asyncio
 import random
 import secrets
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from deskraft import AsyncClient
 from deskraft.api.sample_texts import SAMPLE_GROUP
-from deskraft.client.errors import Refused
 from deskraft.client.models import Outage, Space
 from deskraft.demo_office import DESKS, DRAWING, ROOMS, WIDTH
 from deskraft.statemachine.versions import VERSION
@@ -59,10 +57,9 @@ async def furnish(servers: Sequence[str], login: str, password: str) -> None:
         await client.login(login, password)
         await _wait_for_current_rules(client)
         spaces = {each.id: each for each in await client.spaces() if each.id in DESKS}
-        now = datetime.now(ZoneInfo(spaces[SPACE].timezone))
-        today = now.date()
+        today = datetime.now(ZoneInfo(spaces[SPACE].timezone)).date()
         await asyncio.gather(*(_arrange(client, space, today) for space in spaces.values()))
-        user_ids = await _add_members(client, servers)
+        await _add_members(client, servers)
         members = list(MEMBERS)
         regulars = {SPACE: [login, *members[:-AT_SECOND_SPACE]], "neva": members[-AT_SECOND_SPACE:]}
         visits = [
@@ -72,12 +69,8 @@ async def furnish(servers: Sequence[str], login: str, password: str) -> None:
             if (space.id, days) != (SPACE, CLOSED_AFTER_DAYS)
             for visit in _visits(space, today + timedelta(days), regulars[space.id], days)
         ]
-        later = [each for each in visits if each.starts_at.date() > today]
-        await client.import_table("bookings", _table(later))
-        await asyncio.gather(
-            *(_book_today(client, each, user_ids, now) for each in visits if each.starts_at.date() == today)
-        )
-        wanted = next(each for each in later if each.guest)
+        await client.import_table("bookings", _table(visits), history=True)
+        wanted = next(each for each in visits if each.guest and each.starts_at.date() > today)
         await client.wait_for(wanted.space_id, wanted.seat_id, starts_at=wanted.starts_at)
 
 
@@ -107,9 +100,7 @@ async def _arrange(client: AsyncClient, space: Space, today: date) -> None:
     )
 
 
-async def _add_members(client: AsyncClient, servers: Sequence[str]) -> dict[str, str]:
-    """Returns their ids by username."""
-
+async def _add_members(client: AsyncClient, servers: Sequence[str]) -> None:
     async def register(login: str) -> None:
         async with AsyncClient(servers) as own:
             password = secrets.token_urlsafe(16)
@@ -126,7 +117,6 @@ async def _add_members(client: AsyncClient, servers: Sequence[str]) -> dict[str,
     await asyncio.gather(*(client.people.rename(ids[login], name) for login, name in MEMBERS.items()))
     await client.groups.create(SAMPLE_GROUP, "Sample people")
     await client.groups.change(SAMPLE_GROUP, add=list(ids.values()))
-    return ids
 
 
 def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> Iterator[Visit]:
@@ -151,7 +141,7 @@ def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> 
     yield visit(chance.choice(free), chance.randint(2, 5), chance.randint(2, 4), "", chance.choice(GUESTS))
     meetings = [(desk.id, hour) for desk in DESKS[space.id] if desk.zone == ROOMS for hour in (2, 4, 7, 9)]
     for (seat_id, hour), (_, login) in zip(
-        chance.sample(meetings, len(meetings)), present[::2], strict=False
+        chance.sample(meetings, len(meetings)), present[1::2], strict=False
     ):
         yield visit(seat_id, hour, chance.randint(1, 2), login)
 
@@ -162,16 +152,3 @@ def _table(visits: Iterable[Visit]) -> str:
         for each in visits
     )
     return "\n".join(["space_id,seat_id,starts_at,ends_at,login,guest,note", *rows])
-
-
-async def _book_today(client: AsyncClient, visit: Visit, user_ids: dict[str, str], now: datetime) -> None:
-    """Book what is left of a visit. Who has arrived is checked in."""
-    start = max(visit.starts_at, now.replace(minute=0, second=0, microsecond=0))
-    hours = (visit.ends_at - start) // timedelta(hours=1)
-    if hours < 1:
-        return
-    with suppress(Refused):  # another hour may have begun meanwhile
-        await client.book(
-            visit.space_id, visit.seat_id, start, hours,
-            user_id=user_ids.get(visit.login), guest=visit.guest or None, note=NOTE, here=start <= now,
-        )  # fmt: skip

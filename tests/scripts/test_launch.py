@@ -164,6 +164,8 @@ def test_the_sample_has_something_to_see(launch: Launch) -> None:
         tomorrow = date.fromisoformat(closed.first) - timedelta(CLOSED_AFTER_DAYS - 1)
         booked = client.day("hq", tomorrow.isoformat()).items
         assert [each.position for each in client.waitings()] == [1]
+        past = client.occupancy("hq", *((tomorrow - timedelta(days)).isoformat() for days in (29, 2)))
+        assert past.taken_minutes > past.open_minutes / 10, "four weeks of history"
     assert {each.guest is None for each in booked} == {True, False}, "people and guests"
     assert all(each.user.display_name for each in booked if each.user and each.user.login != "admin")
     assert {each.note for each in booked} == {NOTE}
