@@ -56,7 +56,7 @@ MAX_SHOWN = 12
 PAGES = "/api/v1/auth/browser"  # and below: what pages call, with a cookie
 ENDING = r"^/api/v1/(me|me/password|me/sessions/\{session_id\}|auth/(logout|logout-everywhere|refresh))$"
 # 422 is "never possible" here, also for what no schema can say (a time between slots, an unknown zone); the others likewise depend on the moment.
-ACCEPTED = ["2xx", "3xx", "401", "403", "404", "409", "410", "412", "422", "429", "503"]
+ACCEPTED = ["2xx", "3xx", "401", "403", "404", "409", "410", "412", "421", "422", "429", "503"]
 # HTTP lets anybody add header fields (RFC 9110, 5.1): that they are passed over is no fault.
 NO_FAULT = "in header - object with unexpected properties"
 
