@@ -101,7 +101,7 @@ async def test_a_booking_is_moved_and_moved_back(
 
     await booked(node, bob, "A3", TUESDAY, 13)
     await dialog.get_by_role("button", name="Move", exact=True).click()
-    await expect(dialog).to_contain_text("Somebody has just taken this seat")
+    await expect(dialog).to_contain_text("Someone has just booked this desk")
     await dialog.get_by_role("button", name="Desk B1 · 11:00–14:00").click()
     await expect(dialog).to_contain_text("New: Desk B1")
     await dialog.get_by_role("button", name="Move", exact=True).click()

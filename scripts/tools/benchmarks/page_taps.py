@@ -3,6 +3,7 @@
     .venv/bin/python -m scripts.tools.benchmarks.page_taps
 
 A tap is timed as Interaction to Next Paint is: from the input to the next frame, by the browser's Event Timing, in steps of 8 ms.
+Other programs lengthen that, so the slowed main thread's own CPU time is given too. It covers all work in the half second after the tap.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from statistics import median
 
-from playwright.async_api import Page, async_playwright
+from playwright.async_api import CDPSession, Page, async_playwright
 
 from scripts.tools.benchmarks.page import CHROMIUM, SETTLED, SPACE
 from scripts.tools.benchmarks.people import Asker, SetupFailedError
@@ -33,6 +34,7 @@ TAPS = {
     "Find me a desk": ".book-find",
     "another date": ".book-day:not(:has(:checked)) input >> nth=1",
 }
+CENTRE = "(node) => { const box = node.getBoundingClientRect(); return [box.x + box.width / 2, box.y + box.height / 2]; }"
 OBSERVE = f"""globalThis.taps = [];
 new PerformanceObserver((list) => taps.push(...list.getEntries().filter((each) => each.interactionId).map((each) => each.duration)))
     .observe({{ type: "event", durationThreshold: {REPORTED_FROM_MS} }});"""
@@ -70,19 +72,27 @@ async def _furnish(asker: Asker, password: str, day: str) -> None:
         )
 
 
-async def _tap(page: Page, selector: str, number: int) -> float:
+async def _cpu_ms(devtools: CDPSession) -> float:
+    metrics = (await devtools.send("Performance.getMetrics"))["metrics"]
+    return next(1000 * float(each["value"]) for each in metrics if each["name"] == "TaskDuration")
+
+
+async def _tap(page: Page, devtools: CDPSession, selector: str, number: int) -> tuple[float, float]:
     targets = page.locator(selector)
     target = targets.nth(number % await targets.count())
     await target.evaluate("(node) => node.scrollIntoView({ block: 'center', inline: 'center' })")
     await page.wait_for_timeout(PAUSE_MS)
-    await target.tap(force=True)
+    x, y = await target.evaluate(CENTRE)
+    before = await _cpu_ms(devtools)
+    await page.touchscreen.tap(x, y)
+    await asyncio.sleep(PAUSE_MS / 1000)
+    cpu_ms = await _cpu_ms(devtools) - before
     await page.evaluate(SETTLED)
-    await page.wait_for_timeout(PAUSE_MS)
-    return float(await page.evaluate(f"Math.max({REPORTED_FROM_MS}, ...taps.splice(0))"))
+    return await page.evaluate(f"Math.max({REPORTED_FROM_MS}, ...taps.splice(0))"), cpu_ms
 
 
-async def measure(folder: Path) -> dict[str, list[float]]:
-    """Milliseconds of each tap, by what was tapped."""
+async def measure(folder: Path) -> dict[str, list[tuple[float, float]]]:
+    """Milliseconds of each tap to its frame, and of CPU, by what was tapped."""
     space = {**SPACE, "slot_minutes": 30, "seats": [f"D{at}" for at in range(DESKS)]}
     day = (datetime.now(UTC).date() + timedelta(days=2)).isoformat()
     with Nodes(folder, [space]) as nodes:
@@ -100,17 +110,21 @@ async def measure(folder: Path) -> dict[str, list[float]]:
             await page.goto("http://{}:{}/#/book?space=large&date={}".format(*nodes.addresses[0], day))
             await page.locator(".book-tile").first.wait_for()
             devtools = await page.context.new_cdp_session(page)
+            await devtools.send("Performance.enable", {"timeDomain": "threadTicks"})
             await devtools.send("Emulation.setCPUThrottlingRate", {"rate": SLOWDOWN})
             return {
-                name: [await _tap(page, selector, at) for at in range(ROUNDS)]
+                name: [await _tap(page, devtools, selector, at) for at in range(ROUNDS)]
                 for name, selector in TAPS.items()
             }
 
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
-        for name, times in asyncio.run(measure(Path(folder))).items():
-            print(f"{name:20} median {median(times):4.0f} ms, slowest {max(times):4.0f} ms")
+        for name, taps in asyncio.run(measure(Path(folder))).items():
+            times, cpu = zip(*taps, strict=True)
+            print(
+                f"{name:20} median {median(times):4.0f} ms, slowest {max(times):4.0f} ms; CPU {median(cpu):4.0f} ms"
+            )
 
 
 if __name__ == "__main__":

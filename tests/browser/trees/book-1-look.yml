@@ -6,9 +6,7 @@
   - navigation "Sections":
     - link "Book":
       - /url: "#/book"
-    - link "Cluster":
-      - /url: "#/cluster"
-  - status "This page updates by itself. Connected to NODE.": Live
+  - status "This page updates automatically. Connected to NODE.": Live
   - button "Dark theme"
   - combobox "Language":
     - option "English" [selected]
@@ -24,7 +22,7 @@
     - option "Kolkata"
     - option "Lord Howe"
     - option "New York"
-  - paragraph: "All times: Moscow, UTC+3"
+  - paragraph
   - radiogroup "Date":
     - radio "Sunday 22 November, today"
     - text: today 22 Nov
@@ -55,8 +53,6 @@
     - radio "Saturday 5 December"
     - text: Sat 5 Dec
   - textbox "Another date": 2026-11-24
-  - group "Part of the day":
-    - button "Whole day"
   - combobox "From":
     - option "08:00" [selected]
     - option "09:00"
@@ -73,7 +69,7 @@
     - option "20:00"
     - option "21:00"
   - combobox "Until":
-    - option "09:00" [selected]
+    - option "09:00"
     - option "10:00"
     - option "11:00"
     - option "12:00"
@@ -86,12 +82,15 @@
     - option "19:00"
     - option "20:00"
     - option "21:00"
-    - option "22:00"
-  - button "Find me a seat"
-  - status: 4 of 4 seats free
-  - grid "Seats and hours":
-    - row "Seat 08:00 09:00 10:00 11:00 12:00 13:00 14:00 15:00 16:00 17:00 18:00 19:00 20:00 21:00":
-      - columnheader "Seat"
+    - option "22:00" [selected]
+  - button "Find me a desk"
+  - group "Part of the day":
+    - button "Whole day" [pressed]
+  - status: 3 of 4 desks free
+  - status
+  - grid "Desks and times":
+    - row "Desk 08:00 09:00 10:00 11:00 12:00 13:00 14:00 15:00 16:00 17:00 18:00 19:00 20:00 21:00":
+      - columnheader "Desk"
       - columnheader "08:00"
       - columnheader "09:00"
       - columnheader "10:00"
@@ -170,6 +169,6 @@
       - gridcell "Desk B1, 19:00, free"
       - gridcell "Desk B1, 20:00, free"
       - gridcell "Desk B1, 21:00, free"
-  - paragraph: Drag across free hours, or use Shift and the arrow keys; Enter books.
+  - paragraph: Drag across free slots, or use Shift and the arrow keys. Enter books.
   - status
 - status

@@ -6,9 +6,7 @@
   - navigation "Sections":
     - link "Book":
       - /url: "#/book"
-    - link "Cluster":
-      - /url: "#/cluster"
-  - status "This page updates by itself. Connected to NODE.": Live
+  - status "This page updates automatically. Connected to NODE.": Live
   - button "Dark theme"
   - combobox "Language":
     - option "English" [selected]
@@ -24,7 +22,7 @@
     - option "Kolkata"
     - option "Lord Howe"
     - option "New York"
-  - paragraph: "All times: Moscow, UTC+3"
+  - paragraph
   - radiogroup "Date":
     - radio "Sunday 22 November, today"
     - text: today 22 Nov
@@ -55,8 +53,6 @@
     - radio "Saturday 5 December"
     - text: Sat 5 Dec
   - textbox "Another date": 2026-11-24
-  - group "Part of the day":
-    - button "Whole day"
   - combobox "From":
     - option "08:00"
     - option "09:00"
@@ -85,11 +81,14 @@
     - option "20:00"
     - option "21:00"
     - option "22:00"
-  - button "Find me a seat"
-  - status: 4 of 4 seats free
-  - grid "Seats and hours":
-    - row "Seat 08:00 09:00 10:00 11:00 12:00 13:00 14:00 15:00 16:00 17:00 18:00 19:00 20:00 21:00":
-      - columnheader "Seat"
+  - button "Find me a desk"
+  - group "Part of the day":
+    - button "Whole day"
+  - status: 4 of 4 desks free
+  - status
+  - grid "Desks and times":
+    - row "Desk 08:00 09:00 10:00 11:00 12:00 13:00 14:00 15:00 16:00 17:00 18:00 19:00 20:00 21:00":
+      - columnheader "Desk"
       - columnheader "08:00"
       - columnheader "09:00"
       - columnheader "10:00"
@@ -168,10 +167,10 @@
       - gridcell "Desk B1, 19:00, free"
       - gridcell "Desk B1, 20:00, free"
       - gridcell "Desk B1, 21:00, free"
-  - paragraph: Drag across free hours, or use Shift and the arrow keys; Enter books.
-  - status: "Chosen: Desk A1 · 10:00–11:00 (Moscow, UTC+3)"
-  - region "Your choice":
-    - heading "Desk A1 · 10:00–11:00 (Moscow, UTC+3)" [level=2]
+  - paragraph: Drag across free slots, or use Shift and the arrow keys. Enter books.
+  - status: "Selected: Desk A1 · 10:00–11:00"
+  - region "Your selection":
+    - heading "Desk A1 · 10:00–11:00" [level=2]
     - paragraph: Tuesday 24 November · 1 h
     - combobox "Repeat":
       - option "Once" [selected]
@@ -181,9 +180,9 @@
       - option "Weekly, 6 times"
       - option "Weekly, 8 times"
       - option "Weekly, 12 times"
-      - option "Workdays, 5 days"
-      - option "Workdays, 10 days"
-      - option "Workdays, 20 days"
+      - option "Weekdays, 5 days"
+      - option "Weekdays, 10 days"
+      - option "Weekdays, 20 days"
       - option "Monthly, 3 times"
       - option "Monthly, 6 times"
       - option "Monthly, 12 times"

@@ -10,9 +10,7 @@
       - /url: "#/mine"
     - link "History":
       - /url: "#/history"
-    - link "Cluster":
-      - /url: "#/cluster"
-  - status "This page updates by itself. Connected to NODE.": Live
+  - status "This page updates automatically. Connected to NODE.": Live
   - 'button "Notifications: 0 new"'
   - status
   - combobox "Language":
@@ -29,7 +27,7 @@
     - option "Kolkata"
     - option "Lord Howe"
     - option "New York"
-  - paragraph: "All times: Moscow, UTC+3"
+  - paragraph
   - radiogroup "Date":
     - radio "Sunday 22 November, today"
     - text: today 22 Nov
@@ -60,8 +58,6 @@
     - radio "Saturday 5 December"
     - text: Sat 5 Dec
   - textbox "Another date": 2026-11-24
-  - group "Part of the day":
-    - button "Whole day"
   - combobox "From":
     - option "08:00"
     - option "09:00"
@@ -90,11 +86,14 @@
     - option "20:00"
     - option "21:00"
     - option "22:00"
-  - button "Find me a seat"
-  - status: 3 of 4 seats free
-  - grid "Seats and hours":
-    - row "Seat 08:00 09:00 10:00 11:00 12:00 13:00 14:00 15:00 16:00 17:00 18:00 19:00 20:00 21:00":
-      - columnheader "Seat"
+  - button "Find me a desk"
+  - group "Part of the day":
+    - button "Whole day"
+  - status: 3 of 4 desks free
+  - status
+  - grid "Desks and times":
+    - row "Desk 08:00 09:00 10:00 11:00 12:00 13:00 14:00 15:00 16:00 17:00 18:00 19:00 20:00 21:00":
+      - columnheader "Desk"
       - columnheader "08:00"
       - columnheader "09:00"
       - columnheader "10:00"
@@ -173,14 +172,14 @@
       - gridcell "Desk B1, 19:00, free"
       - gridcell "Desk B1, 20:00, free"
       - gridcell "Desk B1, 21:00, free"
-  - paragraph: Drag across free hours, or use Shift and the arrow keys; Enter books.
-  - status: "Booked: Desk A1 · 10:00–11:00 (Moscow, UTC+3). Tuesday 24 November · 1 h · Коворкинг"
-  - region "Your choice":
-    - 'heading "Booked: Desk A1 · 10:00–11:00 (Moscow, UTC+3)" [level=2]'
+  - paragraph: Drag across free slots, or use Shift and the arrow keys. Enter books.
+  - status: "Booked: Desk A1 · 10:00–11:00. Tuesday 24 November · 1 h · Коворкинг"
+  - region "Your selection":
+    - 'heading "Booked: Desk A1 · 10:00–11:00" [level=2]'
     - paragraph: Tuesday 24 November · 1 h · Коворкинг
-    - 'button "Add to calendar: Desk A1 · 10:00–11:00 (Moscow, UTC+3)"'
+    - 'button "Add to calendar: Desk A1 · 10:00–11:00"'
+    - button "Undo"
     - link "My bookings":
       - /url: "#/mine"
-    - button "Undo"
-    - button "Close"
+    - button "Done"
 - status

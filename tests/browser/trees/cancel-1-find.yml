@@ -10,9 +10,7 @@
       - /url: "#/mine"
     - link "History":
       - /url: "#/history"
-    - link "Cluster":
-      - /url: "#/cluster"
-  - status "This page updates by itself. Connected to NODE.": Live
+  - status "This page updates automatically. Connected to NODE.": Live
   - 'button "Notifications: 0 new"'
   - status
   - combobox "Language":
@@ -32,11 +30,10 @@
     - list:
       - listitem:
         - time: 10:00–11:00
-        - text: Moscow, UTC+3
         - strong: Desk A1
         - text: Коворкинг confirmed
-        - 'button "Move: Desk A1, 24 Nov 2026, 10:00–11:00 (Moscow, UTC+3)"': Move
-        - 'button "Notes: Desk A1, 24 Nov 2026, 10:00–11:00 (Moscow, UTC+3)"': Notes
-        - 'button "Cancel: Desk A1, 24 Nov 2026, 10:00–11:00 (Moscow, UTC+3)"': Cancel
-        - 'button "Add to calendar: Desk A1, 24 Nov 2026, 10:00–11:00 (Moscow, UTC+3)"'
+        - 'button "Move: Desk A1, 24 Nov 2026, 10:00–11:00"': Move
+        - 'button "Cancel: Desk A1, 24 Nov 2026, 10:00–11:00"': Cancel
+        - 'button "Notes: Desk A1, 24 Nov 2026, 10:00–11:00"'
+        - 'button "Add to calendar: Desk A1, 24 Nov 2026, 10:00–11:00"'
 - status

@@ -10,9 +10,7 @@
       - /url: "#/mine"
     - link "History":
       - /url: "#/history"
-    - link "Cluster":
-      - /url: "#/cluster"
-  - status "This page updates by itself. Connected to NODE.": Live
+  - status "This page updates automatically. Connected to NODE.": Live
   - 'button "Notifications: 0 new"'
   - status
   - combobox "Language":
@@ -28,9 +26,9 @@
   - button "Days off"
   - button "Print"
   - paragraph: No upcoming bookings.
-  - link "Book a seat":
+  - link "Book a desk":
     - /url: "#/book"
 - status:
-  - paragraph: "Cancelled: Desk A1, 24 Nov 2026, 10:00–11:00 (Moscow, UTC+3)."
+  - paragraph: "Cancelled: Desk A1, 24 Nov 2026, 10:00–11:00."
   - button "Undo"
   - button "Close"

@@ -10,9 +10,7 @@
       - /url: "#/mine"
     - link "History":
       - /url: "#/history"
-    - link "Cluster":
-      - /url: "#/cluster"
-  - status "This page updates by itself. Connected to NODE.": Live
+  - status "This page updates automatically. Connected to NODE.": Live
   - 'button "Notifications: 0 new"'
   - status
   - combobox "Language":
@@ -27,7 +25,7 @@
   - form "Filters":
     - text: Status
     - combobox "Status":
-      - option "any" [selected]
+      - option "Any" [selected]
       - option "confirmed"
       - option "completed"
       - option "cancelled"
@@ -36,7 +34,7 @@
       - option "not approved"
     - text: Space
     - combobox "Space":
-      - option "all" [selected]
+      - option "All" [selected]
       - option "Коворкинг"
       - option "Berlin"
       - option "Kolkata"
@@ -51,13 +49,11 @@
     - listitem:
       - group:
         - time: 24 Nov 2026, 14:00–15:00
-        - text: Moscow, UTC+3
         - strong: Desk A2
         - text: Коворкинг confirmed
     - listitem:
       - group:
         - time: 24 Nov 2026, 10:00–11:00
-        - text: Moscow, UTC+3
         - strong: Desk A1
         - text: Коворкинг cancelled
   - region "Bookings in your calendar":

@@ -10,9 +10,7 @@
       - /url: "#/mine"
     - link "History":
       - /url: "#/history"
-    - link "Cluster":
-      - /url: "#/cluster"
-  - status "This page updates by itself. Connected to NODE.": Live
+  - status "This page updates automatically. Connected to NODE.": Live
   - 'button "Notifications: 0 new"'
   - status
   - combobox "Language":
@@ -27,7 +25,7 @@
   - form "Filters":
     - text: Status
     - combobox "Status":
-      - option "any" [selected]
+      - option "Any" [selected]
       - option "confirmed"
       - option "completed"
       - option "cancelled"
@@ -36,7 +34,7 @@
       - option "not approved"
     - text: Space
     - combobox "Space":
-      - option "all" [selected]
+      - option "All" [selected]
       - option "Коворкинг"
       - option "Berlin"
       - option "Kolkata"
@@ -51,13 +49,11 @@
     - listitem:
       - group:
         - time: 24 Nov 2026, 14:00–15:00
-        - text: Moscow, UTC+3
         - strong: Desk A2
         - text: Коворкинг confirmed
     - listitem:
       - group:
         - time: 24 Nov 2026, 10:00–11:00
-        - text: Moscow, UTC+3
         - strong: Desk A1
         - text: Коворкинг cancelled
         - list:
@@ -67,16 +63,6 @@
           - listitem:
             - strong: Cancelled
             - text: 22 Nov 2026, 15:00 · you
-        - paragraph:
-          - strong: Receipt
-        - paragraph: "The number of this change in the shared log. Each node computes a digest of the log up to here: if the digests match, all nodes have the same record."
-        - paragraph:
-          - text: Entry
-          - code: "6.0"
-          - text: · booking
-          - code: ID
-        - button "Compare nodes"
-        - status
   - region "Bookings in your calendar":
     - heading "Bookings in your calendar" [level=2]
     - paragraph: "Create a secret address and add it to the calendar on your phone or computer (“subscribe by link”): the bookings will show up there. Anyone who has the address can see them, so keep it to yourself."
