@@ -86,6 +86,9 @@ def main() -> None:
 
     Exit status: 0 done, 1 refused, 2 wrong usage, 3 no node answers.
     """
+    from deskraft.node.runtime.machine import prefer_newer_timezone_data
+
+    prefer_newer_timezone_data()  # so that typed and shown times agree with the nodes'
     terminal.tolerate_encoding()
 
 

@@ -133,7 +133,9 @@ class Bucket:
         retries = urllib3.Retry(RETRIES, backoff_factor=0.2, status_forcelist=(500, 502, 503, 504))
         with urllib3.PoolManager(timeout=SILENT_SECONDS, retries=retries, ca_certs=config.ca_file) as pool:
             try:
-                yield Minio(host, key_id, secret, token or None, scheme == "https", config.region, pool)
+                yield Minio(
+                    host, key_id, secret, token or None, scheme == "https", config.signing_region, pool
+                )
             except S3Error as error:
                 raise StorageError(f"{self._url}: {error.code}: {error.message}") from None
             except (

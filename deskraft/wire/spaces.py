@@ -343,6 +343,7 @@ class SpaceChangeView(Struct, frozen=True):
     token: str = ""
     bookings: list[BookingView] = []
     table: Annotated[ImportView | None, Meta(description="Of an import of closed days.")] = None
+    warning: Annotated[str, Meta(description="What may be missing from a year of public holidays.")] = ""
 
 
 class OccupancyRowView(Struct, frozen=True):

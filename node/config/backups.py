@@ -15,6 +15,7 @@ DEFAULT_KEPT = 28
 
 _EVERY = re.compile(r"[0-9]{1,6}[mhd]")
 _UNIT_MINUTES = {"m": 1, "h": 60, "d": 24 * 60}
+_AWS_REGION = re.compile(r"(?:\.|s3-|fips-)([a-z]{2}(?:-[a-z]+)+-[0-9]+)\.(?:vpce\.)?amazonaws\.com\b")
 _ENDPOINT = re.compile(r"https?://[^\s/@?#]+/?")
 
 
@@ -23,9 +24,15 @@ class S3Config:
     """Without `credentials_file` the keys come from the environment; without `ca_file` the machine's authorities count."""
 
     endpoint: str
-    region: str = "us-east-1"
+    region: str = ""
     credentials_file: Path | None = None
     ca_file: Path | None = None
+
+    @property
+    def signing_region(self) -> str:
+        """`region`, else the one in an AWS host name, else the usual default. Asking the storage would need another permission."""
+        in_host = _AWS_REGION.search(self.endpoint)
+        return self.region or (in_host[1] if in_host else "us-east-1")
 
 
 def take_s3(key: str, value: object, folder: Path) -> S3Config:

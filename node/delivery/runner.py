@@ -182,7 +182,7 @@ class OutboxRunner:
 
     async def _deliver(self, action: Deliver, transport: SinkTransport) -> None:
         sink, flight = action.delivery.sink, action.flight
-        seconds = transport.attempt_seconds if isinstance(transport, LimitedTransport) else DELIVERY_SECONDS
+        seconds = _attempt_seconds(transport)
         result: Result
         try:
             async with asyncio.timeout(seconds):
@@ -241,9 +241,13 @@ class OutboxRunner:
         await _close(self._transports)
 
 
+def _attempt_seconds(transport: SinkTransport) -> float:
+    return transport.attempt_seconds if isinstance(transport, LimitedTransport) else DELIVERY_SECONDS
+
+
 async def _close_after_use(transports: Mapping[SinkKind, SinkTransport]) -> None:
     try:
-        await asyncio.sleep(DELIVERY_SECONDS)
+        await asyncio.sleep(max(map(_attempt_seconds, transports.values()), default=0))
     finally:
         await _close(transports)
 

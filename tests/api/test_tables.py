@@ -221,6 +221,11 @@ async def test_a_year_without_moved_days_has_a_warning(node: Node) -> None:
     ]
     assert known["working_days"] == [{"date": "2027-02-20", "name": "Working day"}]
     assert "RU in 2090" in unknown["warning"] and known["warning"] == never["warning"] == ""
+    for query in ("?dry_run=true", ""):
+        closed = await node.post(
+            f"/api/v1/admin/spaces/hq/closures{query}", {"country": "RU", "year": 2090}, admin
+        )
+        assert (await closed.json())["warning"] == unknown["warning"]
 
 
 async def test_the_holidays_that_are_known(node: Node) -> None:

@@ -21,6 +21,7 @@ async def test_a_preset_is_saved_and_tested(node, open_page):
         await page.get_by_role("button", name="Add a provider").click()
         box = page.get_by_role("dialog")
         await box.locator("select").first.select_option("entra")
+        await expect(box.locator("[name=verified_claim]")).to_have_value("xms_edov")
         for name, value in {
             "issuer": idp.issuer + "/",
             "client_id": "desks",

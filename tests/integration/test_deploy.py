@@ -57,6 +57,13 @@ def test_a_member_has_hardly_any_rights_under_systemd() -> None:
     ran(analyze, "security", "--offline=true", f"--threshold={MAX_EXPOSURE}", str(UNIT))
 
 
+def test_systemd_never_gives_up_on_a_member() -> None:
+    """The setting counts only in the section [Unit]."""
+    assert (
+        "StartLimitIntervalSec=0" in UNIT.read_text(encoding="utf-8").partition("[Service]")[0].splitlines()
+    )
+
+
 async def test_real_nodes_fit_them(tmp_path: Path) -> None:
     """A Prometheus reads a cluster: each query of the dashboard finds something, and no alert is up. And a node makes no system call that its
     unit forbids."""

@@ -129,6 +129,18 @@ def test_a_sink_that_is_away_costs_no_entries_and_is_caught_up_with() -> None:
     assert (world.state.outbox.sinks["hook"].troubled_ms, world.state.outbox.sinks["hook"].why) == (0, "")
 
 
+@pytest.mark.parametrize("away", [False, True])
+def test_jitter_never_shortens_retry_after(away: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(dispatch_module, "JITTER", (0.5, 0.5))
+    world = with_hooks("hook")
+    book(world)
+    desk = Desk(world, lambda _: Retry("answered 429", 60_000, away=away))
+    desk.run(59, step=1)
+    assert len(desk.tried) == 1
+    desk.run(10, step=1)
+    assert len(desk.tried) == 2
+
+
 def test_a_sink_that_is_gone_is_left_alone_until_it_is_enabled() -> None:
     world = with_hooks("hook")
     place = book(world)

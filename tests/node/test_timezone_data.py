@@ -6,7 +6,9 @@ from importlib.resources import files
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
+from deskraft.console import main
 from deskraft.node.runtime.machine import prefer_newer_timezone_data, timezone_data
 
 
@@ -35,3 +37,10 @@ def test_the_newer_database_is_used(
         assert zoneinfo.ZoneInfo.no_cache("Asia/Own").key == "Asia/Own"
     finally:
         zoneinfo.reset_tzpath(before)
+
+
+def test_the_command_line_prefers_it_too(monkeypatch: pytest.MonkeyPatch) -> None:
+    calls = []
+    monkeypatch.setattr("deskraft.node.runtime.machine.prefer_newer_timezone_data", lambda: calls.append(1))
+    assert CliRunner().invoke(main, ["seats", "--help"]).exit_code == 0
+    assert calls == [1]

@@ -89,7 +89,7 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     if days is None:
         raise Refusal("invalid-body", errors=[("/country", _UNKNOWN)])
     now_cell = context.services.replica.now_ms() // CELL_MS
-    return await shape(context, body, _with_holidays(days, now_cell))
+    return await shape(context, body, _with_holidays(days, now_cell), warning=days.warning)
 
 
 def _with_holidays(days: HolidayYear, now_cell: int) -> Change:

@@ -262,6 +262,7 @@ async def shape(
     body: ConsentBody,
     change: Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]],
     table: Account = lambda: None,
+    warning: str = "",
 ) -> web.Response:
     """Carry out a change of a space, or look what it would touch. `table` describes the file that the change comes from."""
     space_id = _space_id(context)
@@ -288,21 +289,26 @@ async def shape(
             space_id, base_of(space), name, zone, slot_minutes, rules, closing, until_cell, consent_of(body), windows, offsets
         )  # fmt: skip
 
-    return await change_or_preview(context, body, make, table=table)
+    return await change_or_preview(context, body, make, table=table, warning=warning)
 
 
 async def change_or_preview(
-    context: RequestContext, body: Body, make: Make, status: int = 200, table: Account = lambda: None
+    context: RequestContext,
+    body: Body,
+    make: Make,
+    status: int = 200,
+    table: Account = lambda: None,
+    warning: str = "",
 ) -> web.Response:
     """Execute the command that `make` builds; with `?dry_run=true`, report what it would affect."""
     if context.query.get("dry_run") == "true":
-        return await _dry_run(context, make, table)
+        return await _dry_run(context, make, table, warning)
     outcome = await execute_resolved(
         context, body, lambda state: _reviewed(context, state, make(state)), "not-found"
     )
     if outcome.code == "affected-changed":
         raise _affected(context, make)
-    return _answer(context, outcome, status=status, table=table())
+    return _answer(context, outcome, status=status, table=table(), warning=warning)
 
 
 def _reviewed(context: RequestContext, state: State, command: Command | None) -> Command | None:
@@ -326,7 +332,7 @@ def _scans_much(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> b
     return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_JUDGED_DAYS
 
 
-async def _dry_run(context: RequestContext, make: Make, table: Account) -> web.Response:
+async def _dry_run(context: RequestContext, make: Make, table: Account, warning: str) -> web.Response:
     state, _user = await require_admin(context)
     command = make(state)
     if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats):
@@ -341,7 +347,7 @@ async def _dry_run(context: RequestContext, make: Make, table: Account) -> web.R
     touched = _touched(state, command)
     view = SpaceChangeView(
         True, context.index, space_id, seat_id, revision, len(touched), 0, token_of(touched), _listed(touched, state),
-        table(),
+        table(), warning,
     )  # fmt: skip
     return json_answer(view, context.index)
 
@@ -355,13 +361,17 @@ def _touched(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> list
 
 
 def _answer(
-    context: RequestContext, outcome: Outcome, status: int = 200, table: ImportView | None = None
+    context: RequestContext,
+    outcome: Outcome,
+    status: int = 200,
+    table: ImportView | None = None,
+    warning: str = "",
 ) -> web.Response:
     change = outcome.result
     if isinstance(change, SpaceChange):
         view = SpaceChangeView(
             False, outcome.index, change.space_id, change.seat_id or None, change.revision, change.affected, change.cancelled,
-            table=table,
+            table=table, warning=warning,
         )  # fmt: skip
         extra = [etag(change.revision)]
         if status == 201:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from deskraft.node.config.delivery import OutboxConfig
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery.transports import SinkTransport
+from deskraft.node.delivery.transports import DELIVERY_SECONDS, SinkTransport
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.node.delivery.transports.nats import NatsTransport
 from deskraft.node.delivery.transports.push import PushTransport
@@ -35,7 +35,9 @@ def transports_of(
         transports["syslog"] = SyslogTransport(cluster, config.syslog)
     if can_push(public_url):
         transports["push"] = PushTransport(
-            PushKeys(secret), public_url, WebhookPoster(AllowedHosts.of(config.webhook_allow))
+            PushKeys(secret),
+            public_url,
+            WebhookPoster(AllowedHosts.of(config.webhook_allow), total_seconds=DELIVERY_SECONDS - 1),
         )
     return transports
 

@@ -75,8 +75,8 @@ class NatsTransport:
         self._cluster = cluster
         self._config = config
         self._subjects = f"{config.prefix}.{cluster}.>"
-        self._needs_tls = any(server.startswith("tls://") for server in config.servers)
-        self._tls = tls_context("nats", config.tls) if self._needs_tls else None
+        needs_tls = any(server.startswith("tls://") for server in config.servers)
+        self._tls = tls_context("nats", config.tls) if needs_tls else None
         self._connecting = asyncio.Lock()
         self._client: Client | None = None
         self._stream: JetStreamContext | None = None
@@ -141,8 +141,7 @@ class NatsTransport:
         seen: list[str] = []
         try:
             async with asyncio.timeout(CONNECT_SECONDS):
-                await client.connect(**self._options(client, seen))
-                self._refuse_plain(client)
+                await client.connect(**self._options(seen))
                 stream = client.jetstream(timeout=ACKNOWLEDGE_SECONDS)
                 await self._verify(stream)
         except (errors.Error, OSError, TimeoutError, _AwayError) as error:
@@ -157,16 +156,12 @@ class NatsTransport:
         self._client, self._stream = client, stream
         return client, stream
 
-    def _options(self, client: Client, seen: list[str]) -> dict[str, Any]:
+    def _options(self, seen: list[str]) -> dict[str, Any]:
         config = self._config
 
         async def note(error: Exception) -> None:
             seen.append(_line(error))
             _log.debug("connecting: %s", seen[-1])
-
-        def password() -> str:
-            self._refuse_plain(client)
-            return config.password
 
         return {
             "servers": list(config.servers),
@@ -178,17 +173,8 @@ class NatsTransport:
             "error_cb": note,
             "tls": self._tls,
             "user": config.user or None,
-            "password": password if config.user else None,
+            "password": config.password if config.user else None,
         }
-
-    def _refuse_plain(self, client: Client) -> None:
-        """Raise _AwayError when TLS was asked for and the server does not offer it.
-
-        nats-py takes its word for it: a man in the middle could strip TLS and obtain the password. It asks for the password after
-        the server's greeting, so that is the moment to check; there is no public way to do it.
-        """
-        if self._needs_tls and not client._server_info.get("tls_required"):
-            raise _AwayError("cannot connect: the server offers no TLS, and tls:// asks for it")
 
     async def _verify(self, stream: JetStreamContext) -> None:
         """See that the stream is there and will do; make it when it is missing. Raises _AwayError."""

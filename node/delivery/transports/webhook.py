@@ -31,6 +31,7 @@ from standardwebhooks.webhooks import Webhook as Signer
 from deskraft.node.delivery.chat_errors import chat_error
 from deskraft.node.delivery.chat_messages import has_message, line_about, payload_of
 from deskraft.node.delivery.cloudevents import story_of
+from deskraft.node.delivery.sink_scheduler import MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Result, Retry
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_literal, target_of
 from deskraft.node.delivery.transports.webhook_signature import SigningKeys
@@ -38,7 +39,7 @@ from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink, Webh
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
-TOTAL_SECONDS = 9.0  # of one attempt, from the look-up of the name to the head of the answer
+TOTAL_SECONDS = 20.0  # of one attempt, from the look-up of the name to the head of the answer; Standard Webhooks recommends 15 to 30
 CONNECT_SECONDS = 4.0
 BODY_SECONDS = 1.0
 # An idle connection; less than usual servers keep one, so that none is closed as it is used again.
@@ -173,7 +174,10 @@ class WebhookPoster:
 
 
 class WebhookTransport:
-    """Delivers to webhooks the events that they subscribe to."""
+    """Delivers to webhooks the events that they subscribe to. See `SinkTransport` and `LimitedTransport`."""
+
+    attempt_seconds = TOTAL_SECONDS + BODY_SECONDS
+    max_in_flight = MAX_WIDTH
 
     def __init__(self, keys: SigningKeys, poster: WebhookPoster) -> None:
         self._keys = keys

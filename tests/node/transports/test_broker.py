@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import importlib.util
 import json
-import re
 import signal
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -240,6 +239,16 @@ async def test_tls_is_verified_and_never_given_up(tmp_path: Path) -> None:
         async with transport(config(server, "stranger.pem")) as publisher:
             assert "certificate" in (await why_of(publisher)).lower()
 
+    optional = tmp_path / "optional-tls.conf"
+    optional.write_text(
+        f'allow_non_tls: true\ntls {{ cert_file: "{tmp_path}/cert.pem", key_file: "{tmp_path}/key.pem" }}\n'
+    )
+    async with nats_server(tmp_path, *log_in, "--config", str(optional)) as server:
+        async with transport(config(server, "ca.pem")) as publisher:
+            assert await publisher.deliver(delivery(2)) == Delivered()
+        async with transport(config(server, "stranger.pem")) as publisher:  # so TLS was used
+            assert "certificate" in (await why_of(publisher)).lower()
+
     heard = bytearray()
 
     async def plain(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -252,8 +261,7 @@ async def test_tls_is_verified_and_never_given_up(tmp_path: Path) -> None:
     listener = await asyncio.start_server(plain, "127.0.0.1", 0)
     server.port = listener.sockets[0].getsockname()[1]
     async with listener, transport(config(server, "ca.pem")) as publisher:
-        # Newer clients notice it themselves, in their own words; older ones are kept from it by ours.
-        assert re.search("offers no TLS|secure connection not available", await why_of(publisher))
+        assert "secure connection not available" in await why_of(publisher)
     assert bytes(heard) == b""
 
 

@@ -29,7 +29,7 @@ from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.servers.mail_server import MailServer, Received, mail_server
-from tests.statemachine.test_series import plan
+from tests.statemachine.test_series import give_up, plan, shift
 
 SECRET = Keyring(["a secret of the tests that is long enough to be one"])
 SINK = Sink("mail", "mail", "active", None, (0, 0), 0, 0, "1.0")
@@ -240,6 +240,40 @@ async def test_a_series_is_one_mail(post: Post) -> None:
     assert {event["TRANSP"] for event in events} == {"TRANSPARENT"}
     (cancelled,) = await post.do(CancelBooking("s1-2"))
     assert cancelled.event["UID"] == events[2]["UID"] and cancelled.event["SEQUENCE"] > events[2]["SEQUENCE"]
+
+
+def calendar_events(mail):
+    (file,) = mail.message.iter_attachments()
+    return icalendar.Calendar.from_ical(file.get_content()).walk("VEVENT")
+
+
+async def test_a_moved_or_cancelled_series_is_one_mail(post: Post) -> None:
+    await post.listens("ann")
+    assert plan(post.world).ok
+    (booked,) = await post.carry()
+    assert shift(post.world, "A2").ok
+    (moved,) = await post.carry()
+    assert moved.message["Subject"].endswith("and 3 more") and moved.body("plain").count(": HQ, A2") == 4
+    assert give_up(post.world, start="s1-1").ok
+    (cancelled,) = await post.carry()
+    assert cancelled.message["Subject"].endswith("and 2 more") and "moving away" in cancelled.body("plain")
+    first, second, third = map(calendar_events, (booked, moved, cancelled))
+    assert [(each["UID"], each["STATUS"]) for each in third] == [
+        (each["UID"], "CANCELLED") for each in first[1:]
+    ]
+    assert first[1]["SEQUENCE"] < second[1]["SEQUENCE"] < third[0]["SEQUENCE"]
+    (last,) = await post.do(CancelBooking("s1-0"))
+    assert last.event["METHOD"] == "CANCEL"
+
+
+async def test_a_late_mail_about_a_moved_series_lists_the_rest(post: Post) -> None:
+    await post.listens("ann")
+    assert plan(post.world).ok and shift(post.world, "A2").ok
+    world, (position, event) = post.world, post.world.applied.events[0]
+    place = (world.state.index, position)
+    await post.do(CancelBooking("s1-0"))
+    await post.transport.deliver(Delivery(SINK, place, event, {}, 2, world.now_ms, world.state))
+    assert post.server.received[-1].body("plain").count(": HQ, A2") == 3
 
 
 async def test_a_late_mail_about_a_series_omits_what_was_cancelled(post: Post) -> None:

@@ -66,17 +66,21 @@ async function closeOnHolidays(send) {
       };
       return {
         wish,
-        days: (
+        year: (
           await ask(
             "GET",
             `${HOLIDAYS}?${new URLSearchParams(Object.entries(wish).map(([name, value]) => [name, String(value)]))}`,
           )
-        ).body.days,
+        ).body,
       };
     },
   });
   if (!found) return;
-  const says = found.days.map((each) => `${dayName(each.date)}: ${each.name}`).join("; ");
+  const { days, working_days: worked, warning } = found.year;
+  const listed = [...days, ...worked].sort((a, b) => a.date.localeCompare(b.date));
+  const says =
+    (warning ? `${t("holidaysUnpublished")} ` : "") +
+    listed.map((each) => `${dayName(each.date)}: ${each.name}`).join("; ");
   await send(found.wish, says, "/closures");
 }
 

@@ -16,6 +16,7 @@ import {
   frame,
   here,
   load,
+  Mistake,
   settings,
   t,
 } from "./common.js";
@@ -29,6 +30,7 @@ const ADDRESSES = {
   backchannel_logout_uri: "Back-channel logout URI",
   frontchannel_logout_uri: "Front-channel logout URI",
 }; // as providers call them
+const PLACEHOLDER = /\/(TENANT-ID|ORG|HOST|REALM|SLUG)\b/; // in the issuer of a preset
 const NEW = {
   scopes: ["openid", "profile", "email"],
   login_claim: "preferred_username",
@@ -107,6 +109,7 @@ async function edit(now, presets = []) {
     ],
     work: async (shape) => {
       const { id, ...given } = Object.fromEntries(new FormData(shape));
+      if (!now.id && PLACEHOLDER.test(String(given.issuer))) throw new Mistake(t("sso.issuerUnfinished"));
       const body = {
         ...given,
         client_secret: given.client_secret || null,

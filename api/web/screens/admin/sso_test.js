@@ -64,13 +64,13 @@ export function testResult(code) {
       el(
         "div",
         { class: "row" },
-        button(t("sso.test.again"), () => beginTest({ id: report.provider })),
+        button(t("sso.test.again"), () => beginTest({ id: report.provider }), ""),
       ),
     );
   });
   return el(
     "section",
-    { class: "card admin-report" },
+    { class: "card admin-form admin-report" },
     el("h2", { text: t("sso.test.title") }),
     el("p", { class: "note", text: t("sso.test.hint") }),
     body,
