@@ -2,11 +2,14 @@
 
 import asyncio
 import base64
+from collections import Counter
 from datetime import date, timedelta
+from itertools import count
 
 import pytest
 from msgspec import msgpack
 
+from deskraft.api.spaces.imports import review
 from deskraft.api.spaces.imports.jobs import parsing, runner, worker
 from deskraft.client._async_client import Client
 from deskraft.client.admin import import_jobs
@@ -42,8 +45,8 @@ def small(monkeypatch):
     monkeypatch.setattr(runner, "_RETRY_SECONDS", 0)
 
 
-def daily(first, count, who="alice"):
-    days = (date.fromisoformat(first) + timedelta(number) for number in range(count))
+def daily(first, size, who="alice"):
+    days = (date.fromisoformat(first) + timedelta(number) for number in range(size))
     return "".join(f"A1,{day} 10:00,{day} 12:00,{who}\n" for day in days)
 
 
@@ -249,6 +252,29 @@ async def test_pieces_come_in_order_and_only_from_the_owner(node, small):
     assert tally((await outcome(node, token, path))["result"]) == (1, 0, 0)
     assert (await node.delete(path, token)).status == 204
     await expect_problem(await node.get(path, token), 421, "job-not-here")
+
+
+async def test_the_rows_of_a_job_are_freed_over_several_turns(node, small, monkeypatch):
+    await node.user()
+    monkeypatch.setattr(review, "_FREED_A_TURN", 10)
+    freed_in_a_turn, loop = Counter(), asyncio.get_running_loop()
+    turns = count()
+    turn = next(turns)
+
+    class Counted(review.Entry):
+        def __del__(self):
+            freed_in_a_turn[turn] += 1
+
+    def next_turn():
+        nonlocal turn, ticking
+        turn, ticking = next(turns), loop.call_soon(next_turn)
+
+    monkeypatch.setattr(review, "Entry", Counted)
+    ticking = loop.call_soon(next_turn)
+    await run(node, HEAD + daily("2024-01-01", 60) + daily("2027-01-01", 60), history=True)
+    ticking.cancel()
+    assert freed_in_a_turn.total() == 120
+    assert max(freed_in_a_turn.values()) <= 20
 
 
 async def test_abandoned_jobs_make_room(node):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
+import re
 from datetime import date, timedelta
 
 import openpyxl
@@ -84,7 +85,7 @@ async def test_a_large_file_with_history_is_a_job_with_progress(node, page, monk
     await form.get_by_role("button", name="Check the file").click()
     await form.get_by_role("button", name="Import", exact=True).click(timeout=60_000)
     await applying.wait()
-    await expect(form.get_by_role("progressbar")).to_have_attribute("value", "200")
+    await expect(form.get_by_role("progressbar")).to_have_attribute("value", "100")
     await expect(form.locator("[name=file]")).to_be_disabled()
     await assert_accessible(page)
     await form.get_by_role("button", name="Stop").click()
@@ -94,5 +95,5 @@ async def test_a_large_file_with_history_is_a_job_with_progress(node, page, monk
     await form.get_by_role("button", name="Check the file").click()
     await form.get_by_role("button", name="Import", exact=True).click(timeout=60_000)
     await expect(form).to_contain_text("Imported.", timeout=60_000)
-    await expect(form.locator("[data-count=added]")).to_contain_text("900")
+    await expect(form.locator("[data-count=added]")).to_contain_text(re.compile("1,?000"))
     assert node.replica.state.archive.mark.rows == 1_100

@@ -61,6 +61,7 @@ from deskraft.wire.tables import ImportView, RowView
 
 ROWS_A_TURN = 25  # of an import that are validated in one turn of the event loop
 PAUSE_SECONDS = 0.001  # between two turns, so that threads get the interpreter lock too
+_FREED_A_TURN = 2_000
 _TRIM_AT = 1_000  # lines or rows of the report
 _ENVELOPE_BYTES = 1024  # overhead of a command's envelope
 _ENTROPY_BYTES = 16
@@ -209,6 +210,17 @@ class Review:
             False, rows, added, changed, max(0, rows - added - changed - skipped), skipped, self._as_guests, [], reading,
             first_rows(each for each in self._shown if each.action == SKIPPED), first_lines(self.warnings),
         )  # fmt: skip
+
+    async def release(self) -> None:
+        """Free the rows a few at a time. All at once, 100,000 of them would hold the event loop for 150 ms."""
+        for days in self._places.values():
+            async for _ in paced(range(len(days)), _FREED_A_TURN):
+                days.popitem()
+            await asyncio.sleep(0)
+        for entries in (*self._past_by_day.values(), self._past, self._entries):
+            while entries:
+                del entries[-_FREED_A_TURN:]
+                await asyncio.sleep(0)
 
     def _check_people(self, rows: list[Row]) -> None:
         state = self._replica.state

@@ -40,7 +40,7 @@ MAX_JOB_UNPACKED_BYTES = (
 )  # of the workbook of an import job: the line error workbook-too-large
 MAX_JOBS = 4  # import jobs on one node: the longest unused is forgotten, or overloaded if all are running
 JOB_KEPT_SECONDS = 900  # an import job that is neither running nor asked for is forgotten then
-PART_ROWS = 200  # of an import job in one log entry
+PART_ROWS = 100  # of an import job in one log entry
 MAX_CHECKS = 20  # of one import job, while other changes outdate its validation: then it stops
 PATIENCE_SECONDS = 60  # for which an import job waits for the cluster: then it stops
 _ATTEMPT_SECONDS = 5.0
@@ -174,35 +174,38 @@ class Job:
                 self._refuse(found)
                 return
             self._file = found
-        rows, reading = self._file.table.row_count, self._file.reading
+        body = self._body
         for _ in range(MAX_CHECKS):
-            review = await self._check(self._file)
-            if review.errors and self._added + self._changed:
-                first = first_lines(review.errors)[0]
-                raise Refusal(
-                    "import-refused",
-                    f"After a change by somebody else, line {first.line} is refused: {first.detail}.",
-                )
-            if review.errors or self._dry_run:
-                self._status, self._result = (
-                    "refused" if review.errors else "checked",
-                    review.preview(rows, reading),
-                )
-                return
-            if await self._apply(review):
-                self._status, self._result = "done", review.report(rows, reading, self._added, self._changed)
+            self._advance("checking", 0, self._file.table.row_count)
+            await _patiently(partial(self._replica.read_index, _ATTEMPT_SECONDS))
+            review = Review(self._replica, body.what, body.space_id, with_history=body.history)
+            try:
+                end = await self._check_and_apply(self._file, review)
+            finally:
+                await review.release()
+            # A dry run may have been started just now.
+            if end is not None and (end[0] != "checked" or self._dry_run):
+                self._status, self._result = end
                 return
         raise Refusal("rules-changed")
 
-    async def _check(self, file: parsing.ParsedFile) -> Review:
-        body = self._body
-        self._advance("checking", 0, file.table.row_count)
-        await _patiently(partial(self._replica.read_index, _ATTEMPT_SECONDS))
-        review = Review(self._replica, body.what, body.space_id, with_history=body.history)
+    async def _check_and_apply(
+        self, file: parsing.ParsedFile, review: Review
+    ) -> tuple[str, ImportView] | None:
+        """The final status and the result; None if it has to be checked again."""
+        rows, reading = file.table.row_count, file.reading
         await review.check_rows(file.batches(), self._count)
         await _patiently(review.compare_with_archive)
         await review.finish()
-        return review
+        if review.errors and self._added + self._changed:
+            first = first_lines(review.errors)[0]
+            detail = f"After a change by somebody else, line {first.line} is refused: {first.detail}."
+            raise Refusal("import-refused", detail)
+        if review.errors or self._dry_run:
+            return "refused" if review.errors else "checked", review.preview(rows, reading)
+        if await self._apply(review):
+            return "done", review.report(rows, reading, self._added, self._changed)
+        return None
 
     async def _apply(self, review: Review) -> bool:
         """False if the validation has become outdated: a space has changed, or somebody else has imported history."""
