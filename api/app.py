@@ -53,6 +53,7 @@ from deskraft.api.booking import (
 from deskraft.api.booking.bookings import routes as bookings
 from deskraft.api.booking.bookings import short_routes
 from deskraft.api.booking.reports import booking_report, utilisation
+from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.booking.series import routes as series
 from deskraft.api.cluster import (
     backups,
@@ -242,6 +243,7 @@ def build_app(
         features=FeatureServices(
             DayPages(),
             ImportJobs(replica),
+            SeatOrders(),
             RelyingParty(replica.now_ms),
             EventHub(replica, config.cluster),
             WebhookTools(secret, config.outbox.webhook_allow),

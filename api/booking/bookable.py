@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from msgspec.structs import replace
@@ -16,11 +16,12 @@ from deskraft.statemachine.accounts.users.model import GUEST
 from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.bookings.placement import is_free
+from deskraft.statemachine.booking.bookings.placement import end_of, is_free
 from deskraft.statemachine.booking.waitlist.promotion import with_seat
 from deskraft.statemachine.context import ApplyContext
-from deskraft.statemachine.spaces.spaces.model import Seat, Space
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
+from deskraft.statemachine.store.occupancy import day_masks
 
 
 def _flag(name: str, description: str) -> Parameter:
@@ -72,26 +73,32 @@ def purpose_of(state: State, query: Mapping[str, Any], reader_id: str, space: Sp
     return Purpose(reader_id, user_id, policies.is_staff(state, reader_id, space.id))
 
 
-def bookable_seats(
+def seat_filter(
     state: State, space: Space, start_cell: int, slots: int, purpose: Purpose, wanted: Wanted, now_ms: int
-) -> tuple[decision.Denial | None, list[Seat]]:
-    """Why no seat can be had at a time, or else the free seats that can, in the space's order."""
+) -> tuple[decision.Denial | None, Callable[[str], bool] | None]:
+    """Why no seat can be had at a time, or else a test of whether a listed seat is free and can be had."""
     actor_id, user_id, begun, leaving = purpose
-    others = [seat for seat in space.seats if leaving is None or seat.id != leaving.seat_id]
-    if not others:
-        return None, []
+    left_id = "" if leaving is None else leaving.seat_id
+    some_seat = next((seat for seat in space.seats if seat.id != left_id), None)
+    if some_seat is None:
+        return None, None
     context = ApplyContext(0, now_ms)
-    want = replace(trial_place(state, space, start_cell, slots), seat_id=others[0].id)
+    want = replace(trial_place(state, space, start_cell, slots), seat_id=some_seat.id)
     denial = decision.decide(
         state, context, actor_id, want, user_id, begun=begun, leaving=leaving, any_seat=True
     )
     if denial is not None:
-        return denial, []
+        return denial, None
     closed = policies.closed_zones(state, policies.whose_zones(state, actor_id, user_id, space.id), space.id)
-    return None, [
-        seat
-        for seat in others
-        if wanted.has(state, space.id, seat.id)
-        and decision.seat_breach(state, context, closed, want, seat.id, leaving) is None
-        and is_free(state, with_seat(want, seat.id))
-    ]
+    day, mask = day_masks(start_cell, end_of(want))[0]
+
+    def is_bookable(seat_id: str) -> bool:
+        return (
+            not state.seat_cells(space.id, seat_id, day) & mask  # the usual reason, and the cheapest to see
+            and seat_id != left_id
+            and wanted.has(state, space.id, seat_id)
+            and decision.seat_breach(state, context, closed, want, seat_id, leaving) is None
+            and is_free(state, with_seat(want, seat_id))
+        )
+
+    return None, is_bookable

@@ -9,7 +9,9 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from collections.abc import Callable, Mapping
 from datetime import time
+from itertools import islice
 from typing import NamedTuple
 
 from aiohttp import web
@@ -17,10 +19,11 @@ from aiohttp import web
 from deskraft.api.auth.handlers import refusal_of
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookable import FOR_WHAT, bookable_seats, purpose_of
+from deskraft.api.booking.bookable import FOR_WHAT, purpose_of, seat_filter
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.bookings.resolve import parse_time
 from deskraft.api.booking.moves import MOVE_PROBLEMS
+from deskraft.api.booking.seat_order import FAR, Distance, RankedSeat, SeatOrders
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
@@ -44,6 +47,7 @@ MAX_SUGGESTED = 10
 MAX_SCANNED = 20_000  # seats, of all spaces together
 BOOKINGS_SCANNED = 50  # the last of a user, to know their habits
 HABIT = 2  # bookings of a seat that make it a usual one
+NO_HABIT = (3, 0)  # the rank of a seat that is neither usual, favourite nor last
 _OF_THE_PURPOSE = (
     "forbidden",
     "booking-not-found",
@@ -105,8 +109,6 @@ NEAR = Parameter(
     {"type": "string", "minLength": 1, "examples": ["bob"]},
     _parse_login,
 )
-Distance = tuple[int, int]  # what it is measured by, and how far; the nearest have the lowest
-FAR: Distance = (3, 0)
 
 
 class Habits(NamedTuple):
@@ -115,6 +117,11 @@ class Habits(NamedTuple):
     usual: dict[str, tuple[str, str]]  # by space
     favourites: dict[tuple[str, str], int]  # with their order
     last: dict[str, tuple[str, str]]  # by space
+
+    def seats_in(self, space_id: str) -> set[str]:
+        """The seats of a space that have a reason to be suggested."""
+        seats = (*self.usual.values(), *self.favourites, *self.last.values())
+        return {seat_id for space, seat_id in seats if space == space_id}
 
     def reasons(self, space_id: str, seat_id: str) -> list[str]:
         """The reasons to suggest a seat."""
@@ -129,8 +136,9 @@ class Habits(NamedTuple):
     def rank(self, space_id: str, seat_id: str) -> tuple[int, int]:
         """The best seats have the lowest."""
         reasons = self.reasons(space_id, seat_id)
-        first = ("usual", "favourite", "last").index(reasons[0]) if reasons else len(self._fields)
-        return first, self.favourites.get((space_id, seat_id), 0)
+        if not reasons:
+            return NO_HABIT
+        return ("usual", "favourite", "last").index(reasons[0]), self.favourites.get((space_id, seat_id), 0)
 
 
 async def _recent(replica: Replica, user_id: str) -> list[Booking]:
@@ -195,8 +203,9 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     for listed in spaces:
         if scanned >= MAX_SCANNED:
             break
+        if scanned:
+            await asyncio.sleep(0)  # others have their turn
         scanned += len(listed.seats)
-        await asyncio.sleep(0)  # others have their turn
         if (space := state.spaces.by_id.get(listed.id)) is None:  # they may have changed or deleted it
             continue
         try:
@@ -206,28 +215,25 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
         except Refusal as refusal:
             refusals.append(refusal)
             continue  # it is closed then, or has no such part of the day, or seats without such fields
+        refused, is_bookable = seat_filter(state, space, start_cell, slots, purpose, wanted, now_ms)
+        denial = denial or refused
+        if is_bookable is None:
+            continue
         habits = habits_of(state, reader_id, recent, start_cell)
         zone = zone_of(space.timezone)
         end_cell = start_cell + slots * space.slot_cells
+        starts_at, ends_at = instant_of_cell(start_cell, zone), instant_of_cell(end_cell, zone)
         colleague_at = _seat_near(state, space, start_cell, end_cell, reader_id, query.get("near", ""))
-        order = {seat.id: place for place, seat in enumerate(space.seats)}
-        refused, seats = bookable_seats(state, space, start_cell, slots, purpose, wanted, now_ms)
-        denial = denial or refused
-        for seat in seats:
-            reasons = habits.reasons(space.id, seat.id)
-            distance = FAR
-            if colleague_at in order:
+        order = context.services.features[SeatOrders].of(state, space, colleague_at)
+        liked = habits.seats_in(space.id)
+        for distance, extras, _place, seat in candidates(order, liked, is_bookable):
+            reasons, rank = [], NO_HABIT
+            if seat.id in liked:
+                reasons, rank = habits.reasons(space.id, seat.id), habits.rank(space.id, seat.id)
+            if distance != FAR:
                 reasons = ["near", *reasons]
-                distance = _distance(state, space.id, seat.id, colleague_at, order)
-            details = state.spaces.details_of(space.id, seat.id)
-            view = SuggestionView(
-                space.id, seat.id, seat.label,
-                instant_of_cell(start_cell, zone), instant_of_cell(end_cell, zone), reasons,
-            )  # fmt: skip
-            extras = 0
-            if details is not None:
-                extras = len(details.attributes) + sum(each.value is True for each in details.values)
-            found.append((distance, habits.rank(space.id, seat.id), extras, view))
+            view = SuggestionView(space.id, seat.id, seat.label, starts_at, ends_at, reasons)
+            found.append((distance, rank, extras, view))
         found.sort(key=lambda each: each[:3])  # stable: among equals, the order of spaces and seats
         del found[MAX_SUGGESTED:]
     if len(refusals) == len(spaces) > 0 and (
@@ -237,6 +243,15 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     if denial is not None and not found and query.get("explain"):
         raise refusal_of(context, Outcome(denial[0], context.index, 0, denial[1]))
     return json_answer(SuggestionsView([view for *_, view in found]), context.index)
+
+
+def candidates(
+    order: Mapping[str, RankedSeat], liked: set[str], is_bookable: Callable[[str], bool]
+) -> list[RankedSeat]:
+    """The bookable seats that can be among the best. A habit only moves a seat up, so these are the liked ones and the first of the order."""
+    seat_ids = set(islice(filter(is_bookable, order), MAX_SUGGESTED))
+    seat_ids.update(each for each in liked - seat_ids if each in order and is_bookable(each))
+    return sorted(order[each] for each in seat_ids)
 
 
 def _seat_near(
@@ -256,17 +271,6 @@ def _seat_near(
             ):
                 return "" if is_hidden(state, reader_id, space.id, booking.seat_id) else booking.seat_id
     return ""
-
-
-def _distance(state: State, space_id: str, seat_id: str, other_id: str, order: dict[str, int]) -> Distance:
-    """By the plan, when both are on the same floor; else by zone, and by their places in the list of seats."""
-    seat, other = state.spaces.details_of(space_id, seat_id), state.spaces.details_of(space_id, other_id)
-    if seat is not None and other is not None and seat.floor == other.floor:
-        if seat.x is not None and seat.y is not None and other.x is not None and other.y is not None:
-            return 0, (seat.x - other.x) ** 2 + (seat.y - other.y) ** 2
-        if seat.zone and seat.zone == other.zone:
-            return 1, abs(order[seat_id] - order[other_id])
-    return 2, abs(order[seat_id] - order[other_id])
 
 
 def _time_in(

@@ -10,8 +10,10 @@ from __future__ import annotations
 import asyncio
 import gzip
 import hashlib
+import struct
+import zlib
 from collections import OrderedDict
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from typing import NamedTuple
 
 MAX_KEPT_BYTES = 12 << 20  # of one node
@@ -19,33 +21,54 @@ TAG_BYTES = 12
 LONG_BYTES = 512 << 10  # hashing and compressing more takes milliseconds
 GZIP_LEVEL = 1  # shrinks a day page to a twentieth; the best level gains little, for ten times the work
 
+_GZIP_HEAD = b"\x1f\x8b\x08\0\0\0\0\0\0\xff"  # RFC 1952: deflate, no flags, no time, unknown system
+_LAST_BLOCK = b"\x03\0"  # RFC 1951: final, fixed codes, empty
+_GZIP_TAIL = struct.Struct("<II")  # CRC-32 and length of the body
+# A piece is some kilobytes. Clearing zlib's default 256 KiB of tables would take longer than compressing it.
+_PIECE_WINDOW_BITS, _PIECE_MEMORY_LEVEL = 13, 5
+
 FOR_EVER = 1 << 62  # in ms since 1970
 
 
 class Content:
     """A body. `link` is what its answer says of the next page, if there is one."""
 
-    __slots__ = ("_short", "_tag", "body", "link")
+    __slots__ = ("_deflated", "_short", "_tag", "body", "link")
 
     def __init__(self, body: bytes, link: str = "") -> None:
         self.body = body
         self.link = link
         self._short: bytes | None = None
+        self._deflated: bytes | None = None
         self._tag = ""
 
     @property
     def tag(self) -> str:
         """A hash of the body."""
         if not self._tag:
-            self._tag = hashlib.blake2b(self.body, digest_size=TAG_BYTES).hexdigest()
+            self._tag = hashlib.blake2b(self._hashed(), digest_size=TAG_BYTES).hexdigest()
         return self._tag
 
     @property
     def short(self) -> bytes:
         """The body by gzip."""
         if self._short is None:
-            self._short = gzip.compress(self.body, GZIP_LEVEL, mtime=0)
+            self._short = self._compress()
         return self._short
+
+    @property
+    def deflated(self) -> bytes:
+        """The body as deflate blocks that refer to nothing before them and end on a byte boundary, so others can follow."""
+        if self._deflated is None:
+            packer = zlib.compressobj(GZIP_LEVEL, zlib.DEFLATED, -_PIECE_WINDOW_BITS, _PIECE_MEMORY_LEVEL)
+            self._deflated = packer.compress(self.body) + packer.flush(zlib.Z_SYNC_FLUSH)
+        return self._deflated
+
+    def _hashed(self) -> bytes:
+        return self.body
+
+    def _compress(self) -> bytes:
+        return gzip.compress(self.body, GZIP_LEVEL, mtime=0)
 
     async def prepare(self, *, tag: bool, short: bool) -> None:
         """Compute these in a thread, unless they are known. Hashing and compressing release the interpreter's lock."""
@@ -53,6 +76,26 @@ class Content:
             await asyncio.to_thread(lambda: self.tag)
         if short and self._short is None:
             await asyncio.to_thread(lambda: self.short)
+
+
+class JoinedContent(Content):
+    """A body made of pieces that other bodies share. Each piece is hashed and compressed once, for all of them.
+
+    The result is a single gzip member, because browsers stop reading after the first.
+    """
+
+    __slots__ = ("_pieces",)
+
+    def __init__(self, pieces: Sequence[Content]) -> None:
+        super().__init__(b"".join([piece.body for piece in pieces]))
+        self._pieces = pieces
+
+    def _hashed(self) -> bytes:
+        return "".join([piece.tag for piece in self._pieces]).encode()
+
+    def _compress(self) -> bytes:
+        tail = _GZIP_TAIL.pack(zlib.crc32(self.body), len(self.body))
+        return b"".join([_GZIP_HEAD, *[piece.deflated for piece in self._pieces], _LAST_BLOCK, tail])
 
 
 class _Kept(NamedTuple):
@@ -93,5 +136,6 @@ class KeptAnswers:
 
 
 def _size_bytes(content: Content) -> int:
-    """Estimated memory: the body, a tenth more for gzip, and about 1 KB of objects."""
-    return len(content.body) * 11 // 10 + 1_000
+    """Estimated memory: the body, a tenth more for gzip, and about 1 KB of objects. Pieces may outlive their own entries."""
+    copies = 2 if isinstance(content, JoinedContent) else 1
+    return copies * len(content.body) * 11 // 10 + 1_000

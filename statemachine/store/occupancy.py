@@ -62,6 +62,10 @@ class Occupancy:
         """All seats that the space has or had. Their order may differ between members: a snapshot lists retired ones last."""
         return self._spaces.get(space_id, {}).keys()
 
+    def listed(self, space_id: str) -> list[tuple[str, SeatDays]]:
+        """The seats that a space lists, with their bitmaps. It is the same list until the space changes; do not modify it."""
+        return self._order[space_id][0]
+
     def put_outages(self, space_id: str, seat_id: str, outages: tuple[Outage, ...]) -> None:
         """When a seat of the space is out of service, from now on; a seat that is not listed may be new here."""
         self.changes += 1

@@ -166,11 +166,11 @@ async def test_a_day_is_made_once_for_all(node: Node, monkeypatch: pytest.Monkey
     alice, bobby = await node.user("alice"), await node.user("bobby")
     place = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{DAY}T10:00:00+03:00"}
     assert (await node.post(BOOKINGS, place, alice)).status == 201
-    made, parts = count(), DayPage._parts
-    monkeypatch.setattr(DayPage, "_parts", lambda page, *terms: next(made) >= 0 and parts(page, *terms))
+    made, parts = count(), DayPage._block_json
+    monkeypatch.setattr(DayPage, "_block_json", lambda page, *terms: next(made) >= 0 and parts(page, *terms))
     path = f"/api/v1/spaces/hq/availability?date={DAY}"
     pages = [await (await node.get(path, token)).json() for token in (None, bobby, alice, None, bobby, alice)]
-    assert next(made) == 1
+    assert next(made) == 2  # and once more the block in which Alice sits
     assert pages[0] == pages[1] == pages[3] == pages[4] != pages[2] == pages[5]
     assert pages[2]["seats"][0]["slots"][2] == "mine"
     assert (await node.post(BOOKINGS, place | {"seat_id": "A2"}, bobby)).status == 201

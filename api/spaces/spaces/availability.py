@@ -1,9 +1,11 @@
 """A space on one local day: which slot of which seat is free.
 
-This is the most requested view, so it is made cheap. What depends only on the rules of the space and the date (slots with their times,
-the parts of the JSON text around the rows) is prepared once per day and revision, and a row is looked up by the seat's occupancy bits,
-since most seats look alike. The full response is built once for each change of a booking on that day and each slot that begins. A user
-with a booking there gets the same with other rows for their seats, and one whom limits bind gets them appended (`reader_limits.py`).
+This is the most requested view, so it is built from cached pieces: the head, one piece for each block of BLOCK_SEATS seats, and the tail.
+A piece is encoded, hashed and compressed once (`JoinedContent`). A booking rebuilds only the block of its seat, and a reader's own
+bookings only their blocks. What limits forbid the reader is in the tail (`reader_limits.py`).
+
+Whatever makes a row differ between readers must be in `Viewer`, or be keyed by seat as `mine` is: both are part of a piece's cache key.
+Whatever else a row shows must change either the seat's occupancy bits or the revision of the space.
 
 A slot is `past` once it has begun, booked or not; else `mine` or `taken`; else `closed` while the seat is out of service; else
 `reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
@@ -12,12 +14,13 @@ A slot is `past` once it has begun, booked or not; else `mine` or `taken`; else 
 from __future__ import annotations
 
 from datetime import date
-from itertools import pairwise
+from functools import lru_cache
+from itertools import pairwise, repeat
 from typing import NamedTuple
 
 import msgspec
 
-from deskraft.api.core.content import Content, KeptAnswers
+from deskraft.api.core.content import Content, JoinedContent, KeptAnswers
 from deskraft.api.core.local_time import instant_of_cell, window_of, zone_of
 from deskraft.api.spaces.spaces.reader_limits import limits_json
 from deskraft.statemachine.booking.policies import MINUTE_MS, closed_zones
@@ -26,10 +29,11 @@ from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Attribute, Space, ZoneRules
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, meets
 from deskraft.statemachine.state import State
-from deskraft.wire.spaces import RunningSlotView
+from deskraft.statemachine.store.occupancy import SeatDays
 
 MAX_REMEMBERED_PAGES = 512  # beyond it: day pages are rebuilt
-MAX_REMEMBERED_ROWS = 256  # of one page; with all pages remembered some tens of megabytes
+MAX_REMEMBERED_ROWS = 4_096  # of all pages; some megabytes
+BLOCK_SEATS = 32
 
 
 class Wanted(NamedTuple):
@@ -52,24 +56,32 @@ class Wanted(NamedTuple):
 
 ALL_SEATS = Wanted()
 
-_RowKey = tuple[int, int, int, int, int]
+_END = Content(b"]}")
+
+Mine = tuple[tuple[str, int], ...]  # the reader's cells, by seat; bit 0 is the beginning of the window
 
 
-class _First(NamedTuple):
-    """A page as it was first made after a change."""
+class Viewer(NamedTuple):
+    """What all readers who see the same rows have in common."""
 
-    begun: int
-    made_from: int  # the index of an entry
-    mine: dict[str, int]
-    parts: list[bytes]
+    begun: int  # slots
+    closed: tuple[tuple[str, int, bool], ...]  # zones for others: name, slots that everybody may book, hidden
+
+
+class _Seat(NamedTuple):
+    id: str
+    text: bytes  # its JSON, up to the row
+    out: int  # the cells at which it is out of service
+    zone: str
+    days: SeatDays
 
 
 class DayPage:
     """One space on one day, for one revision of its rules."""
 
     __slots__ = (
-        "_days", "_first", "_first_bit", "_first_day", "_head", "_last_day", "_name", "_places", "_rows", "_seats", "_slot_cells",
-        "_slot_count", "_slot_mask", "_start_cell", "revision",
+        "_bitmaps", "_block_changed", "_blocks", "_checked", "_days", "_first_bit", "_first_day", "_head", "_last_day", "_listed", "_name",
+        "_places", "_revision", "_seat_days", "_slot_cells", "_slot_count", "_start_cell",
     )  # fmt: skip
 
     def __init__(self, state: State, space: Space, day: date, wanted: Wanted) -> None:
@@ -79,29 +91,37 @@ class DayPage:
         names = [instant_of_cell(edge, zone).text for edge in edges]
         slots = [{"starts_at": start, "ends_at": end} for start, end in pairwise(names)]
         head = {"space_id": space.id, "date": day.isoformat(), "timezone": space.timezone, "slots": slots}
-        self.revision = space.revision
-        self._head = msgspec.json.encode(head)[:-1] + b',"seats":['
-        self._seats = [
-            (
+        self._revision = space.revision
+        self._listed = state.occupancy.listed(space.id)
+        self._head = Content(msgspec.json.encode(head)[:-1] + b',"seats":[')
+        seats = [
+            _Seat(
                 seat.id,
                 msgspec.json.encode({"id": seat.id, "label": seat.label})[:-1] + b',"slots":',
                 state.occupancy.out_cells(space.id, seat.id, edges[0], edges[-1]),
                 "" if (details := state.spaces.details_of(space.id, seat.id)) is None else details.zone,
+                days,
             )
-            for seat in space.seats
+            for seat, (_, days) in zip(space.seats, self._listed, strict=True)
             if wanted.has(state, space.id, seat.id)
         ]
+        self._blocks = [seats[at : at + BLOCK_SEATS] for at in range(0, len(seats), BLOCK_SEATS)]
+        self._places = {seat.id: place for place, seat in enumerate(seats)}
+        self._seat_days = [seat.days for seat in seats]
         self._slot_cells = space.slot_cells
         self._slot_count = window.slot_count
-        self._slot_mask = (1 << space.slot_cells) - 1
         self._start_cell = window.start_cell
         self._first_day, self._first_bit = divmod(window.start_cell, CELLS_PER_DAY)
         self._last_day = (max(edges[-1] - 1, window.start_cell)) // CELLS_PER_DAY
-        self._rows: dict[_RowKey, bytes] = {}
         self._name = (space.id, day, wanted, space.revision)
         self._days = [(each, day_name(space.id, each)) for each in range(self._first_day, self._last_day + 1)]
-        self._places = {seat_id: place for place, (seat_id, *_) in enumerate(self._seats)}
-        self._first: _First | None = None
+        self._bitmaps = self._read_bitmaps()  # as they were at the log index `_checked`
+        self._checked = state.index
+        self._block_changed = [state.index] * len(self._blocks)
+
+    def is_current(self, state: State, space: Space) -> bool:
+        """False once the space has changed, or a snapshot has replaced the state."""
+        return self._revision == space.revision and self._listed is state.occupancy.listed(space.id)
 
     def content(self, kept: KeptAnswers, state: State, space: Space, reader_id: str, now_ms: int) -> Content:
         """The page as JSON; "" is an anonymous user."""
@@ -111,103 +131,106 @@ class DayPage:
                 has_some = True
             if (index := state.changes.of(name_of_day)) > changed_index:
                 changed_index = index
-        closed = closed_zones(state, reader_id, space.id)
-        released = (
-            tuple((name, self._released(zone, now_ms)) for name, zone in closed.items()) if closed else ()
+        zones = closed_zones(state, reader_id, space.id)
+        closed = (
+            tuple((name, self._released(zone, now_ms), zone.hidden) for name, zone in zones.items())
+            if zones
+            else ()
         )
         begun = self._begun(now_ms)
         running = begun > 0 and now_ms < (self._start_cell + begun * self._slot_cells) * CELL_MS
         limits = limits_json(kept, state, space, self._name[1], reader_id, now_ms)
-        name = (self._name, reader_id if has_some else "", begun, running, released, limits)
+        name = (self._name, reader_id if has_some else "", begun, running, closed, limits)
         content = kept.get(name, changed_index, now_ms)
         if content is None:
+            if changed_index > self._checked:
+                self._find_changed_blocks(state.index)
+            viewer = Viewer(begun, closed)
             mine = self._bits_of_user(state, space.id, reader_id) if has_some else {}
-            parts = self._overlaid(state, space.id, mine, closed, now_ms, changed_index)
-            now = b""
+            pieces = [self._head, *self._seat_pieces(kept, state.index, viewer, mine)]
             if running:
-                now = self._running(kept, state, space.id, begun - 1, released, changed_index)
-            content = kept.keep(name, Content(b"".join((*parts, now, limits, b"}"))), state.index)
+                pieces += self._running(kept, state.index, viewer, changed_index), Content(limits + b"}")
+            else:
+                pieces.append(Content(b"]" + limits + b"}") if limits else _END)
+            content = kept.keep(name, JoinedContent(pieces), state.index)
         return content
 
-    def _running(
-        self,
-        kept: KeptAnswers,
-        state: State,
-        space_id: str,
-        slot: int,
-        released: tuple[tuple[str, int], ...],
-        changed_index: int,
-    ) -> bytes:
-        """The member `running`, after a comma. `released`: how many slots of each closed zone the reader may book."""
-        reserved = frozenset(zone for zone, count in released if count <= slot)
+    def _read_bitmaps(self) -> list[list[int | None]]:
+        """For each UTC day of the window, the bitmap of each seat. The loop over the seats runs in C."""
+        return [list(map(dict.get, self._seat_days, repeat(day))) for day, _ in self._days]
+
+    def _find_changed_blocks(self, index: int) -> None:
+        bitmaps = self._read_bitmaps()
+        for before, now in zip(self._bitmaps, bitmaps, strict=True):
+            for number, at in enumerate(range(0, len(now), BLOCK_SEATS)):
+                if before[at : at + BLOCK_SEATS] != now[at : at + BLOCK_SEATS]:
+                    self._block_changed[number] = index
+        self._bitmaps, self._checked = bitmaps, index
+
+    def _seat_pieces(
+        self, kept: KeptAnswers, index: int, viewer: Viewer, mine: dict[str, int]
+    ) -> list[Content]:
+        """One for each block in which the reader sees a seat."""
+        mine_by_block: dict[int, Mine] = {}
+        for seat_id, cells in mine.items():
+            if (place := self._places.get(seat_id)) is not None:  # else not asked for, or no longer there
+                number = place // BLOCK_SEATS
+                mine_by_block[number] = (*mine_by_block.get(number, ()), (seat_id, cells))
+        pieces: list[Content] = []
+        for number, changed_index in enumerate(self._block_changed):
+            own, comma = mine_by_block.get(number, ()), b"," if pieces else b""
+            name = (self._name, number, viewer, own, comma)
+            piece = kept.get(name, changed_index, 0)
+            if piece is None:
+                text = self._block_json(self._blocks[number], viewer, dict(own))
+                piece = kept.keep(name, Content(text and comma + text), index)
+            if piece.body:
+                pieces.append(piece)
+        return pieces
+
+    def _block_json(self, seats: list[_Seat], viewer: Viewer, mine: dict[str, int]) -> bytes:
+        begun, count, cells = viewer.begun, self._slot_count, self._slot_cells
+        closed = {zone: (released, hidden) for zone, released, hidden in viewer.closed}
+        texts = []
+        for seat_id, text, out, zone, days in seats:
+            released, hidden = closed.get(zone, (count, False))
+            if hidden and released <= begun and seat_id not in mine:
+                continue
+            row = _row(count, cells, begun, self._taken(days), mine.get(seat_id, 0), out, released)
+            texts.append(text + row + b"}")
+        return b",".join(texts)
+
+    def _running(self, kept: KeptAnswers, index: int, viewer: Viewer, changed_index: int) -> Content:
+        """The end of the list of seats, and the member `running`."""
+        slot = viewer.begun - 1
+        reserved = frozenset(zone for zone, released, _ in viewer.closed if released <= slot)
         name = (self._name, "running", slot, reserved)
         content = kept.get(name, changed_index, 0)
-        if content is None:
-            mask = self._slot_mask << slot * self._slot_cells
-            free = [
-                seat_id
-                for seat_id, _, out, zone in self._seats
-                if zone not in reserved and not (out | self._taken(state, space_id, seat_id)) & mask
-            ]
-            text = b',"running":' + msgspec.json.encode(RunningSlotView(slot, free))
-            content = kept.keep(name, Content(text), state.index)
-        return content.body
+        if content is not None:
+            return content
+        mask = (1 << self._slot_cells) - 1 << slot * self._slot_cells
+        lists = []
+        for number, seats in enumerate(self._blocks):
+            piece = kept.get((name, number), self._block_changed[number], 0)
+            if piece is None:
+                free = [
+                    seat.id
+                    for seat in seats
+                    if seat.zone not in reserved and not (seat.out | self._taken(seat.days)) & mask
+                ]
+                piece = kept.keep((name, number), Content(msgspec.json.encode(free)[1:-1]), index)
+            if piece.body:
+                lists.append(piece.body)
+        return kept.keep(
+            name, Content(b'],"running":{"slot":%d,"free":[%b]}' % (slot, b",".join(lists))), index
+        )
 
-    def _parts(
-        self, state: State, space_id: str, mine: dict[str, int], closed: dict[str, ZoneRules], now_ms: int
-    ) -> list[bytes]:
-        """The head, three parts for each seat that is shown, the second of which is its row, and the end of the list."""
-        begun = self._begun(now_ms)
-        parts = [self._head]
-        released = self._slot_count
-        for seat_id, seat_part, out, zone_name in self._seats:
-            if closed:
-                zone = closed.get(zone_name)
-                released = self._slot_count if zone is None else self._released(zone, now_ms)
-                if zone is not None and zone.hidden and released <= begun and seat_id not in mine:
-                    continue
-            taken = self._taken(state, space_id, seat_id)
-            parts += (seat_part, self._row((begun, taken, mine.get(seat_id, 0), out, released)), b"},")
-        if len(parts) > 1:
-            parts[-1] = b"}"
-        parts.append(b"]")
-        return parts
-
-    def _overlaid(
-        self,
-        state: State,
-        space_id: str,
-        mine: dict[str, int],
-        closed: dict[str, ZoneRules],
-        now_ms: int,
-        changed_index: int,
-    ) -> list[bytes]:
-        """The parts cached for the first reader, with new rows for the seats that either reader has booked. Readers excluded from zones get
-        separate parts.
-        """
-        if closed:
-            return self._parts(state, space_id, mine, closed, now_ms)
-        begun = self._begun(now_ms)
-        first = self._first
-        if first is None or first.begun != begun or first.made_from < changed_index:
-            parts = self._parts(state, space_id, mine, {}, now_ms)
-            self._first = _First(begun, state.index, mine, parts)
-            return parts
-        parts = first.parts.copy()
-        for seat_id in first.mine | mine:
-            place = self._places.get(seat_id)  # None: it is not asked for, or no longer there
-            if place is not None:
-                taken, out = self._taken(state, space_id, seat_id), self._seats[place][2]
-                parts[2 + 3 * place] = self._row((begun, taken, mine.get(seat_id, 0), out, self._slot_count))
-        return parts
-
-    def _taken(self, state: State, space_id: str, seat_id: str) -> int:
+    def _taken(self, days: SeatDays) -> int:
         """The occupied cells of a seat; bit 0 is the beginning of the window."""
-        bits = state.seat_cells(space_id, seat_id, self._first_day)
-        shift = CELLS_PER_DAY
-        for day in range(self._first_day + 1, self._last_day + 1):
-            bits |= state.seat_cells(space_id, seat_id, day) << shift
-            shift += CELLS_PER_DAY
+        bits = days.get(self._first_day, 0)
+        if self._last_day > self._first_day:
+            for later in range(1, self._last_day - self._first_day + 1):
+                bits |= days.get(self._first_day + later, 0) << later * CELLS_PER_DAY
         return bits >> self._first_bit
 
     def _begun(self, now_ms: int) -> int:
@@ -235,32 +258,24 @@ class DayPage:
                     seats[booking.seat_id] = seats.get(booking.seat_id, 0) | ((1 << length) - 1) << start
         return seats
 
-    def _row(self, key: _RowKey) -> bytes:
-        row = self._rows.get(key)
-        return self._made(key) if row is None else row
 
-    def _made(self, key: _RowKey) -> bytes:
-        begun, taken, mine, out, released = key
-        states = []
-        for number in range(self._slot_count):
-            offset = number * self._slot_cells
-            if number < begun:
-                states.append("past")
-            elif mine >> offset & self._slot_mask:
-                states.append("mine")
-            elif taken >> offset & self._slot_mask:
-                states.append("taken")
-            elif out >> offset & self._slot_mask:
-                states.append("closed")
-            elif number >= released:
-                states.append("reserved")
-            else:
-                states.append("free")
-        row = msgspec.json.encode(states)
-        if len(self._rows) >= MAX_REMEMBERED_ROWS:
-            self._rows.clear()
-        self._rows[key] = row
-        return row
+@lru_cache(maxsize=MAX_REMEMBERED_ROWS)  # most seats look alike
+def _row(count: int, slot_cells: int, begun: int, taken: int, mine: int, out: int, released: int) -> bytes:
+    """The states of a seat's slots, as JSON."""
+    states = ["past"] * begun
+    for number in range(begun, count):
+        mask = (1 << slot_cells) - 1 << number * slot_cells
+        if mine & mask:
+            states.append("mine")
+        elif taken & mask:
+            states.append("taken")
+        elif out & mask:
+            states.append("closed")
+        elif number >= released:
+            states.append("reserved")
+        else:
+            states.append("free")
+    return msgspec.json.encode(states)
 
 
 class DayPages:
@@ -273,7 +288,7 @@ class DayPages:
         """The page of a space and day with the seats that are asked for, rebuilt when the rules of the space have changed."""
         key = (space.id, day, wanted)
         page = self._pages.get(key)
-        if page is None or page.revision != space.revision:
+        if page is None or not page.is_current(state, space):
             page = DayPage(state, space, day, wanted)
             self._pages.pop(key, None)
             while len(self._pages) >= MAX_REMEMBERED_PAGES:

@@ -1,11 +1,12 @@
 """What the policies forbid one reader on a day: the part of an availability response that the shared day page cannot have.
 
-It holds for every seat, so it costs one decision for each slot. It is cached until the reader's bookings or limits change, or the minute
-does: notice times and horizons are whole minutes.
+It holds for every seat, so it costs a few decisions, and one for each refused slot. It is cached until the reader's bookings or limits
+change, or the minute does: notice times and horizons are whole minutes.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import date
 
 from deskraft.api.core.content import Content, KeptAnswers
@@ -22,6 +23,7 @@ from deskraft.wire.spaces import SlotRefusalView
 MAX_WORK = (
     10_000  # about microseconds; the slots beyond it, of somebody with thousands of bookings, are not judged
 )
+SHORTEST_RUN = 3  # slots; fewer are judged sooner one by one
 _TRIAL_ID = "?"  # no booking has it
 
 
@@ -55,24 +57,41 @@ def limits_json(
 
 def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) -> bytes:
     start_cell, count = window_of(space, day, state.spaces.rules.get(space.id))
+    if not count:
+        return b""
     context, zone = ApplyContext(0, now_ms), zone_of(space.timezone)
-    wants = [trial_place(state, space, start_cell + number * space.slot_cells, 1) for number in range(count)]
-    refusals: list[SlotRefusalView | None] = []
+    minutes = personal_limits.most_minutes(
+        state, context, reader_id, trial_place(state, space, start_cell, 1)
+    )
+    longest = count if minutes is None else minutes // space.slot_minutes
+
+    def decide(first: int, slots: int) -> decision.Denial | None:
+        want = trial_place(state, space, start_cell + first * space.slot_cells, slots)
+        return decision.decide(state, context, reader_id, want, begun=True, any_seat=True)
+
+    refusals: list[SlotRefusalView | None] = [None] * count
     context.allow(MAX_WORK)
-    for want in wants:
-        if context.exhausted:
-            refusals.append(None)
-            continue
-        code, limit = decision.decide(state, context, reader_id, want, begun=True, any_seat=True) or (
-            "ok",
-            None,
-        )
-        if limit is None:  # allowed, or past
-            refusals.append(None)
-            continue
-        until = instant_of_ms(limit.until_ms, zone) if limit.until_ms else None
-        next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
-        refusals.append(SlotRefusalView(code, limit.value or None, limit.left, until, next_start))
+    number = 0
+    while number < count and not context.exhausted:
+        denial = decide(number, 1)
+        if denial is None:
+            number += _allowed_run(decide, number + 1, min(count - number - 1, longest))
+        elif (limit := denial[1]) is not None:  # else it is past
+            until = instant_of_ms(limit.until_ms, zone) if limit.until_ms else None
+            next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
+            refusals[number] = SlotRefusalView(denial[0], limit.value or None, limit.left, until, next_start)
+        number += 1
     text = b',"refusals":' + encode(refusals) if any(refusals) else b""
-    minutes = personal_limits.most_minutes(state, context, reader_id, wants[0]) if wants else None
     return text if minutes is None else text + b',"max_minutes":%d' % minutes
+
+
+def _allowed_run(decide: Callable[[int, int], decision.Denial | None], first: int, slots: int) -> int:
+    """How many of these slots, from the first on, are known to be allowed one by one.
+
+    Who may book a run may book each slot of it. Only the horizon looks at the start alone, so the last slot is asked about too.
+    """
+    while slots >= SHORTEST_RUN:
+        if decide(first, slots) is None and decide(first + slots - 1, 1) is None:
+            return slots
+        slots //= 2
+    return 0

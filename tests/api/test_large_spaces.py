@@ -1,0 +1,148 @@
+"""The shortcuts that keep days and suggestions cheap in a large space give the answers of the plain way."""
+
+import gzip
+import random
+import zlib
+
+import pytest
+
+from deskraft.api.booking import suggestions
+from deskraft.api.booking.seat_order import SeatOrders
+from deskraft.api.core.content import Content, JoinedContent, KeptAnswers
+from deskraft.api.spaces.spaces import availability, reader_limits
+from deskraft.api.spaces.spaces.availability import BLOCK_SEATS, DayPage, DayPages
+from tests.api.conftest import Node
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_groups import FOUNDERS, GROUPS
+from tests.api.test_kept_answers import services_of
+from tests.api.test_who_is_in import show_to
+
+TODAY, DAY = "2026-11-22", "2026-11-24"  # it is 15:00 today in the space
+SEATS = [f"S{number}" for number in range(3 * BLOCK_SEATS)]
+
+
+async def furnish(node: Node, chance: random.Random) -> list[str]:
+    """Add SEATS to `hq`, the second block of them in a zone; the tokens of two members."""
+    admin = await node.admin()
+    seats = [
+        {
+            "id": seat_id,
+            "label": seat_id,
+            "attributes": chance.sample(["monitor", "quiet"], chance.randrange(3)),
+            "zone": "attic" if BLOCK_SEATS - 8 <= number < 2 * BLOCK_SEATS else "hall",
+        }
+        for number, seat_id in enumerate(SEATS)
+    ]
+    await good(await node.post(f"{HQ}/seat-changes", {"add": seats}, admin))
+    await good(await node.post(GROUPS, FOUNDERS, admin), 201)
+    return [await node.user("alice"), await node.user("bobby")]
+
+
+async def book(node: Node, token: str, seat_id: str, day: str, hour: int, slots: int = 1) -> str | None:
+    place = {
+        "space_id": "hq",
+        "seat_id": seat_id,
+        "starts_at": f"{day}T{hour:02}:00:00+03:00",
+        "slots": slots,
+    }
+    answer = await node.post("/api/v1/bookings", place, token)
+    return (await answer.json())["id"] if answer.status == 201 else None
+
+
+def test_joined_pieces_are_one_gzip_member() -> None:
+    chance = random.Random(1)
+    bodies = [b"", b"a", b"free," * 5_000, chance.randbytes(70_000), b"free," * 5_000]
+    joined = JoinedContent([Content(body) for body in bodies])
+    unpacker = zlib.decompressobj(16 + zlib.MAX_WBITS)
+    assert unpacker.decompress(joined.short) == joined.body == b"".join(bodies)
+    assert unpacker.eof and not unpacker.unused_data
+    assert gzip.decompress(JoinedContent([]).short) == b""
+    assert joined.tag != JoinedContent([Content(body) for body in bodies[::-1]]).tag
+
+
+async def test_a_booking_rebuilds_only_its_block(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    alice, bobby = await furnish(node, random.Random(1))
+    path = f"/api/v1/spaces/hq/availability?date={DAY}"
+    await node.get(path, bobby)
+    built, build = [], DayPage._block_json
+    monkeypatch.setattr(DayPage, "_block_json", lambda *terms: built.append(terms[1]) or build(*terms))
+    assert await book(node, alice, "S40", DAY, 10)
+    for reader, state, blocks in ((bobby, "taken", 1), (alice, "mine", 2), (None, "taken", 2)):
+        seats = (await good(await node.get(path, reader)))["seats"]
+        assert next(seat for seat in seats if seat["id"] == "S40")["slots"][2] == state
+        assert len(built) == blocks
+
+
+async def test_a_day_of_cached_blocks_equals_one_built_whole(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """With a hidden zone that empties a block, a running slot, and limits judged slot by slot."""
+    chance, services, admin = random.Random(2), services_of(node), await node.admin()
+    tokens, made = await furnish(node, chance), []
+    policies = [
+        {"daily_minutes": 360, "one_seat_at_a_time": True, "horizon_days": 2},
+        {"gap_minutes": 60, "notice_minutes": 150, "longest_minutes": 300},
+        {"weekly_minutes": 1_200, "horizon_days": 2},
+    ]
+    seen = set()
+    for step in range(45):
+        if step % 15 == 0:
+            zones = [{"zone": "attic", "groups": ["founders"], "hidden": step == 15}] if step else []
+            await good(await node.patch(HQ, {"policy": policies[step // 15], "zone_rules": zones}, admin))
+        token, day = chance.choice([*tokens, admin]), chance.choice((TODAY, DAY))
+        if made and chance.random() < 0.3:
+            await good(
+                await node.post(
+                    f"/api/v1/bookings/{made.pop(chance.randrange(len(made)))}/cancel", None, admin
+                )
+            )
+        elif booking_id := await book(node, token, chance.choice(SEATS), day, chance.randrange(8, 21)):
+            made.append(booking_id)
+        path, reader = f"/api/v1/spaces/hq/availability?date={day}", chance.choice([*tokens, None])
+        cached = await good(await node.get(path, reader))
+        with monkeypatch.context() as plain:
+            plain.setattr(availability, "BLOCK_SEATS", 10_000)
+            plain.setattr(reader_limits, "SHORTEST_RUN", 10_000)
+            plain.setattr(services, "kept_answers", KeptAnswers())
+            pages, services.features[DayPages] = services.features[DayPages], DayPages()
+            assert cached == await good(await node.get(path, reader)), step
+            services.features[DayPages] = pages
+        seen |= {each["code"] for each in cached.get("refusals", ()) if each} | cached.keys()
+    assert {"running", "beyond-horizon", "too-late-to-book", "too-close", "seated-elsewhere"} <= seen
+
+
+async def test_suggestions_equal_those_of_ranking_every_seat(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    chance, services, admin = random.Random(3), services_of(node), await node.admin()
+    tokens = await furnish(node, chance)
+    alice, bobby = tokens
+    favourites = [{"space_id": "hq", "seat_id": seat_id} for seat_id in chance.sample(SEATS, 4)]
+    assert (await node.put("/api/v1/me/favourites", {"seats": favourites}, alice)).status == 204
+    assert await book(node, bobby, "S70", DAY, 8, 14)
+    for hour in (8, 9):
+        assert await book(node, alice, "S90", DAY, hour)
+    assert await book(node, alice, "S80", DAY, 10)
+    await show_to(node, bobby, "everybody")
+    reasons = set()
+    for step in range(40):
+        assert await book(node, admin, SEATS[step], DAY, chance.randrange(8, 18), 4)
+        if step % 10 == 5:
+            change = {"attributes": [], "x": chance.randrange(9), "y": 1}
+            await good(await node.patch(f"{HQ}/seats/{chance.choice(['S70', 'S71', 'S95'])}", change, admin))
+        more = chance.choice(
+            ("", "&space_id=hq", "&near=bobby", "&near=bobby&zone=hall", "&attributes=quiet")
+        )
+        path = f"/api/v1/suggestions?date={DAY}&time={chance.randrange(8, 20):02}:00&slots=2{more}"
+        quick = await good(await node.get(path, alice))
+        with monkeypatch.context() as plain:
+            plain.setattr(suggestions, "candidates", every_seat)
+            orders, services.features[SeatOrders] = services.features[SeatOrders], SeatOrders()
+            assert quick == await good(await node.get(path, alice)), path
+            services.features[SeatOrders] = orders
+        reasons |= {reason for item in quick["items"] for reason in item["reasons"]}
+    assert reasons == {"near", "usual", "favourite", "last"}
+
+
+def every_seat(order, _liked, is_bookable):
+    return sorted((each for each in order.values() if is_bookable(each.seat.id)), key=lambda each: each.place)
