@@ -12,11 +12,12 @@ from unittest.mock import patch
 
 from deskraft.api.auth.tokens import AccessTokens
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.node.replica import NotYetError
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.limits import SESSION_MS
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MINUTES
-from deskraft.statemachine.versions import VERSION
+from deskraft.statemachine.versions import VERSION, needed
 from tests.api.conftest import CONFIG, SECRET, give_birth, serving
 from tests.api.fake_replica import FakeReplica
 from tests.api.invariants.model import ADMIN, GUEST, Booking, Place, instant
@@ -39,9 +40,18 @@ class Answer(NamedTuple):
         return "ok" if self.ok else self.body["type"].rpartition(":")[2]
 
 
+class Replica(FakeReplica):
+    """Refuses what its version of the rules lacks, as a real member does."""
+
+    async def execute(self, command, **terms):
+        if (later := needed(command, self.state.version)) > self.state.version:
+            raise NotYetError(later, [])
+        return await super().execute(command, **terms)
+
+
 class Cluster:
     def __init__(self, now, version=None):
-        self.replica = FakeReplica(instant(now))
+        self.replica = Replica(instant(now))
         self.state = self.replica.state
         self.state.version = version or VERSION
         self._runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)

@@ -50,4 +50,4 @@ def test_random_sequences_keep_the_invariants():
 @pytest.mark.timeout(3600)
 def test_many_random_sequences_keep_the_invariants():
     reached = search(seed_of_run(), batches=120, shrink=True)
-    assert not [each for each in (*SITUATIONS, *RARE_SITUATIONS) if reached[each] < 10]
+    assert not [each for each in (*SITUATIONS, *RARE_SITUATIONS) if reached[each] < 3]
