@@ -5,7 +5,6 @@ from __future__ import annotations
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Iterable
-from heapq import nsmallest
 from itertools import chain
 from typing import NamedTuple
 
@@ -125,11 +124,10 @@ class WaitlistStore:
             self.by_id[each.waiter_id] for each in self.queued_on(space_id, days_of(start_cell, end_cell))
         ]
 
-    def first_provisional(self, space_id: str, most: int) -> list[str]:
-        """The ids of the oldest `provisional` entries of a space: the same on every member, whether it has loaded a snapshot or not."""
-        return nsmallest(
-            most, self.provisional.get(space_id, ()), key=lambda each: self.by_id[each].place_in_line
-        )
+    def provisional_in(self, space_id: str, most: int) -> list[WaitlistEntry]:
+        """The `provisional` entries of a space; none if there are more than `most`, since their order differs after a snapshot."""
+        ids = self.provisional.get(space_id, {})
+        return [self.by_id[each] for each in ids] if len(ids) <= most else []
 
     def count_in(self, space_id: str) -> int:
         """How many wait in a space; an entry counts once for each UTC day that it touches."""

@@ -83,7 +83,7 @@ def windows_of_line(state: State, space: Space, after: SpaceRules) -> tuple[tupl
     """The new slots of the days with waitlist entries, only the earliest days if there are very many. `space` is the revised one."""
     days: set[date] = set()
     waitlist = state.waitlist
-    provisional = map(waitlist.by_id.__getitem__, waitlist.first_provisional(space.id, MAX_REFITTED_AT_ONCE))
+    provisional = waitlist.provisional_in(space.id, MAX_REFITTED_AT_ONCE)
     their_days = (day for each in provisional for day in days_of(each.want.start_cell, each.end_cell))
     waited = sorted({*waitlist.queues.get(space.id, ()), *their_days})
     for utc_day in waited[:MAX_LINE_WINDOWS]:

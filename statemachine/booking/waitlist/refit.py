@@ -88,14 +88,14 @@ def refit(
 def _refit_provisional(
     tables: Tables, context: ApplyContext, space: Space, windows: Windows, offsets: Offsets
 ) -> None:
-    """Refit the promoted entries that may have to wait again (`requeue.py`). Beyond the first MAX_REFITTED_AT_ONCE they would be outdated."""
+    """Refit the promoted entries that may have to wait again (`requeue.py`). If there are over MAX_REFITTED_AT_ONCE, they return outdated."""
     waitlist = tables.waitlist
     if space.id not in waitlist.provisional:
         return
     digest = requeue.slots_digest(tables, context, space.id)
-    for waiter_id in waitlist.first_provisional(space.id, MAX_REFITTED_AT_ONCE):
+    for stored in waitlist.provisional_in(space.id, MAX_REFITTED_AT_ONCE):
         context.work += REFIT_WORK
-        waiter = in_zone(waitlist.by_id[waiter_id], offsets)
+        waiter = in_zone(stored, offsets)
         fitted = on_new_slots(waiter, space, windows)
         waitlist.put(waiter if fitted is None else replace(fitted, slots_digest=digest))
 
