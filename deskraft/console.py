@@ -7,6 +7,7 @@ running cluster and lives in `client.cli.main`. Each half is imported only when 
 from __future__ import annotations
 
 import asyncio
+import difflib
 import os
 import signal
 import sys
@@ -51,6 +52,17 @@ class _Console(click.Group):
         for command in offline.CLUSTER_COMMANDS:  # they read members' files, which the client cannot
             cluster.add_command(command)
         return offline.COMMANDS.get(cmd_name) or COMMANDS.get(cmd_name)
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        """As click does it, with a suggestion for a mistyped name: click sees only the commands that are imported."""
+        name = args[0]
+        if not ctx.resilient_parsing and not name.startswith("-") and self.get_command(ctx, name) is None:
+            close = difflib.get_close_matches(name.lower(), self.list_commands(ctx), n=2)
+            hint = f" Did you mean {' or '.join(map(repr, close))}?" if close else ""
+            ctx.fail(f"No such command {name!r}.{hint}")
+        return super().resolve_command(ctx, args)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """The commands in sections, by whom and what they are for."""
@@ -197,7 +209,10 @@ def _run_founder(
     assert config.bootstrap is not None  # cluster.yml has one
     password_env = config.bootstrap.admin_password_env
 
+    no_password = f"set {password_env}: it becomes the administrator's password when the cluster is born"
+
     from deskraft.api.server.join import exists
+    from deskraft.api.server.preflight import start_obstacle
     from deskraft.api.server.process import serve
     from deskraft.api.server.watchdog import Watchdog
 
@@ -206,13 +221,17 @@ def _run_founder(
         empty = not os.environ.get(password_env) and not any(folder.rglob(_JOURNAL_FILES))
         if only_check:
             status = runner.run(serve(config, node_id, folder, only_check=True))
+            if status == 0 and (obstacle := start_obstacle(config, node_id, folder)):
+                _refuse(obstacle)
+            if status == 0 and empty and not runner.run(exists(config, node_id)):
+                _refuse(no_password)
             if status == 0:
                 terminal.echo(
                     f"{config_path.name}, the secret, certificates and variables are right for {node_id}."
                 )
             sys.exit(status)
         if empty and not runner.run(exists(config, node_id)):
-            _refuse(f"set {password_env}: it becomes the administrator's password when the cluster is born")
+            _refuse(no_password)
         _exit(runner.run(serve(config, node_id, folder, Watchdog())))
 
 

@@ -36,7 +36,7 @@ def canonical_login(text: str) -> tuple[str, str]:
     """The login as it is shown, and its unique key. Raises `Refusal("invalid-login")` with the reason."""
     if len(text) > MAX_RAW_CHARACTERS:
         raise _refuse(f"it has more than {MAX_CHARACTERS} characters")
-    login = unicodedata.normalize("NFKC", text)
+    login = unicodedata.normalize("NFKC", text).strip()
     folded = unicodedata.normalize("NFKC", login.casefold())
     if not MIN_CHARACTERS <= len(login) <= MAX_CHARACTERS or len(folded) > MAX_CHARACTERS:
         raise _refuse(f"it must have {MIN_CHARACTERS} to {MAX_CHARACTERS} characters")

@@ -7,7 +7,6 @@ nothing. Arguments get it from their type: `type=completion.SPACE`.
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import AsyncIterator, Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
@@ -18,6 +17,7 @@ from click.shell_completion import CompletionItem, get_completion_class
 from deskraft.client.cli import context, render, terminal
 from deskraft.client.cli.credentials import LoginsError
 from deskraft.client.errors import DeskraftError
+from deskraft.wire import typed
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -30,7 +30,6 @@ else:
 COMPLETE_SECONDS = 1.0
 MAX_OFFERED = 100
 DAYS_OFFERED = 14
-_CLOCK = re.compile(r"([01][0-9]|2[0-3]):[0-5][0-9]")
 
 Offers = AsyncIterator[tuple[str, str]]  # what is typed, and what the shell shows beside it
 Find = Callable[["Client", click.Context, str], Offers]
@@ -147,18 +146,31 @@ async def _members(client: Client, _ctx: click.Context, _typed: str) -> Offers:
 
 
 class _Time(Known):
-    """A local time of day such as 10:00; the free ones are offered."""
+    """A local time of day such as 9:00 or, with `ranges`, 9:00-17:00; the free ones are offered."""
 
     name = "time"
 
+    def __init__(self, find: Find, *, ranges: bool = False) -> None:
+        super().__init__(find)
+        self._ranges = ranges
+
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """The time as it was given, if it is one."""
-        if not _CLOCK.fullmatch(value):
-            self.fail(f"{value!r} is not a time such as 10:00", param, ctx)
-        return str(value)
+        """The time as the API writes it; `typed_arguments` turns a range into slots."""
+        clocks = (self._ranges and typed.parse_clock_range(value)) or (typed.parse_clock(value),)
+        if clocks[0] is None or clocks[0] == typed.DAY_MINUTES:
+            self.fail(
+                f"{value!r} is not a time such as 10:00{' or 10:00-12:00' if self._ranges else ''}",
+                param,
+                ctx,
+            )
+        return "-".join(typed.format_clock(each) for each in clocks if each is not None)
 
 
+ANY_SEAT = "any"
+TIME_OR_RANGE = _Time(_times, ranges=True)  # for commands with --slots
+SEAT_AS_TYPED = Known(_seats)  # a new one, or one that the server finds by name
 SPACE, SEAT, TIME = Known(_spaces), Known(_seats), _Time(_times)
+BOOKING_OR_SEAT = Known(_bookings)
 BOOKING, WAITING, SESSION = Known(_bookings), Known(_waitings), Known(_sessions)
 USER, MEMBER, WEBHOOK = Known(_users), Known(_members), Known(_webhooks)
 SINK, LETTER, GROUP = Known(_sinks), Known(_letters), Known(_groups)
@@ -170,11 +182,13 @@ class _Date(_Text):
     name = "date"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """The date as it was given, if it is one."""
-        try:
-            return datetime.strptime(value, "%Y-%m-%d").replace(tzinfo=UTC).date().isoformat()
-        except ValueError:
-            self.fail(f"{value!r} is not a date such as 2026-12-01", param, ctx)
+        """The date as the API writes it. `typed_arguments` resolves "tomorrow", which depends on the space."""
+        day = typed.parse_day(value, datetime.now(UTC).date())
+        if day is None:
+            self.fail(
+                f"{value!r} is not a date such as 2026-12-01, 01.12.2026, tomorrow or friday", param, ctx
+            )
+        return str(value) if typed.is_relative(value) else day.isoformat()
 
     def shell_complete(
         self, ctx: click.Context, param: click.Parameter, incomplete: str

@@ -41,8 +41,10 @@ from deskraft.node.config.yaml_source import (
 from deskraft.node.raft import membership
 from deskraft.statemachine.accounts.registration.model import RegistrationRule
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
+from deskraft.statemachine.limits import MAX_SEATS_PER_SPACE
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
+from deskraft.wire.typed import parse_clock
 
 VOTERS_ALLOWED = (3, 5)
 DEFAULT_SNAPSHOT_EVERY_ENTRIES = 50_000
@@ -65,7 +67,6 @@ _LOGIN = re.compile(r"(?:[A-Za-z0-9._@+-]{3,64}|[А-Яа-яЁё0-9._@+-]{3,64})"
 _HOST_NAME = re.compile(
     r"(?=.{1,253}\Z)[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?(?:\.[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?)*"
 )
-_CLOCK = re.compile(r"([0-9]{2}):([0-5][0-9])")
 
 
 class ConfigError(Exception):
@@ -418,12 +419,11 @@ def _timezone(key: str, value: object) -> str:
 
 
 def _clock(key: str, value: object, latest: int) -> int:
-    """Minutes after midnight. YAML 1.1 reads an unquoted 22:00 as the number 1320, which is named as such."""
-    if not isinstance(value, str):
+    """Minutes after midnight, of a time such as 9:00 or of a whole hour."""
+    if not isinstance(value, str) and type(value) is not int:
         refuse_type(key, 'a text such as "08:00"', value)
-    match = _CLOCK.fullmatch(value)
-    minutes = int(match[1]) * 60 + int(match[2]) if match else -1
-    if not 0 <= minutes <= latest:
+    minutes = parse_clock(str(value))
+    if minutes is None or minutes > latest:
         end = f"{latest // 60:02}:{latest % 60:02}"
         raise Mistake(key, f'{shown(value)} is not a time of day from "00:00" to "{end}"')
     if minutes % CELL_MINUTES:
@@ -448,5 +448,7 @@ def _seats(key: str, value: object) -> tuple[Seat, ...]:
             seats.append(Seat(seat_id, seat_id))
     if not seats:
         raise Mistake(key, "a space needs at least one seat")
+    if len(seats) > MAX_SEATS_PER_SPACE:
+        raise Mistake(key, f"{len(seats)} seats; a space can have at most {MAX_SEATS_PER_SPACE}")
     _refuse_repeats((seat.id for seat in seats), lambda i: f"{key}[{i}]", "seat")
     return tuple(seats)

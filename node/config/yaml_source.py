@@ -32,6 +32,17 @@ class Mistake(Exception):  # noqa: N818 - `load_config` turns it into its Config
         self.text = text
 
 
+class _Loader(yaml.SafeLoader):
+    """Reads 9:00 as text, as YAML 1.2 does. In YAML 1.1 it is 540, a number in base 60."""
+
+    def construct_yaml_int(self, node: yaml.ScalarNode) -> Any:
+        """A whole number, or the text of a time."""
+        return node.value if ":" in node.value else super().construct_yaml_int(node)
+
+
+_Loader.add_constructor("tag:yaml.org,2002:int", _Loader.construct_yaml_int)
+
+
 def read_document(path: Path) -> object:
     """The YAML document as plain values. Repeated keys are refused, which `yaml.safe_load` would let pass."""
     loader: yaml.SafeLoader | None = None
@@ -40,7 +51,7 @@ def read_document(path: Path) -> object:
             data = file.read(MAX_FILE_BYTES + 1)
         if len(data) > MAX_FILE_BYTES:
             raise Mistake("", f"larger than {MAX_FILE_BYTES} bytes")
-        loader = yaml.SafeLoader(data.decode("utf-8"))
+        loader = _Loader(data.decode("utf-8"))
         root = loader.get_single_node()
         if root is None:
             raise Mistake("", "the file is empty")

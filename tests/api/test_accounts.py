@@ -506,3 +506,10 @@ async def test_a_device_is_a_stranger_after_logging_out_everywhere(node: Node) -
         await node.post(LOGIN, {"login": "alice", "password": "wrong one"})
     body = {"login": "alice", "password": PASSWORD, "device_token": tokens["device_token"]}
     await expect_problem(await node.post(LOGIN, body), 429, "too-many-attempts")
+
+
+async def test_spaces_around_a_login_are_ignored(node: Node) -> None:
+    await node.register("alice")
+    assert (
+        await node.post("/api/v1/auth/login", {"login": " Alice\u00a0", "password": PASSWORD})
+    ).status == 200

@@ -152,7 +152,7 @@ async def test_every_wrong_field_is_named_at_once(node: Node) -> None:
         ({"date": "1999-12-31"}, "/date"),
         ({"date": "２０２６-12-01"}, "/date"),
         ({"time": "25:00"}, "/time"),
-        ({"time": "10"}, "/time"),
+        ({"time": "10:0"}, "/time"),
         ({"time": "10:00Z"}, "/time"),
         ({"time": "24:00"}, "/time"),
         ({"time": ""}, "/time"),

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from deskraft.api.spaces.names import SEAT_ID_PATTERN, SPACE_ID_PATTERN, NameIndex, seat_ids_for, space_id_for
+from deskraft.wire.names import SEAT_ID_PATTERN, SPACE_ID_PATTERN, NameIndex, seat_ids_for, space_id_for
 
 
 def test_ids_are_transliterated_names():

@@ -178,3 +178,11 @@ async def test_a_connection_lost_right_after_its_request_ends_quietly(
     await task
     assert not protocol._messages
     assert not [record for record in caplog.records if record.exc_info]
+
+
+@pytest.mark.parametrize("typed", ["9:00", "9", "09.00"])
+async def test_a_time_is_taken_as_people_type_it(node: Node, typed: str) -> None:
+    answer = await node.post(
+        "/book", {"seat": "a1", "space": "HQ", "date": "2026-12-01", "time": typed}, await node.user()
+    )
+    assert (await answer.json())["starts_at"] == "2026-12-01T09:00:00+03:00"

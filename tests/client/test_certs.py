@@ -57,6 +57,7 @@ def test_more_and_newer_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 
 def test_a_node_can_be_checked_before_it_starts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Its certificate is tried; nothing is made, and no port is opened."""
+    monkeypatch.setattr("deskraft.api.server.preflight.start_obstacle", lambda *_: "")  # the ports are fixed
     monkeypatch.chdir(tmp_path)
     assert Keyring.create(tmp_path / "data" / "secret")
     path = tmp_path / "cluster.yml"
@@ -68,8 +69,9 @@ def test_a_node_can_be_checked_before_it_starts(tmp_path: Path, monkeypatch: pyt
     path.write_text(text, encoding="utf-8")
     before = sorted(tmp_path.rglob("*"))
     words = ["node", "--id", "n1", "--check"]
-    checked = CliRunner().invoke(main, words)
+    password = {"DESKRAFT_ADMIN_PASSWORD": "a long pass phrase"}
+    checked = CliRunner().invoke(main, words, env=password)
     assert checked.exit_code == 0 and "are right for n1" in checked.stdout
     assert certs("issue", "n1", "--host", "10.9.9.9").exit_code == 0
-    assert CliRunner().invoke(main, words).exit_code == 2
+    assert CliRunner().invoke(main, words, env=password).exit_code == 2
     assert sorted(tmp_path.rglob("*")) == before

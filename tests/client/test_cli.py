@@ -236,7 +236,7 @@ def test_exit_status(shell: Shell, node: FakeNode) -> None:
     result = shell("login", "ada")
     assert (result.exit_code, result.stderr) == (1, "Refused: wrong-credentials. (wrong-credentials)\n")
     wrong = [
-        ("book", "A1", "tomorrow", "10:00"),
+        ("book", "A1", "someday", "10:00"),
         ("book", "A1", "2026-12-01", "25:00"),
         ("book", "A1", "2026-12-01", "10:00", "--slots", "0"),
         ("seats", "--date", "2026-13-01"),

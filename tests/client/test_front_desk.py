@@ -20,7 +20,7 @@ ITEM = {
     "ends_at": "2026-12-01T11:00:00+03:00",
     "status": "confirmed",
     "checked_in": True,
-    "user": {"id": "u1", "login": "annie"},
+    "user": {"id": "u1", "login": "annie", "display_name": None},
     "guest": None,
     "note": "quiet, please",
     "seat_unavailable": False,

@@ -24,7 +24,11 @@ ATTIC = {
 def test_groups_are_made_looked_at_and_removed(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {ALL}", ok({"items": [FOUNDERS]}))
     assert good(deskraft("group", "list")).splitlines()[1].split() == ["founders", "Founders", "1"]
-    members = {"id": "founders", "name": "Founders", "members": [{"id": "u-1", "login": "annie"}]}
+    members = {
+        "id": "founders",
+        "name": "Founders",
+        "members": [{"id": "u-1", "login": "annie", "display_name": None}],
+    }
     node.on(f"GET {ALL}/founders", ok(members))
     assert "annie" in good(deskraft("group", "show", "founders"))
     assert json.loads(good(deskraft("group", "show", "founders", "--json"))) == members

@@ -198,7 +198,7 @@ def test_looking_at_spaces(deskraft: Shell, node: FakeNode) -> None:
     "line",
     [
         ["hours", "hq", "monday=10:00-18:00"],
-        ["hours", "hq", "mon=10-18"],
+        ["hours", "hq", "mon=10-18:03"],
         ["policy", "hq"],
         ["seat", "add", "hq", "N1", "--attribute", "red"],
     ],

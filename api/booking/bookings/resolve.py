@@ -28,6 +28,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.wire.fields import Instant
+from deskraft.wire.typed import DAY_MINUTES, parse_clock
 
 LocalDate = Annotated[str, Meta(description="Local date, as 2026-12-01.", examples=["2026-12-01"])]
 LocalTime = Annotated[str, Meta(description="Local time, as 10:00.", examples=["10:00"])]
@@ -46,7 +47,9 @@ class WishBody(Body, frozen=True, omit_defaults=True):
 
 def parse_time(text: str) -> time | None:
     """A local time without an offset, or None."""
-    if not text.isascii() or len(text) not in (5, 8) or text[2] != ":":
+    if (minutes := parse_clock(text)) is not None:
+        return time(*divmod(minutes, 60)) if minutes < DAY_MINUTES else None
+    if not text.isascii() or len(text) != 8 or text[2] != ":":
         return None
     if text.startswith("24"):
         return None  # Python 3.14 reads 24:00 as the midnight at which the same day begins

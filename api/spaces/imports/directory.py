@@ -5,10 +5,10 @@ from __future__ import annotations
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.core.problems import Refusal
 from deskraft.api.spaces.imports.reader.table import Row
-from deskraft.api.spaces.names import NameIndex
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
 from deskraft.statemachine.state import State
+from deskraft.wire.names import NameIndex
 
 
 class Directory:

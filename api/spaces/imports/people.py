@@ -14,13 +14,13 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
-from deskraft.api.spaces.names import name_key
 from deskraft.statemachine.accounts.users.model import AccountStatus
 from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.spaces.imports.rules import UNCHANGED
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
+from deskraft.wire.names import name_key
 from deskraft.wire.tables import RowView
 
 _LIST = re.compile(r"[,;|]")

@@ -12,7 +12,6 @@ from deskraft.api.spaces.imports.directory import Directory, seats_of
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
-from deskraft.api.spaces.names import NameIndex, name_key, seat_ids_for
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of, text_of
 from deskraft.statemachine.limits import MAX_PLACE, MAX_PLAN_SIZE
@@ -22,6 +21,7 @@ from deskraft.statemachine.spaces.spaces.model import Attribute, SeatDetails, Sp
 from deskraft.statemachine.spaces.spaces.rules import FULL_TURN
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue
 from deskraft.statemachine.state import State
+from deskraft.wire.names import NameIndex, name_key, seat_ids_for
 from deskraft.wire.tables import RowView
 
 # The numeric fields: their greatest value, and what an empty cell means.

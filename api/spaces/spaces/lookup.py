@@ -8,10 +8,10 @@ from msgspec import UNSET
 
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.serializers import is_retired
-from deskraft.api.spaces.names import NameIndex, name_key, seat_ids_for
 from deskraft.api.spaces.spaces.schemas import NewSeatBody, PlainSeatBody
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import State
+from deskraft.wire.names import NameIndex, name_key, seat_ids_for
 
 MAX_INDEXES = 64  # spaces whose names are kept indexed
 

@@ -12,7 +12,6 @@ import msgspec
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
 from deskraft.api.core.problems import Refusal
-from deskraft.api.spaces.names import name_key, space_id_for
 from deskraft.api.spaces.spaces.closures import MAX_SPECIAL_LENGTH_DAYS
 from deskraft.api.spaces.spaces.day_parts import WHOLE_DAY
 from deskraft.api.spaces.spaces.lookup import named_seats
@@ -55,6 +54,7 @@ from deskraft.statemachine.spaces.spaces.model import (
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.spaces.spaces.seat_fields import FieldValue, SeatField, is_of
 from deskraft.statemachine.state import State
+from deskraft.wire.names import name_key, space_id_for
 from deskraft.wire.spaces import WEEKDAYS
 
 MINUTES_PER_DAY = 24 * 60

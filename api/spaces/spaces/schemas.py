@@ -10,7 +10,6 @@ from typing import Annotated, Literal
 from msgspec import UNSET, Meta, UnsetType, field
 
 from deskraft.api.core.bodies import Body
-from deskraft.api.spaces.names import SEAT_ID_PATTERN, SPACE_ID_PATTERN
 from deskraft.statemachine.limits import (
     MAX_DAY_PARTS,
     MAX_FIELD_OPTIONS,
@@ -27,6 +26,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.spaces.spaces.model import Attribute
 from deskraft.statemachine.spaces.spaces.seat_fields import FieldKind
 from deskraft.wire.fields import Instant
+from deskraft.wire.names import SEAT_ID_PATTERN, SPACE_ID_PATTERN
 from deskraft.wire.spaces import Clock, Date
 
 MAX_TITLE_CHARACTERS = 100  # names of spaces and zones, labels of seats

@@ -20,8 +20,8 @@ from deskraft.api.spaces.imports.reader.delimited import Record
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Options, Row, Table, open_table, too_many_rows
 from deskraft.api.spaces.imports.reader.times import Order
-from deskraft.api.spaces.names import name_key
 from deskraft.statemachine.limits import MAX_IMPORTED
+from deskraft.wire.names import name_key
 from deskraft.wire.problems import LineView, ReadingView
 
 PROGRESS_ROWS = 1_000  # between two messages

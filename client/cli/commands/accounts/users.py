@@ -74,7 +74,7 @@ def user() -> None:
 @click.option("--blocked/--not-blocked", default=None, help="Only these.")
 @context.everywhere
 def list_users(search: str, role: str | None, blocked: bool | None) -> None:
-    """List users whose login or name contains SEARCH, or all of them.
+    """List all users, or those that match SEARCH.
 
     In the order in which they registered.
 

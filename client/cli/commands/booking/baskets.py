@@ -7,32 +7,42 @@ from typing import TYPE_CHECKING
 
 import click
 
-from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
 from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking, print_each, wish_of
 from deskraft.client.errors import Refused
-from deskraft.client.models import Booking, Space
+from deskraft.client.models import Alternative, Booking, Space, Wish
+from deskraft.wire import typed
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 
-_PLACE = re.compile(
-    r"(?P<seat>\S+) (?P<date>\d{4}-\d\d-\d\d) (?P<time>([01]\d|2[0-3]):[0-5]\d)(?: x(?P<slots>\d{1,3}))?"
-)
+_PLACE = re.compile(r"(?P<seat>.+?) +(?P<date>\S+) +(?P<time>[0-9]\S*)(?: +x(?P<slots>\d{1,3}))?")
 
 
-def _places(
-    _context: click.Context, _parameter: click.Parameter, values: tuple[str, ...]
-) -> list[re.Match[str]]:
+def _places(ctx: click.Context, parameter: click.Parameter, values: tuple[str, ...]) -> list[re.Match[str]]:
     found = []
     for value in values:
-        match = _PLACE.fullmatch(value)
-        if match is None:
+        match = _PLACE.fullmatch(value.strip())
+        if match is None or (match["slots"] and typed.parse_clock(match["time"]) is None):
             raise click.BadParameter(
                 f"{value!r} is not a seat and a time such as 'A1 2026-12-01 10:00' or 'A1 2026-12-01 10:00 x2'"
             )
+        completion.DATE.convert(match["date"], parameter, ctx)
+        completion.TIME_OR_RANGE.convert(match["time"], parameter, ctx)
         found.append(match)
     return found
+
+
+def _wish(spaces: dict[str, Space], space_id: str | None, place: re.Match[str]) -> Wish:
+    within = [each for each in spaces.values() if space_id in (None, each.id)]
+    seat = typed_arguments.seat_id_of(within, place["seat"])
+    within = typed_arguments.spaces_having(within, seat) or within
+    day = typed_arguments.day_of(within, place["date"])
+    time, slots = completion.TIME_OR_RANGE.convert(place["time"], None, None), int(place["slots"] or 1)
+    if "-" in time:
+        time, slots = typed_arguments.slots_of(within, day, time)
+    return wish_of(spaces, space_id, seat, day, time, slots)
 
 
 @click.command()
@@ -58,11 +68,7 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
 
     async def work(client: Client) -> list[Booking]:
         spaces.update({space.id: space for space in await client.spaces()})
-        wishes = [
-            wish_of(spaces, space_id, each["seat"], each["date"], each["time"], int(each["slots"] or 1))
-            for each in places
-        ]
-        return await client.basket(wishes)
+        return await client.basket([_wish(spaces, space_id, each) for each in places])
 
     bookings = context.run(
         work, explain=lambda refused: _offer_basket(refused, [each[0] for each in places], spaces, space_id)
@@ -73,6 +79,12 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
         for line in (describe_booking(render.booked(each), each, spaces), *check_in_hint(each))
     ]
     context.show({"items": bookings}, *lines)
+
+
+def _as_typed(place: Alternative, space: Space | None) -> str:
+    minutes = int(place.ends_at.timestamp() - place.starts_at.timestamp()) // 60
+    slots = minutes // space.slot_minutes if space else 1
+    return f"{place.seat_id} {place.starts_at:%Y-%m-%d %H:%M}{f' x{slots}' if slots > 1 else ''}"
 
 
 def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], space_id: str | None) -> None:
@@ -89,7 +101,7 @@ def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], 
             instead.append(text)
             continue
         place = item.alternatives[0]
-        instead.append(" ".join([place.seat_id, f"{place.starts_at:%Y-%m-%d %H:%M}", *text.split()[3:]]))
+        instead.append(_as_typed(place, spaces.get(place.space_id)))
     if len(set(instead)) < len(instead):
         return  # two items were offered one place
     option = f" --space {space_id}" if space_id else ""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
-from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import (
     Alternative,
@@ -34,15 +34,6 @@ def wish_of(
 ) -> Wish:
     """A booking request in the named space, or in the only one that has the seat."""
     having = [space.id for space in spaces.values() if any(each.id == seat for each in space.seats)]
-    if not having:  # then it is a name
-        named = [
-            (space.id, each.id)
-            for space in spaces.values()
-            for each in space.seats
-            if space_id in (None, space.id) and seat.casefold() in (each.label.casefold(), each.id.casefold())
-        ]
-        having = [each for each, _ in named]
-        seat = named[0][1] if len(named) == 1 else seat
     chosen = space_id or (having[0] if len(having) == 1 else None)
     if chosen is None:
         message = (
@@ -112,7 +103,7 @@ for_person = click.option(
     help="For this person. For staff, administrators and who may book for them.",
 )
 
-ANY = "any"  # instead of a seat
+ANY = completion.ANY_SEAT
 DEFAULT_HISTORY_ITEMS = 50
 MAX_HISTORY_ITEMS = 10_000
 PAGE_ITEMS = 100
@@ -124,9 +115,9 @@ async def _spaces(client: Client) -> dict[str, Space]:
 
 
 @click.command()
-@click.argument("seat", type=completion.SEAT)
+@click.argument("seat", type=completion.SEAT_AS_TYPED)
 @click.argument("date", type=completion.DATE, metavar="DATE")
-@click.argument("time", type=completion.TIME, metavar="TIME", required=False)
+@click.argument("time", type=completion.TIME_OR_RANGE, metavar="TIME", required=False)
 @click.option(
     "--space",
     "space_id",
@@ -181,12 +172,14 @@ def book(
 ) -> None:
     """Book SEAT, or "any", on DATE at TIME.
 
-    Dates and times are local to the space. If the seat is taken, you see what is free instead, with the command that books it.
+    DATE can be 2026-12-01, 01.12.2026, today, tomorrow or a weekday; TIME can be 9, 9:30 or 9:00-17:00. Both are local to the space.
+    If the seat is taken, you see what is free instead, with the command that books it.
     "any" is the best free seat: the one that you usually have, then your favourites.
 
     \b
     Examples:
       deskraft book A1 2026-12-01 10:00
+      deskraft book a1 tomorrow 9-17
       deskraft book A1 2026-12-01 10:00 --space hq --slots 2
       deskraft book A1 2026-12-01 --part day
       deskraft book any 2026-12-01 10:00 --space hq --with monitor --with 'screen>=27'
@@ -311,21 +304,34 @@ def _explain(
 
 
 @click.command()
-@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@click.argument("booking_id", metavar="BOOKING|SEAT", type=completion.BOOKING_OR_SEAT)
+@click.argument("date", type=completion.DATE, metavar="[DATE]", required=False)
+@click.argument("time", type=completion.TIME, metavar="[TIME]", required=False)
 @click.option("--reason", default="", help="Shown in the history.")
 @context.writing
-def cancel(booking_id: str, reason: str) -> None:
+def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> None:
     """Cancel a booking. The seat is free again at once.
 
+    Name it by its seat and date, by its id, or by the last four or more characters of the id.
+
     \b
-    Example:
+    Examples:
+      deskraft cancel A1 tomorrow
+      deskraft cancel 3b4c5d
       deskraft cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    booking = context.run(
-        lambda client: client.cancel(booking_id, reason=reason),
-        explain=lambda refused: hints.advise(refused, booking=booking_id),
-    )
-    context.show(booking, f"Cancelled {booking.seat_id} in {booking.space_id}: {booking.id}")
+
+    async def work(client: Client) -> Booking:
+        if date is None:
+            found = await typed_arguments.booking_id_of(client, booking_id)
+        else:
+            found = (await typed_arguments.booking_at(client, booking_id, date, time)).id
+        return await client.cancel(found, reason=reason)
+
+    booking = context.run(work, explain=lambda refused: hints.advise(refused, booking=booking_id))
+    when = render.span(booking.starts_at, booking.ends_at, booking.timezone)
+    understood = [] if booking.id == booking_id else [when]
+    context.show(booking, f"Cancelled {booking.seat_id} in {booking.space_id}: {booking.id}", *understood)
 
 
 @click.command()

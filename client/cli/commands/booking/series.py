@@ -62,7 +62,7 @@ def series() -> None:
 @series.command("book")
 @click.argument("seat", type=completion.SEAT)
 @click.argument("date", metavar="FIRST-DATE", type=completion.DATE)
-@click.argument("time", type=completion.TIME, metavar="TIME")
+@click.argument("time", type=completion.TIME_OR_RANGE, metavar="TIME")
 @click.option(
     "--rule",
     required=True,
@@ -205,7 +205,7 @@ def series_cancel(series_id: str, from_booking_id: str | None, reason: str) -> N
 @series.command("move")
 @click.argument("series_id", metavar="SERIES")
 @click.option("--seat", type=completion.SEAT, help="Another seat in the same space.")
-@click.option("--time", metavar="HH:MM", type=completion.TIME, help="Another time on the same days.")
+@click.option("--time", metavar="HH:MM", type=completion.TIME_OR_RANGE, help="Another time on the same days.")
 @click.option("--slots", type=click.IntRange(min=1), help="How many slots in a row.")
 @click.option(
     "--from",

@@ -31,7 +31,7 @@ def waitlist() -> None:
 @waitlist.command("join")
 @click.argument("seat", type=completion.SEAT)
 @click.argument("date", type=completion.DATE, metavar="DATE")
-@click.argument("time", type=completion.TIME, metavar="TIME")
+@click.argument("time", type=completion.TIME_OR_RANGE, metavar="TIME")
 @click.option(
     "--space",
     "space_id",

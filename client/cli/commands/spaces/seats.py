@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from datetime import datetime
+from datetime import datetime, time, timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
@@ -13,6 +13,7 @@ from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
 from deskraft.client.models import Outage, Seat
+from deskraft.wire import typed
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -80,7 +81,7 @@ def _describing(command: AnyCommand) -> AnyCommand:
 
 @seat.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
-@click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@click.argument("seat_id", metavar="SEAT", type=completion.SEAT_AS_TYPED)
 @_describing
 def add(
     space_id: str,
@@ -233,11 +234,14 @@ def back(space_id: str, seat_id: str) -> None:
 
 def _instant(text: str, timezone: str) -> datetime:
     try:
-        return datetime.strptime(text, "%Y-%m-%d %H:%M").replace(tzinfo=ZoneInfo(timezone))
-    except ValueError:
-        raise click.UsageError(f'{text!r} is not a local time such as "2026-12-01 09:00"') from None
+        zone = ZoneInfo(timezone)
     except (ZoneInfoNotFoundError, OSError):
         raise click.UsageError(f"this machine does not know the zone {timezone}") from None
+    day_text, _, clock_text = text.strip().partition(" ")
+    day, minutes = typed.parse_day(day_text, datetime.now(zone).date()), typed.parse_clock(clock_text)
+    if day is None or minutes is None:
+        raise click.UsageError(f'{text!r} is not a local time such as "2026-12-01 09:00"')
+    return datetime.combine(day, time(), zone) + timedelta(minutes=minutes)
 
 
 def format_outages(one: Seat) -> str:

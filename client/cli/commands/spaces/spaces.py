@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -35,13 +34,13 @@ from deskraft.client.models import (
     SpecialDays,
     ZoneRules,
 )
+from deskraft.wire import typed
 from deskraft.wire.spaces import WEEKDAYS
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
-_CLOCK = r"([01][0-9]|2[0-4]):[0-5][05]"
-_HOURS = re.compile(rf"{_CLOCK}-{_CLOCK}")
+STEP_MINUTES = 5
 
 
 @click.group()
@@ -162,6 +161,7 @@ def create(
       deskraft space create roof --name "The roof" --timezone Europe/Berlin --seats R1,R2
       deskraft space create --name "Main office" --timezone Europe/Berlin --list "Desk 1-36, Booth"
     """
+    hours = _parsed_hours(f"{opens}-{closes}")
     ids = [each.strip() for each in seats.split(",") if seats] + names_in(listed)
     if not ids:
         raise click.UsageError("give the seats with --seats or --list")
@@ -170,8 +170,8 @@ def create(
             space_id,
             name=name,
             timezone=timezone,
-            opens=opens,
-            closes=closes,
+            opens=hours.opens,
+            closes=hours.closes,
             slot_minutes=slot_minutes,
             seats=ids,
         ),
@@ -539,10 +539,10 @@ def _weekdays(text: str) -> list[str]:
 
 
 def _parsed_hours(text: str) -> Hours:
-    if not _HOURS.fullmatch(text):
+    clocks = typed.parse_clock_range(text)
+    if clocks is None or any(each % STEP_MINUTES for each in clocks):
         raise click.UsageError(f"{text!r} is not a time span such as 08:00-22:00, in steps of five minutes")
-    opens, _, closes = text.partition("-")
-    return Hours(opens, closes)
+    return Hours(*map(typed.format_clock, clocks))
 
 
 def _format_days(days: SpecialDays) -> str:

@@ -1,0 +1,43 @@
+"""What `deskraft node --check` looks at beyond the configuration: the data folder and the addresses. Nothing is written."""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+from pathlib import Path
+
+from deskraft.node.config.cluster_file import Config
+from deskraft.node.errors import StorageError
+from deskraft.node.storage.data_directory import is_new, owner_of
+from deskraft.node.storage.read_only_disk import ReadOnlyDisk
+
+
+def start_obstacle(config: Config, node_id: str, data_dir: Path) -> str:
+    """Why the node could not start on this machine, as one line; empty if nothing is known."""
+    existing = next(each for each in (data_dir, *data_dir.parents) if os.path.lexists(each))
+    if not existing.is_dir() or not os.access(existing, os.R_OK | os.W_OK | os.X_OK):
+        return f"cannot write to {data_dir}: {existing} is not a writable folder"
+    is_used = existing == data_dir and not is_new(ReadOnlyDisk(data_dir))
+    if is_used:
+        try:
+            owner = owner_of(ReadOnlyDisk(data_dir))
+        except StorageError as error:
+            return f"{data_dir}: {error}"
+        if (owner.cluster, owner.node_id) != (config.cluster, node_id):
+            return f"{data_dir} belongs to member {owner.node_id} of cluster {owner.cluster}, not to {node_id} of {config.cluster}"
+    address = config.nodes[node_id]
+    for host, port in filter(None, (address.listens_raft, address.listens_api, config.web.metrics)):
+        try:
+            _try_binding(host.strip("[]"), port)
+        except OSError as error:
+            if not (is_used and error.errno == errno.EADDRINUSE):  # this very node may be running
+                return f"cannot listen on {host}:{port}: {error.strerror}"
+    return ""
+
+
+def _try_binding(host: str, port: int) -> None:
+    family, kind, protocol, _, address = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)[0]
+    with socket.socket(family, kind, protocol) as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        probe.bind(address)

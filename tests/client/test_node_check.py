@@ -1,0 +1,80 @@
+"""`deskraft node --check` refuses what a start would."""
+
+from __future__ import annotations
+
+import socket
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from deskraft.console import main
+from deskraft.node.config.cluster_file import load_config
+from deskraft.node.config.keyring import Keyring
+from tests.client.fake import free_url
+
+CONFIG = """\
+cluster: demo
+nodes:
+  n1: {{raft: "{raft}", api: "{api}"}}
+  n2: {{raft: "{raft2}", api: "{api2}"}}
+  n3: {{raft: "{raft3}", api: "{api3}"}}
+data_dir: data
+secret_file: secret
+bootstrap:
+  admin: {{login: admin, password_env: DESKRAFT_ADMIN_PASSWORD}}
+  spaces:
+    - {{id: hq, name: Office, timezone: UTC, opens: 9:00, closes: 18, slot_minutes: 60, seats: [{seats}]}}
+"""
+
+
+@pytest.fixture
+def check(tmp_path: Path):
+    assert Keyring.create(tmp_path / "secret")
+
+    def run(password="a long pass phrase", **changes):
+        names = ("raft", "api", "raft2", "api2", "raft3", "api3")
+        addresses = {
+            name: free_url().replace("http://127.0.0.1", f"127.0.0.{at}") for at, name in enumerate(names, 1)
+        }
+        path = tmp_path / "cluster.yml"
+        path.write_text(CONFIG.format(**addresses | {"seats": "A1"} | changes))
+        words = ["node", "--config", str(path), "--id", "n1", "--check"]
+        done = CliRunner().invoke(main, words, env={"DESKRAFT_ADMIN_PASSWORD": password})
+        return done.exit_code, done.stderr
+
+    return run
+
+
+def test_hours_may_be_written_without_quotes(check, tmp_path: Path) -> None:
+    assert check() == (0, "")
+    (space,) = load_config(tmp_path / "cluster.yml").bootstrap.spaces
+    assert (space.opens_minutes, space.closes_minutes) == (540, 1080)
+    assert not (tmp_path / "data").exists()
+
+
+def test_too_many_seats(check) -> None:
+    status, error = check(seats=", ".join(f"S{number}" for number in range(1001)))
+    assert status == 2 and "seats: 1001 seats; a space can have at most 1000" in error
+
+
+def test_no_password_for_the_first_start(check) -> None:
+    status, error = check(password=None)
+    assert status == 2 and "set DESKRAFT_ADMIN_PASSWORD" in error
+
+
+def test_a_port_in_use(check) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        status, error = check(api=f"127.0.0.1:{taken.getsockname()[1]}")
+    assert status == 2 and "cannot listen on" in error
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [("data", "is not a writable folder"), ("data/n1/identity.json", "deskraft migrate")],
+)
+def test_an_unusable_data_folder(check, tmp_path: Path, name, expected) -> None:
+    (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+    (tmp_path / name).write_text('{"format": 1}')
+    status, error = check()
+    assert status == 2 and expected in error

@@ -1,0 +1,114 @@
+"""The command line takes dates, times and names as people type them."""
+
+from __future__ import annotations
+
+from datetime import date, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from deskraft.wire.typed import parse_clock, parse_clock_range, parse_day
+from tests.client.fake import BOOKING, SPACE, FakeNode, ok
+from tests.client.test_cli import Shell, shell
+
+__all__ = ["shell"]
+
+FIRST, SECOND = (f"019ab0c2-7f3e-7d55-9c1e-0d1f2a{end}" for end in ("3b4c5d", "774c5d"))
+
+
+@pytest.fixture
+def member(shell: Shell, node: FakeNode) -> Shell:
+    node.on("POST /book", ok(BOOKING, 201))
+    later = {"id": SECOND, "starts_at": "2026-12-01T15:00:00+03:00", "ends_at": "2026-12-01T16:00:00+03:00"}
+    node.on("GET /api/v1/bookings", ok({"items": [BOOKING | {"id": FIRST}, BOOKING | later], "next": None}))
+    for each in (FIRST, SECOND):
+        node.on(f"POST /api/v1/bookings/{each}/cancel", ok(BOOKING | {"id": each, "status": "cancelled"}))
+    assert shell("login", "ada").exit_code == 0
+    return shell
+
+
+def test_times() -> None:
+    typed = ["9", "9:00", " 09.00 ", "9am", "9 PM", "12am", "12:30pm", "24:00"]
+    assert [parse_clock(each) for each in typed] == [540, 540, 540, 540, 1260, 0, 750, 1440]
+    assert {parse_clock(each) for each in ("", "9:0", "9:60", "24:05", "13pm", "900", "9-00", "٩")} == {None}
+    ranges = ["19:00-21:00", "9 – 17", "1-5pm", "9-5pm", "9-"]
+    assert [parse_clock_range(each) for each in ranges] == [
+        (1140, 1260),
+        (540, 1020),
+        (780, 1020),
+        (540, 1020),
+        None,
+    ]
+
+
+def test_dates() -> None:
+    wednesday = date(2030, 11, 27)
+    typed = ["02.12.2030", "2030-12-2", "Monday", "пн", "today", "wed", "Завтра"]
+    assert [parse_day(each, wednesday).day for each in typed] == [2, 2, 2, 2, 27, 27, 28]
+    assert {parse_day(each, wednesday) for each in ("02/12/2030", "02.12.30", "31.02.2030", "soon")} == {None}
+
+
+@pytest.mark.parametrize(
+    ("typed", "time", "slots"),
+    [("9", "09:00", 1), ("10.00", "10:00", 1), ("19:00-21:00", "19:00", 2), ("22-2", "22:00", 4)],
+)
+def test_book_sends_what_was_meant(member: Shell, node: FakeNode, typed, time, slots) -> None:
+    done = member("book", "a1", "02.12.2030", typed, "--space", "HQ")
+    body = node.asked("POST /book")[0].body
+    assert (body["space"], body["date"], body["time"], body.get("slots", 1)) == (
+        "hq",
+        "2030-12-02",
+        time,
+        slots,
+    )
+    assert "A1 in Коворкинг на Мясницкой: 2026-12-01 10:00" in done.stdout
+
+
+@pytest.mark.parametrize("zone", ["Pacific/Kiritimati", "Pacific/Pago_Pago"])
+def test_tomorrow_is_that_of_the_space(member: Shell, node: FakeNode, zone) -> None:
+    node.on("GET /api/v1/spaces", ok({"items": [SPACE | {"timezone": zone}], "next": None}))
+    before = datetime.now(ZoneInfo(zone)).date()
+    member("book", "A1", "tomorrow", "9")
+    sent = date.fromisoformat(node.asked("POST /book")[0].body["date"]) - timedelta(days=1)
+    assert sent in (before, datetime.now(ZoneInfo(zone)).date())
+
+
+def test_a_range_counts_the_hour_that_comes_twice(member: Shell, node: FakeNode) -> None:
+    node.on("GET /api/v1/spaces", ok({"items": [SPACE | {"timezone": "Europe/Berlin"}], "next": None}))
+    member("book", "A1", "2030-10-27", "0-6")
+    assert node.asked("POST /book")[0].body["slots"] == 7
+
+
+@pytest.mark.parametrize(
+    ("words", "error"),
+    [
+        (("book", "A1", "today", "9-10:30"), "not a whole number of slots of 60 minutes"),
+        (("book", "A1", "today", "9-11", "--slots", "3"), "not both"),
+        (("book", "A1", "02/12/2030", "9"), "is not a date such as"),
+        (("cancel", "4c5d"), "can mean several bookings"),
+        (("cancel", "a1", "01.12.2026"), "add the time"),
+        (("bok",), "Did you mean 'book'"),
+    ],
+)
+def test_what_is_unclear_is_refused(member: Shell, node: FakeNode, words, error) -> None:
+    node.seen.clear()
+    done = member(*words)
+    assert (done.exit_code, error in done.stderr) == (2, True), done.stderr
+    assert not [each for each in node.seen if each.method == "POST"]
+
+
+@pytest.mark.parametrize("words", [("774C5D",), ("а1", "01.12.2026", "15")])
+def test_cancel_finds_the_booking(member: Shell, node: FakeNode, words) -> None:
+    assert member("cancel", *words).exit_code == 0
+    assert len(node.asked(f"POST /api/v1/bookings/{SECOND}/cancel")) == 1
+
+
+def test_other_commands_resolve_seats_and_id_ends(member: Shell, node: FakeNode) -> None:
+    member("move", "3b4c5d", "--seat", "a2 У ОКНА")
+    assert node.asked(f"POST /api/v1/bookings/{FIRST}/move")[0].body["seat_id"] == "A2"
+    member("basket", "a1 02.12.2030 9-11", "A2 у окна 2030-12-02 9 x3")
+    items = [each for each in node.seen if each.method == "POST"][-1].body["items"]
+    assert [(each["seat_id"], each["time"], each["slots"]) for each in items] == [
+        ("A1", "09:00", 2),
+        ("A2", "09:00", 3),
+    ]
