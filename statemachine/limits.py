@@ -177,6 +177,7 @@ MAX_CLOSING_RANGES = 4_096  # that travel with one change; before version 3 node
 MAX_ZONE_OFFSETS = 1_024  # changes of one time zone's UTC offset in the bookable years
 MAX_LINE_WINDOWS = 4_096  # that travel with one change; who waits on the days beyond is outdated
 MAX_PLACE = 1_000_000  # x and y on the plan; nodes answer invalid-body
+MAX_ROOM_CAPACITY = 1_000  # people in a room
 MAX_PLAN_SIZE = 100 * MAX_PLACE  # a seat's size and offset, in hundredths; nodes answer invalid-body
 MAX_GRID_WINDOWS = 64
 MAX_WINDOW_SLOTS = 2 * 288

@@ -218,6 +218,8 @@ SINCE: dict[str, int] = {
     "SeatDetails.height": 3,
     "SeatDetails.offset_x": 3,
     "SeatDetails.offset_y": 3,
+    "SeatDetails.kind": 3,
+    "SeatDetails.capacity": 3,
     "AddPicturePart": 3,
     "PutPicture.parts": 3,
     "PutPicture.discard": 3,

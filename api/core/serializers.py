@@ -162,7 +162,7 @@ def seat_view(seat_id: str, label: str, space: Space, state: State) -> SeatView:
     fields = {each.field_id: each.value for each in details.values}
     return SeatView(
         seat_id, details.label, zone_name, details.attributes, *place, outages, fields, details.floor or None, details.turn,
-        details.width, details.height, details.offset_x, details.offset_y,
+        details.width, details.height, details.offset_x, details.offset_y, details.kind or "desk", details.capacity or None,
     )  # fmt: skip
 
 

@@ -217,7 +217,7 @@ class OutageView(Struct, frozen=True):
 
 
 class SeatView(Struct, frozen=True):
-    """One desk. `x` and `y` are its upper left corner on the plan, before it is turned around its centre."""
+    """One desk or room. `x` and `y` are its upper left corner on the plan, before it is turned around its centre."""
 
     id: str
     label: str
@@ -236,6 +236,8 @@ class SeatView(Struct, frozen=True):
     height: PlanSize = 0
     offset_x: PlanOffset = 0
     offset_y: PlanOffset = 0
+    kind: Annotated[str, known("desk", "room")] = "desk"
+    capacity: Annotated[int | None, Meta(description="People in a room, the organiser included.")] = None
 
 
 class FloorPictureView(Struct, frozen=True):

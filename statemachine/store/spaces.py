@@ -26,6 +26,7 @@ class SpaceStore:
         self.picture_parts: dict[str, PicturePart] = {}  # by id, oldest upload first
         # Derived: the spaces whose people sit in no other one meanwhile.
         self.exclusive: set[str] = set()
+        self.rooms: dict[str, set[str]] = {}  # derived: seat ids by space; no space has an empty one
         self._labels: dict[str, tuple[Space, dict[str, str]]] = {}  # derived when asked for
         self._seat_indexes: dict[str, SeatIndex] = {}  # the same
 
@@ -44,13 +45,14 @@ class SpaceStore:
             self.drop_kiosk(space_id, kiosk_id)
         for floor in list(self.pictures.get(space_id, ())):
             self.drop_picture(space_id, floor)
-        for by_space in (self.by_id, self.rules, self._labels, self._seat_indexes):
+        for by_space in (self.by_id, self.rules, self.rooms, self._labels, self._seat_indexes):
             by_space.pop(space_id, None)
         self.exclusive.discard(space_id)
 
     def drop_seat(self, space_id: str, seat_id: str) -> None:
         """Remove the details and the kiosks of a seat that its space no longer lists."""
         self.seat_details.pop(seat_name(space_id, seat_id), None)
+        self._note_kind(space_id, seat_id, room=False)
         for kiosk in [each for each in self.kiosks.get(space_id, {}).values() if each.seat_id == seat_id]:
             self.drop_kiosk(space_id, kiosk.id)
 
@@ -74,6 +76,19 @@ class SpaceStore:
         self._changes.note(SPACES)
         self.seat_details[seat_name(details.space_id, details.seat_id)] = details
         self._seat_indexes.pop(details.space_id, None)
+        self._note_kind(details.space_id, details.seat_id, room=details.kind == "room")
+
+    def _note_kind(self, space_id: str, seat_id: str, *, room: bool) -> None:
+        if room:
+            self.rooms.setdefault(space_id, set()).add(seat_id)
+        elif seat_id in self.rooms.get(space_id, ()):
+            self.rooms[space_id].remove(seat_id)
+            if not self.rooms[space_id]:
+                del self.rooms[space_id]
+
+    def is_room(self, space_id: str, seat_id: str) -> bool:
+        """Whether a seat is a meeting room; any other seat is a desk."""
+        return seat_id in self.rooms.get(space_id, ())
 
     def put_rules(self, rules: SpaceRules) -> None:
         """Set the rules of a space."""

@@ -265,7 +265,7 @@ async def test_seats_come_move_and_go(node: Node) -> None:
     nook = shown["seats"][-1]
     assert nook == {
         **body, "attributes": ["monitor", "quiet"], "outages": [], "fields": {}, "floor": None, "turn": 0,
-        "width": 0, "height": 0, "offset_x": 0, "offset_y": 0,
+        "width": 0, "height": 0, "offset_x": 0, "offset_y": 0, "kind": "desk", "capacity": None,
     }  # fmt: skip
     for more, found in (
         ("&attributes=quiet", {"A1", "N1"}),

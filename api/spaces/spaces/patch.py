@@ -245,11 +245,23 @@ def rules_with_days(body: DaysBody, rules: SpaceRules) -> SpaceRules:
 
 def new_details(body: NewSeatBody, seat: Seat, rules: SpaceRules) -> SeatDetails:
     """The seat of a space with these rules that a body describes."""
-    return SeatDetails(
+    details = SeatDetails(
         rules.space_id, seat.id, seat.label, body.zone, _attributes(body.attributes), body.x, body.y,
         values=_values(body.fields, (), rules), floor=body.floor, turn=body.turn,
         width=body.width, height=body.height, offset_x=body.offset_x, offset_y=body.offset_y,
     )  # fmt: skip
+    return _with_kind(details, body)
+
+
+def _with_kind(details: SeatDetails, body: NewSeatBody | SeatChangeBody) -> SeatDetails:
+    """A room needs a capacity; one that becomes a desk loses it."""
+    room = bool(details.kind) if body.kind is msgspec.UNSET else body.kind == "room"
+    capacity = details.capacity * room if body.capacity is msgspec.UNSET else body.capacity or 0
+    if room and not capacity:
+        raise _wrong("/capacity", "is missing: a room needs one")
+    if not room and capacity > 1:
+        raise _wrong("/capacity", 'is for rooms only: set kind to "room"')
+    return msgspec.structs.replace(details, kind="room" if room else "", capacity=capacity * room)
 
 
 def details_after(body: SeatChangeBody, state: State, space: Space, seat_id: str) -> SeatDetails:
@@ -258,7 +270,8 @@ def details_after(body: SeatChangeBody, state: State, space: Space, seat_id: str
     if before is None:
         label = state.spaces.labels_of(space)[seat_id]
         before = SeatDetails(space.id, seat_id, label)
-    given: SeatDetails = _replaced(before, body, leave={"attributes", "outages"})
+    given: SeatDetails = _replaced(before, body, leave={"attributes", "outages", "kind", "capacity"})
+    given = _with_kind(given, body)
     attributes = before.attributes
     if isinstance(body.attributes, tuple):
         attributes = _attributes(body.attributes)

@@ -19,6 +19,7 @@ from deskraft.statemachine.limits import (
     MAX_PLACE,
     MAX_PLAN_SIZE,
     MAX_REASON_CHARS,
+    MAX_ROOM_CAPACITY,
     MAX_SEAT_FIELDS,
     MAX_SEATS_PER_SPACE,
     MAX_ZONES,
@@ -64,6 +65,13 @@ PlanSize = Annotated[
 PlanOffset = Annotated[
     int, Meta(ge=0, le=MAX_PLAN_SIZE, description="Added to `x` or `y`, in hundredths of the plan's unit.")
 ]
+SeatKind = Literal["desk", "room"]
+Capacity = Annotated[
+    int,
+    Meta(
+        ge=1, le=MAX_ROOM_CAPACITY, description="People in a room, the organiser included. A room needs one."
+    ),
+]
 Attributes = Annotated[tuple[Attribute, ...], Meta(max_length=4)]
 FieldValues = Annotated[
     dict[str, bool | int | str | None],
@@ -98,6 +106,8 @@ class NewSeatBody(Body, frozen=True, omit_defaults=True):
     height: PlanSize = 0
     offset_x: PlanOffset = 0
     offset_y: PlanOffset = 0
+    kind: SeatKind = "desk"
+    capacity: Capacity | None = None
 
 
 class PlainSeatBody(Body, frozen=True, omit_defaults=True):
@@ -274,6 +284,8 @@ class SeatChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     height: PlanSize | UnsetType = UNSET
     offset_x: PlanOffset | UnsetType = UNSET
     offset_y: PlanOffset | UnsetType = UNSET
+    kind: SeatKind | UnsetType = UNSET
+    capacity: Capacity | UnsetType | None = UNSET
 
 
 class ListedSeatBody(SeatChangeBody, frozen=True, omit_defaults=True, kw_only=True):

@@ -149,6 +149,8 @@ class SeatDetails(Record, frozen=True, tag="seat"):
     height: int = 0
     offset_x: int = 0
     offset_y: int = 0
+    kind: Literal["", "room"] = ""  # empty: a desk
+    capacity: int = 0  # of a room: how many people it holds, the organiser included
 
 
 class SpaceChange(Record, frozen=True, tag="space-change"):

@@ -52,6 +52,7 @@ from deskraft.statemachine.limits import (
     MAX_PLACE,
     MAX_PLAN_SIZE,
     MAX_REASON_CHARS,
+    MAX_ROOM_CAPACITY,
     MAX_SEATS_PER_SPACE,
     MAX_SPACES,
     MAX_SPECIAL_DAYS,
@@ -540,6 +541,7 @@ def are_details_sound(details: SeatDetails) -> bool:
         and list(details.attributes) == sorted(set(details.attributes))
         and all(place is None or 0 <= place <= MAX_PLACE for place in (details.x, details.y))
         and 0 <= min(lengths) <= max(lengths) <= MAX_PLAN_SIZE
+        and (0 < details.capacity <= MAX_ROOM_CAPACITY if details.kind else not details.capacity)
         and len(outages) <= MAX_OUTAGES
         and _are_ranges(_ranges_of(details))
         and all(len(each.reason) <= MAX_REASON_CHARS for each in outages)
