@@ -42,6 +42,7 @@ class ApplyContext:
         "index",
         "may_start",
         "now_ms",
+        "refunded_groups",
         "verdicts",
         "work",
     )
@@ -56,6 +57,7 @@ class ApplyContext:
         self.may_start = True  # whether the budget admits the current command
         # By user and waitlist entry. Cleared before each command; a rule that changes a user's bookings or limits removes theirs.
         self.verdicts: dict[str, dict[str, Verdict]] = {}
+        self.refunded_groups: dict[str, None] = {}  # got passes back; their waiting members are served next
         self.deferred_users: set[str] = set()  # all of whose waitlist entries were deferred since `allow`
 
     def allow(self, work: int) -> None:

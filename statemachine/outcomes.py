@@ -14,6 +14,7 @@ from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.checkin.model import CheckInRule
+from deskraft.statemachine.booking.passes.model import Adjusted
 from deskraft.statemachine.booking.series.model import SeriesResult
 from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
@@ -143,6 +144,11 @@ Code = Literal[
     "too-much-that-month",
     "too-late-to-cancel",
     "too-late-to-book",
+    "no-pass",  # with what is needed, and what is left
+    "pass-expired",  # a grant whose expiry is past
+    "balance-too-low",  # for a correction
+    "too-many-passes",
+    "group-has-passes",
     "out-of-service",  # the seat, at that time; with alternatives
 ]
 
@@ -240,6 +246,7 @@ class Outcome(Record, frozen=True):
         | Imported
         | Invitation
         | AccessToken
+        | Adjusted
         | None
     ) = None
     alternatives: tuple[Alternative, ...] = ()

@@ -45,6 +45,7 @@ from deskraft.statemachine.booking.bookings.model import BookingCommand, Booking
 from deskraft.statemachine.booking.checkin.model import CheckinCommand, CheckinEvent
 from deskraft.statemachine.booking.front_desk.model import FrontDeskCommand, FrontDeskEvent
 from deskraft.statemachine.booking.moves.model import MoveCommand, MoveEvent
+from deskraft.statemachine.booking.passes.model import PassCommand, PassEvent
 from deskraft.statemachine.booking.series.model import SeriesCommand
 from deskraft.statemachine.booking.waitlist.model import WaitlistCommand, WaitlistEvent
 from deskraft.statemachine.cluster.backups.model import BackupCommand
@@ -96,6 +97,7 @@ Command = (
     | CheckinCommand
     | FrontDeskCommand
     | MoveCommand
+    | PassCommand
     | SeriesCommand
     | WaitlistCommand
     | BackupCommand
@@ -135,6 +137,7 @@ Event = (
     | CheckinEvent
     | FrontDeskEvent
     | MoveEvent
+    | PassEvent
     | WaitlistEvent
     | BootstrapEvent
     | CalendarEvent

@@ -17,6 +17,7 @@ from deskraft.statemachine.booking import deadlines
 from deskraft.statemachine.booking.approval.rules import lapse
 from deskraft.statemachine.booking.checkin.rules import nobody_came
 from deskraft.statemachine.booking.front_desk.rules import forget_guest
+from deskraft.statemachine.booking.passes import rules as passes
 from deskraft.statemachine.booking.waitlist import rechecks
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded
 from deskraft.statemachine.booking.waitlist.rules import serve_postponed
@@ -39,6 +40,7 @@ from deskraft.statemachine.store.timers import (
     CHANGE_DUE,
     GUEST_DUE,
     LAPSE_DUE,
+    LOT_DUE,
     POSTPONED_DUE,
     RECHECK_DUE,
     REMINDER_DUE,
@@ -136,6 +138,8 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
             serve_postponed(tables, context, tables.waitlist.by_id[subject_id])
         elif due.startswith(RECHECK_DUE):
             rechecks.resume(tables, context, subject_id)
+        elif due.startswith(LOT_DUE):
+            passes.expire(tables, context, subject_id)
         elif due.startswith(CHANGE_DUE):
             pending.resume(tables, context, subject_id)
         elif not deadlines.restart_grace(tables, subject_id):

@@ -14,6 +14,7 @@ Scope = Literal[
     "bookings:write",
     "admin:spaces",
     "admin:people",
+    "admin:passes",
     "admin:reports",
     "admin:events",
     "admin:cluster",
@@ -21,13 +22,15 @@ Scope = Literal[
 ]
 NEVER = "never"  # needs a log-in session
 ALWAYS = ""
-PART_OF = {"admin:backup": "admin:cluster"}  # the wider scope opens these calls, too
+# The wider scope opens these calls, too.
+PART_OF = {"admin:backup": "admin:cluster", "admin:passes": "admin:people"}
 # Those that a token for some spaces only may have: `space_bounds.py`.
 BY_SPACE = frozenset({"bookings:read", "bookings:write", "admin:spaces", "admin:reports"})
 
 _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/me/favourites", "bookings"),
     ("/api/v1/me/visibility", "bookings"),
+    ("/api/v1/me/passes", "bookings"),
     ("/api/v1/me/", NEVER),
     ("/api/v1/auth/", NEVER),
     ("/api/v1/admin/sso", NEVER),
@@ -39,6 +42,7 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/admin/holidays", "admin:spaces"),
     ("/api/v1/admin/users", "admin:people"),
     ("/api/v1/admin/groups", "admin:people"),
+    ("/api/v1/admin/passes", "admin:passes"),
     ("/api/v1/admin/invitations", "admin:people"),
     ("/api/v1/admin/import", "admin:people"),
     ("/api/v1/admin/export", "admin:reports"),

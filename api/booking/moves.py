@@ -14,7 +14,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, starter
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, booking_answer
 from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
-from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, zone_of
+from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, week_of, zone_of
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer, raw_json_answer
 from deskraft.api.core.routes import Routes
@@ -81,7 +81,7 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
         start_cell = booking.start_cell if start_of is None else start_of(space)
         length = booking.end_cell - booking.start_cell
         if start_cell == booking.start_cell and body.slots in (None, length / space.slot_cells):
-            want = at_its_time(booking, seat_id, space.revision)
+            want = at_its_time(booking, seat_id, space.revision, week_of(space, booking.start_cell))
         else:
             slots = body.slots or slots_of(length, space)
             grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))

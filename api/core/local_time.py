@@ -146,6 +146,11 @@ def periods_of(zone_name: str, day: date) -> tuple[tuple[int, int], tuple[int, i
     return (cells[0], cells[1]), (cells[2], cells[3])
 
 
+def week_of(space: Space, cell: int) -> tuple[int, int]:
+    """The local week of a cell, from Monday."""
+    return periods_of(space.timezone, local_date(space, cell))[0]
+
+
 def _days(first: date, last: date) -> Iterator[date]:
     while first <= last:
         yield first

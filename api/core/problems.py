@@ -312,6 +312,17 @@ KINDS: dict[str, Kind] = {
         "That is too much for one month",
         "You have `left` of `limit` minutes left in this space that month.",
     ),
+    "no-pass": Kind(
+        409,
+        "There are not enough passes",
+        "The booking needs `limit` and the balance is `left`: desk days, or minutes for a room. Staff can grant more.",
+    ),
+    "pass-expired": Kind(422, "That expiry date is in the past", "Nothing was granted."),
+    "balance-too-low": Kind(409, "The balance is too low", "A correction cannot make it negative."),
+    "too-many-passes": Kind(
+        409, "No more passes can be granted", "Use an expiry date that this balance already has."
+    ),
+    "group-has-passes": Kind(409, "The group still has passes", "Correct its balance to zero first."),
     "too-late-to-book": Kind(
         409, "It is too late to book this", "The space has to be booked at least `limit` minutes ahead."
     ),

@@ -119,6 +119,7 @@ def space_view(space: Space, state: State, reader_id: str) -> SpaceView:
                 each.release_minutes,
                 each.hidden,
                 each.approval_minutes,
+                passes_required=each.passes_required,
             )
             for each in rules.zones
             if each.zone not in unseen
@@ -190,6 +191,7 @@ def policy_view(policy: Policy) -> PolicyView:
         weekly_minutes=policy.weekly_minutes or None,
         monthly_minutes=policy.monthly_minutes or None,
         one_seat_everywhere=policy.one_seat_everywhere,
+        passes_required=policy.passes_required,
     )
 
 

@@ -17,6 +17,7 @@ from deskraft.wire.bookings import (
 from deskraft.wire.factors import FactorView
 from deskraft.wire.fields import Instant, Named, known
 from deskraft.wire.groups import GroupNameView
+from deskraft.wire.passes import PassesView
 from deskraft.wire.security_log import SecurityRecordView
 from deskraft.wire.spaces import PolicyView
 from deskraft.wire.sso import IdentityView, ProviderNameView
@@ -302,6 +303,9 @@ class ExportView(Struct, frozen=True):
     ] = {}
     factors: Annotated[list[FactorView], Meta(description="Second factors.")] = []
     identities: Annotated[list[IdentityView], Meta(description="Links to identity providers.")] = []
+    passes: Annotated[PassesView | None, Meta(description="Balances and the ledger, in the first part.")] = (
+        None
+    )
 
 
 class OneTimePasswordView(Struct, frozen=True):

@@ -71,6 +71,12 @@ class AvailabilityView(Struct, frozen=True):
         int | None,
         Meta(description="The longest booking that the reader's policy and quotas still allow on this date."),
     ] = None
+    no_pass_seats: Annotated[
+        list[str],
+        Meta(
+            description="Seats for which the reader has no pass on this date. Left out when there are none."
+        ),
+    ] = []
 
 
 class SeatHistoryView(Struct, frozen=True):
@@ -174,6 +180,7 @@ class PolicyView(Struct, frozen=True):
     approval_minutes: Annotated[
         int | None, Meta(description="Staff has to approve bookings within that time.")
     ] = None
+    passes_required: Annotated[bool, Meta(description="A booking spends desk days or room hours.")] = False
 
 
 class ZoneRulesView(Struct, frozen=True):
@@ -189,6 +196,7 @@ class ZoneRulesView(Struct, frozen=True):
     approval_minutes: Annotated[
         int, Meta(description="Staff has to approve bookings there within that time; 0: as in the space.")
     ] = 0
+    passes_required: Annotated[bool, Meta(description="A booking there spends passes.")] = False
 
 
 class GroupPolicyView(Struct, frozen=True):

@@ -63,6 +63,7 @@ from deskraft.statemachine.booking.bookings.model import (
 from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, CheckInSet
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.passes.model import PassesChanged, in_units
 from deskraft.statemachine.booking.waitlist.model import (
     WaiterPromoted,
     WaitingBegun,
@@ -442,6 +443,22 @@ def _group_set(event: GroupSet) -> EventStory:
     return EventStory("deskraft.group.set", f"groups/{group.id}", event.at_ms, data)
 
 
+def _passes_changed(event: PassesChanged) -> EventStory:
+    data = {
+        "user_id": event.user_id or None,
+        "group_id": event.group_id or None,
+        "unit": event.unit,
+        "kind": event.kind,
+        "amount": in_units(event.unit, event.amount),
+        "balance": in_units(event.unit, event.balance),
+        "by_user_id": event.by_user_id,
+    }
+    subject = f"groups/{event.group_id}" if event.group_id else f"users/{event.user_id}"
+    return EventStory(
+        "deskraft.passes.changed", subject, event.at_ms, data, _owners(event.user_id) if event.user_id else ()
+    )
+
+
 def _group_removed(event: GroupRemoved) -> EventStory:
     data = {"group_id": event.group_id, "by_user_id": event.by_user_id}
     return EventStory("deskraft.group.removed", f"groups/{event.group_id}", event.at_ms, data)
@@ -575,6 +592,7 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     ChoicesChanged: lambda event: _user_story("choices-changed", event),
     GroupSet: _group_set,
     Invited: _invited,
+    PassesChanged: _passes_changed,
     GroupRemoved: _group_removed,
     AccountErased: lambda event: _user_story("erased", event),
     AccountLapsing: lambda event: _user_story("lapsing", event),

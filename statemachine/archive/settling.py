@@ -106,6 +106,7 @@ def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, 
     )
     _append(tables, facts, user_id, personal)
     bookings.remove(booking, at)
+    tables.passes.drop_payment(booking.id)
     series = tables.bookings.series_of(booking)
     if series is not None and not _has_bookings(tables, series):
         ids = [each.id for each in bookings.series_by_user[user_id]]

@@ -6,7 +6,8 @@ can be booked. It judges the difference between before and after, in this order:
 1. the place: it exists, is open and is not past (`bookings/placement.py`);
 2. what a change gives up: the cancellation cutoff;
 3. the seat: who may sit there (`seat_breach`);
-4. what the person gains: the limits of their policy (`personal_limits.py`).
+4. what the person gains: the limits of their policy (`personal_limits.py`);
+5. what it costs: their passes (`passes/charging.py`), which bind a member even when an administrator books for them.
 
 A new rule that differs from seat to seat belongs in `seat_breach`, and any other in `personal_limits.CHECKS`. Whether somebody else has the
 seat is left to occupancy (`placement.claim`). `decide` changes nothing, so reads call it too, with a context of their own.
@@ -25,6 +26,7 @@ from deskraft.statemachine.booking.bookings.placement import (
     validate_placement,
     validate_slots,
 )
+from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.policies import DECISION_VERSION, Breach, covers
 from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
 from deskraft.statemachine.outcomes import Code
@@ -52,7 +54,7 @@ def decide(
 
     `for_user_id`: whose booking it will be, when not the actor's. `begun`: the place may have begun. `leaving`: the booking that moves
     there. `beside`: the places that the same command books before it. `any_seat`: the seat stands for all, and the caller asks
-    `seat_breach` about each. `exempt`: the actor is known to be an administrator.
+    `seat_breach` and a `Payer` about each. `exempt`: the actor is known to be an administrator, and the caller sees to the passes.
     """
     fault = (
         validate_placement(tables, context, want, begun=begun)
@@ -63,13 +65,16 @@ def decide(
         return fault, None
     if not (tables.spaces.rules or tables.accounts.own_limits):
         return None
+    user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
+    payer = (
+        None if any_seat or exempt else payer_for(tables, context, actor_id, user_id, want, leaving, beside)
+    )
     if exempt or (actor_id and policies.is_administrator(tables, actor_id)):
-        return None
+        return None if payer is None else payer.breach(want.seat_id)
     if tables.version < DECISION_VERSION:
         return deprecated.check_booking_policy(
             tables, context, actor_id, want, leaving, beside, for_user_id, any_seat=any_seat
         )
-    user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     held = leaving
     if leaving is not None:
         if (breach := _cutoff_breach(tables, context, actor_id, leaving, want)) is not None:
@@ -83,7 +88,8 @@ def decide(
             closed = policies.closed_zones(tables, whose, want.space_id)
             if (breach := seat_breach(tables, context, closed, want, want.seat_id, held)) is not None:
                 return breach
-    return personal_limits.first_breach(tables, context, actor_id, user_id, want, held, beside)
+    breach = personal_limits.first_breach(tables, context, actor_id, user_id, want, held, beside)
+    return breach if breach is not None or payer is None else payer.breach(want.seat_id)
 
 
 def seat_breach(

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking import decision, deprecated, policies
 from deskraft.statemachine.booking.bookings.alternatives import find_alternatives
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat
+from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.limits import MAX_ALTERNATIVES_TRIED
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -33,9 +34,12 @@ def alternatives_to(
     if tables.version < policies.DECISION_VERSION:
         return deprecated.free_places(tables, whose, want)
     closed = policies.closed_zones(tables, whose, want.space_id)
+    payer = payer_for(tables, context, actor_id, for_user_id or actor_id, want, beside=beside)
 
     def may(seat_id: str, start_cell: int) -> bool:
         if start_cell == want.start_cell and leaving is None:  # the time has been judged
+            if payer is not None and payer.breach(seat_id) is not None:
+                return False
             return decision.seat_breach(tables, context, closed, want, seat_id) is None
         if context.exhausted:
             return False

@@ -35,6 +35,7 @@ from deskraft.statemachine.booking.approval.held_places import held_besides, occ
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, BookingDetails
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
+from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.booking.waitlist.model import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
@@ -622,3 +623,33 @@ def _load_reset(tables: Tables, pending: PendingReset) -> None:
     require(pending.user_id not in tables.accounts.resets, "two links for one password")
     require(pending.user_id in tables.accounts.users, "a link for nobody's password")
     tables.accounts.put_reset(pending)
+
+
+@_table("pass_accounts", PassAccount, lambda tables, _: listed(tables.passes.accounts.values()))
+def _load_pass_account(tables: Tables, account: PassAccount) -> None:
+    key, amounts = account.key, [lot.amount for lot in account.lots]
+    require(key not in tables.passes.accounts, "passes of a holder twice")
+    require(
+        key.user_id in tables.accounts.users or key.group_id in tables.accounts.groups, "passes of nobody"
+    )
+    require(sum(amounts) == account.balance and min(amounts, default=1) > 0, "passes that do not add up")
+    tables.passes.put_account(account)
+
+
+@_table("pass_payments", Payment, lambda tables, _: listed(tables.passes.payments.values()))
+def _load_payment(tables: Tables, payment: Payment) -> None:
+    require(payment.booking_id in tables.bookings.by_id, "a payment for no booking")
+    require(payment.booking_id not in tables.passes.payments, "a booking paid twice")
+    tables.passes.put_payment(payment)
+
+
+@_table("pass_ledger", LedgerLine, lambda tables, _: listed(tables.passes.ledger.values()))
+def _load_ledger_line(tables: Tables, line: LedgerLine) -> None:
+    require(line.number > tables.passes.count, "a ledger out of order")
+    tables.passes.add_line(line)
+
+
+@_table("pass_ledger_count", int, lambda tables, _: listed(filter(None, [tables.passes.count])))
+def _load_ledger_count(tables: Tables, count: int) -> None:
+    require(count >= tables.passes.count, "more lines in the ledger than were written")
+    tables.passes.count = count

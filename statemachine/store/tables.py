@@ -15,6 +15,7 @@ from sys import maxsize
 
 from deskraft.statemachine.archive.store import ArchiveStore, Positions
 from deskraft.statemachine.booking.bookings.alternatives import Finder
+from deskraft.statemachine.booking.passes.store import PassStore
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.cluster.keys.model import DataKey, SigningKey
@@ -82,6 +83,7 @@ class Tables:
         self.series_positions = Positions()
         self.check_ins = CheckInStore(self.timers)
         self.requests = RequestStore(self.timers)
+        self.passes = PassStore(self.timers)
         self.pending_changes = PendingChangeStore(self.timers)
         self.zone_data: dict[str, tuple[ZoneData, ...]] = {}  # by time zone, oldest first
         self.waitlist = WaitlistStore(self.timers)

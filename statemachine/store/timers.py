@@ -16,6 +16,7 @@ REQUEST_DUE = "q:"
 BURST_DUE = "n:"
 RECHECK_DUE = "k:"
 CHANGE_DUE = "c:"
+LOT_DUE = "x:"
 # Stale heap entries allowed beyond twice the number of live ones.
 STALE_DUES_KEPT = 1_000
 

@@ -22,6 +22,7 @@ from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.booking.moves import step_view
+from deskraft.api.booking.passes.views import passes_of
 from deskraft.api.booking.series.routes import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.bodies import EmptyBody
@@ -205,6 +206,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         histories=histories,
         security_log=security_log,
         identities=identities_of(state, user.id),
+        passes=None if "cursor" in context.query else passes_of(state, user.id, now_ms),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]
     return json_answer(view, context.index, extra=extra)

@@ -46,6 +46,7 @@ from deskraft.api.core.local_time import (
     local_date,
     open_cells,
     parse_date,
+    week_of,
     zone_of,
 )
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
@@ -376,7 +377,10 @@ def _move_of(state: State, booking: Booking, body: MoveSeriesBody, at: time | No
         found = cell_on(space, local_date(space, start_cell), at)
         start_cell = start_cell if found is None else found
     if start_cell == booking.start_cell and body.slots is None:
-        return MoveBooking(booking.revision, at_its_time(booking, seat_id, space.revision))
+        return MoveBooking(
+            booking.revision,
+            at_its_time(booking, seat_id, space.revision, week_of(space, booking.start_cell)),
+        )
     slots = body.slots or slots_of(booking.end_cell - booking.start_cell, space)
     grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
     return MoveBooking(booking.revision, BookSeat(booking.id, space.id, seat_id, start_cell, slots, grid))

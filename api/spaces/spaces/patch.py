@@ -201,8 +201,10 @@ def _zones(bodies: list[ZoneRulesBody]) -> tuple[ZoneRules, ...]:
     for number, body in enumerate(bodies):
         if any(body.zone == other.zone for other in bodies[:number]):
             raise _wrong(f"/zone_rules/{number}/zone", "stands there more than once")
-        if not body.groups and not body.approval_minutes:
-            raise _wrong(f"/zone_rules/{number}/groups", "are missing, and so is approval_minutes")
+        if not (body.groups or body.approval_minutes or body.passes_required):
+            raise _wrong(
+                f"/zone_rules/{number}/groups", "are missing, and so are approval_minutes and passes_required"
+            )
     return tuple(
         ZoneRules(
             body.zone,
@@ -210,6 +212,7 @@ def _zones(bodies: list[ZoneRulesBody]) -> tuple[ZoneRules, ...]:
             body.release_minutes,
             body.hidden,
             body.approval_minutes,
+            passes_required=body.passes_required,
         )
         for body in sorted(bodies, key=lambda body: body.zone)
     )

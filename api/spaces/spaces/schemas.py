@@ -167,6 +167,7 @@ class PolicyBody(Body, frozen=True, omit_defaults=True):
     monthly_minutes: PolicyNumber | UnsetType = UNSET
     one_seat_everywhere: bool | UnsetType = UNSET
     approval_minutes: PolicyNumber | UnsetType = UNSET
+    passes_required: bool | UnsetType = UNSET
 
 
 class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
@@ -182,6 +183,7 @@ class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
         int,
         Meta(ge=0, le=MAX_POLICY, description="For which staff can approve a booking; 0: as in the space."),
     ] = 0
+    passes_required: bool = False
 
 
 class GroupPolicyBody(Body, frozen=True):

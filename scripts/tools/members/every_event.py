@@ -47,6 +47,7 @@ from deskraft.statemachine.booking.checkin.model import (
 )
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.passes.model import PassesChanged
 from deskraft.statemachine.booking.waitlist.model import (
     WaiterPromoted,
     WaitingBegun,
@@ -133,6 +134,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     GroupsChanged("ann", ("founders",), "root", AT_MS),
     GroupSet(Group("founders", "Founders", "7.2"), "root", AT_MS),
     GroupRemoved("founders", "root", AT_MS),
+    PassesChanged("", "founders", "day", "granted", 10, 10, "root", AT_MS),
     Invited("i1", "root", AT_MS),
     LimitsChanged("ann", "root", AT_MS),
     ChoicesChanged("ann", AT_MS),

@@ -380,6 +380,7 @@ def erase(
     tables.idempotency.forget(scopes)
     erase_archived(tables, user.id)
     tables.bookings.forget_series(user.id)
+    context.work += tables.passes.forget(user_id=user.id)
     forget_user(tables, context, user.id)
     tables.erase_from_events(context, user.id)
     tables.security.forget_origins(user.id)
@@ -424,6 +425,8 @@ def erase_bookings(tables: Tables, context: ApplyContext) -> None:
                 over.append(booking)
         for booking in over:
             tables.bookings.erase(_belonging_to_nobody(booking, context.revision))
+        for booking_id in ids if tables.passes.payments else ():
+            tables.passes.drop_payment(booking_id)
         if over:
             context.record(BookingsErased(tuple(booking.id for booking in over), context.now_ms))
         if user_id not in tables.bookings.by_user:

@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import schedule_follow_ups
 from deskraft.statemachine.booking.checkin import rules as checkin
 from deskraft.statemachine.booking.moves.relocation import relocate
+from deskraft.statemachine.booking.passes.charging import charge_approved
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.limits import MAX_REASON_CHARS
 from deskraft.statemachine.outcomes import Outcome
@@ -65,6 +66,7 @@ def answer_request(
     freed = vacate_approved(tables, before)
     tables.requests.drop(booking.id)
     tables.bookings.move(booking)
+    charge_approved(tables, context, booking)
     context.verdicts.pop(booking.user_id, None)
     schedule_follow_ups(tables, context, booking, expect=not start_was_approved)
     if history.is_checked_in(tables, booking):  # before it was changed and became a request

@@ -15,6 +15,7 @@ from deskraft.statemachine.booking.approval.model import BookingDeclined
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingCancelled
 from deskraft.statemachine.booking.checkin.model import BookingReleased
+from deskraft.statemachine.booking.passes.charging import charge_ended
 from deskraft.statemachine.booking.waitlist.rules import (
     drop_promoted,
     keep_position,
@@ -110,6 +111,8 @@ def _end(
         context.now_ms,
         context.revision,
     )
+    if booking.id in tables.passes.payments:
+        charge_ended(tables, context, before, booking)
     tables.bookings.end(booking)
     context.verdicts.pop(booking.user_id, None)
     tables.occupancy.release(days, before.start_cell, before.end_cell)

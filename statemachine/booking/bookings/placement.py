@@ -12,6 +12,7 @@ from typing import Literal
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.model import BookingRequested, OpenRequest
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid, SeatBooked
+from deskraft.statemachine.booking.passes.charging import charge_new
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded, WaitlistEntry
 from deskraft.statemachine.limits import (
     MAX_BOOKING_CELLS,
@@ -129,6 +130,8 @@ def confirm(
         context.revision,
     )
     tables.bookings.add(booking)
+    if tables.passes.accounts or tables.passes.payments:
+        charge_new(tables, context, booking, want)
     if due_ms:
         ask_staff(tables, context, booking, OpenRequest(booking.id, due_ms))
         context.record(BookingRequested(booking, now_ms, by_user_id))

@@ -42,10 +42,12 @@ class BookingMoved(Record, frozen=True, tag="booking-moved"):
     approved: Alternative | None = None
 
 
-def at_its_time(booking: Booking, seat_id: str, rules_revision: str) -> BookSeat:
+def at_its_time(
+    booking: Booking, seat_id: str, rules_revision: str, week: tuple[int, int] = (0, 0)
+) -> BookSeat:
     """The request for another seat at the time that a booking has, which may be no run of today's slots: the one slot of a grid of its own."""
     length = booking.end_cell - booking.start_cell
-    grid = DayGrid(rules_revision, length, ((booking.start_cell, 1),))
+    grid = DayGrid(rules_revision, length, ((booking.start_cell, 1),), week)
     return BookSeat(booking.id, booking.space_id, seat_id, booking.start_cell, 1, grid)
 
 

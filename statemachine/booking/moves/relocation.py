@@ -24,10 +24,12 @@ from deskraft.statemachine.booking.bookings.model import (
     Booking,
     BookingAffected,
     BookingStatus,
+    BookSeat,
     StepKind,
 )
 from deskraft.statemachine.booking.bookings.placement import ask_staff, is_retired, notify_colleagues
 from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
+from deskraft.statemachine.booking.passes.charging import charge_change
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -44,10 +46,11 @@ def relocate(
     due_ms: int = 0,
     cause: Cause = "",
     reason: str = "",
+    want: BookSeat | None = None,
 ) -> tuple[Booking, int]:
     """Put a booking at a place that is free or its own. Returns the booking and the position of its event.
 
-    With `due_ms` the place waits for approval until then, and what was approved stays held meanwhile.
+    With `due_ms` the place waits for approval until then, and what was approved stays held meanwhile. `want` is the request of a move.
     """
     status: BookingStatus = "requested" if due_ms else "confirmed"
     booking = Booking(
@@ -57,6 +60,9 @@ def relocate(
     could_check_in = may_check_in(tables, before)
     approved = approved_booking(tables, before) if due_ms else None
     kept = None if approved is None else place_of(approved)
+    if tables.passes.accounts or tables.passes.payments:
+        target = want or (place.end_cell if cause == "ended" else None)
+        charge_change(tables, context, before, target, waits=kept is not None)
     besides = held_besides(before, approved_place(tables, before))
     vacate(tables, (place_of(before), *besides))
     occupied = occupy(tables, (place, *held_besides(booking, kept)))

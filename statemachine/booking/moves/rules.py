@@ -60,7 +60,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if place == place_of(before):
         return Outcome("ok", context.index, len(context.events), before)  # it is there already
     if replace(place, seat_id=before.seat_id) == place_of(before):
-        want = at_its_time(before, want.seat_id, want.grid.rules_revision)
+        want = at_its_time(before, want.seat_id, want.grid.rules_revision, want.grid.week)
     standing = tables.accounts.standings.get(user_id)
     if standing is not None and standing.blocked_at_ms and not policies.covers(before, want):
         return context.refuse("person-blocked")
@@ -74,7 +74,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     end_waits(tables, context, user_id, want)
     is_waiting_at_seat = before.start_cell * CELL_MS <= context.now_ms and not may_check_in(tables, before)
     booking, position = relocate(
-        tables, context, before, place, actor_id, _due_ms(tables, actor_id, before, want)
+        tables, context, before, place, actor_id, _due_ms(tables, actor_id, before, want), want=want
     )
     audit.record_for_another(tables, context, position, actor_id, "booking-moved", booking)
     if is_waiting_at_seat and booking.status == "confirmed":

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.model import BookingChange, BookSeat
 from deskraft.statemachine.booking.bookings.placement import claim, confirm, missing_place
+from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.waitlist import requeue
 from deskraft.statemachine.booking.waitlist.model import Postponed, WaiterPromoted, WaitlistEntry
 from deskraft.statemachine.budget import BOUNDED_VERSION
@@ -67,6 +68,9 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
         return False
     end_cell = waiter.end_cell
     verdict = None
+    payer = payer_for(
+        tables, context, waiter.user_id, waiter.user_id, want
+    )  # not in the verdict: others spend a group's passes
     for seat_id in seat_ids:
         context.work += SEAT_WORK
         if tables.occupancy.out_of_service(want.space_id, seat_id, want.start_cell, end_cell):
@@ -80,6 +84,8 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
         if breach is not None:
             _postpone(tables, waiter, breach[1].until_ms)
         elif verdict.breach is None:
+            if payer is not None and payer.breach(seat_id) is not None:
+                continue
             _book(tables, context, waiter, with_seat(want, seat_id))
             return True
         else:

@@ -259,6 +259,8 @@ def serve(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
 
 def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
     """Retry a user's waitlist entries after an obstacle may have gone: a booking that counted against a limit, or a block."""
+    while context.refunded_groups:
+        serve_members(tables, context, context.refunded_groups.popitem()[0])
     if user_id not in tables.waitlist.by_user or user_id in context.deferred_users:
         return
     context.verdicts.pop(user_id, None)
@@ -266,6 +268,21 @@ def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
         context.deferred_users.add(user_id)
     for waiter_id in tuple(tables.waitlist.by_user[user_id]):
         if (waiter := tables.waitlist.by_id.get(waiter_id)) is not None and waiter.status == "waiting":
+            serve(tables, context, waiter)
+
+
+def serve_members(tables: Tables, context: ApplyContext, group_id: str) -> None:
+    """Retry the waitlist entries of a group's members in queue order, after the group has got passes."""
+    waitlist, name = tables.waitlist, f"group {group_id}"
+    if not waitlist.by_user or name in context.deferred_users:
+        return
+    if context.exhausted:
+        context.deferred_users.add(name)
+    members = tables.accounts.members.get(group_id, {})
+    waiters = [waitlist.by_id[each] for user_id in members for each in waitlist.by_user.get(user_id, ())]
+    context.work += len(members) // 8 + len(waiters)
+    for each in sorted(waiters, key=lambda each: each.place_in_line):
+        if (waiter := waitlist.by_id.get(each.id)) is not None and waiter.status == "waiting":
             serve(tables, context, waiter)
 
 

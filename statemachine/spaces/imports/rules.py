@@ -25,6 +25,8 @@ from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import history, placement
 from deskraft.statemachine.booking.bookings.model import BookingDetails
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.passes.charging import payer_for
+from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.limits import (
     MAX_DISPLAY_NAME_CHARS,
@@ -274,6 +276,7 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
         return "rules-changed"
     words: list[str] = []
     taken: dict[str, list[tuple[int, int]]] = {}  # by seat, what the rows before take, in order
+    trial = Transaction(tables, context)  # and what they spend
     for item in command.items:
         want = item.want
         if _is_there(tables, item):
@@ -290,6 +293,10 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
                 fault = "seat-taken"
             elif not placement.is_free(tables, want):
                 fault = placement.conflict_reason(tables, want)
+            elif (payer := payer_for(tables, context, "", item.user_id, want)) and payer.try_to_pay(
+                trial, want.seat_id
+            ):
+                fault = "no-pass"
             else:
                 insort(places, place)
         words.append(fault or ADDED)

@@ -54,6 +54,7 @@ class Policy(Record, frozen=True):
     one_seat_everywhere: bool = False  # a booking here excludes simultaneous ones in other spaces
     notice_minutes: int = 0  # before the start, by when it has to be booked
     approval_minutes: int = 0  # for which staff can approve a booking; 0: it has not to
+    passes_required: bool = False  # a booking spends desk days or room hours
 
 
 NO_POLICY = Policy()
@@ -82,6 +83,7 @@ class ZoneRules(Record, frozen=True):
     release_minutes: int = 0
     hidden: bool = False
     approval_minutes: int = 0
+    passes_required: bool = False
 
 
 class GroupPolicy(Record, frozen=True):

@@ -516,7 +516,7 @@ def _is_revision_sound(command: ReviseSpace) -> bool:
 def _is_zone_sound(zone: ZoneRules) -> bool:
     return (
         _is_text(zone.zone)
-        and bool(zone.groups or zone.approval_minutes)
+        and bool(zone.groups or zone.approval_minutes or zone.passes_required)
         and len(zone.groups) <= MAX_GROUPS
         and list(zone.groups) == sorted(set(zone.groups))
         and 0 <= zone.release_minutes <= MAX_CELL

@@ -15,6 +15,7 @@ const BY_SPACE = [...SCOPES, "admin:spaces", "admin:reports"];
 const ADMIN_SCOPES = [
   "admin:spaces",
   "admin:people",
+  "admin:passes",
   "admin:reports",
   "admin:events",
   "admin:cluster",

@@ -18,6 +18,7 @@ SCOPES = (
     "bookings:write",
     "admin:spaces",
     "admin:people",
+    "admin:passes",
     "admin:reports",
     "admin:events",
     "admin:cluster",

@@ -1,0 +1,1 @@
+"""Passes: balances, the ledger, grants and costs."""

@@ -1,0 +1,34 @@
+"""Turns an amount and an expiry date into a lot."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+
+from deskraft.api.core.local_time import first_instant, zone_of
+from deskraft.statemachine.booking.passes.model import Lot, Unit
+from deskraft.statemachine.limits import MAX_PASS_AMOUNT
+from deskraft.statemachine.state import State
+
+_ROUNDING_MINUTES = 0.01  # hours are shown with four decimals
+
+
+def stored_amount(unit: Unit, amount: float) -> int:
+    """Days, or minutes. Raises ValueError with the reason."""
+    if not abs(amount) <= MAX_PASS_AMOUNT:
+        raise ValueError(f"must be at most {MAX_PASS_AMOUNT}")
+    if unit == "day":
+        if amount != int(amount):
+            raise ValueError("must be a whole number of days")
+        return int(amount)
+    if abs(amount * 60 - round(amount * 60)) > _ROUNDING_MINUTES:
+        raise ValueError("must be hours that come to whole minutes, such as 1.5")
+    return round(amount * 60)
+
+
+def lot_of(state: State, amount: int, expires_on: date | None) -> Lot:
+    """Passes are good in every space, so they last until their date has ended in all of them."""
+    if expires_on is None:
+        return Lot(amount)
+    zones = {space.timezone for space in state.spaces.by_id.values()} or {"UTC"}
+    ends = max(first_instant(zone_of(each), expires_on + timedelta(days=1), 0) for each in zones)
+    return Lot(amount, expires_on.toordinal(), ends * 1000)

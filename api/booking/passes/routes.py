@@ -1,0 +1,304 @@
+"""Passes: a member's balances and costs; staff's grants, corrections and ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+from itertools import islice
+from typing import Annotated, Any
+
+from aiohttp import web
+from msgspec import Meta
+from msgspec.structs import replace
+
+from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_as_staff, acts_for
+from deskraft.api.booking.bookings.resolve import LocalDate
+from deskraft.api.booking.bookings.routes import OF_WHOM
+from deskraft.api.booking.passes.amounts import lot_of, stored_amount
+from deskraft.api.booking.passes.views import accounts_of, balance_view, ledger_page, line_view, passes_of
+from deskraft.api.core.bodies import Body, Name
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Parameter
+from deskraft.api.core.local_time import cell_of_instant, parse_date
+from deskraft.api.core.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.paging import cursor_position, next_link
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import seats_shown, staff_of
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
+from deskraft.api.spaces.spaces.reader_limits import trial_place
+from deskraft.statemachine.booking.bookings.cancellation import booking_for
+from deskraft.statemachine.booking.bookings.model import LIVE
+from deskraft.statemachine.booking.passes.charging import Payer
+from deskraft.statemachine.booking.passes.model import (
+    UNITS,
+    AccountKey,
+    Adjusted,
+    Adjustment,
+    AdjustPasses,
+    LedgerLine,
+    PassAccount,
+    in_units,
+)
+from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_BOOKING_SLOTS, MAX_REASON_CHARS
+from deskraft.statemachine.state import State
+from deskraft.wire.passes import BalancesView, CostView, LedgerLineView, LedgerView, PassesView, PassUnit
+
+BALANCE_COLUMNS = ("login", "group", "unit", "amount", "expires_on")
+LEDGER_COLUMNS = (
+    "number", "at", "kind", "login", "group", "unit", "amount", "balance", "expires_on", "space", "date", "booking_id", "by", "reason",
+)  # fmt: skip
+_PROBLEMS = ("forbidden", "user-not-found", "unknown-group", "pass-expired", "too-many-passes", "no-room")
+
+
+class GrantBody(Body, frozen=True, omit_defaults=True):
+    """Passes for a person or a group."""
+
+    unit: PassUnit
+    amount: Annotated[float, Meta(description="Whole days, or hours such as 1.5.")]
+    user_id: Name | None = None
+    group_id: Name | None = None
+    expires_on: Annotated[LocalDate | None, Meta(description="The last date on which they can be spent.")] = (
+        None
+    )
+    reason: Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="The holder sees it.")] = ""
+
+
+def _id(name: str, description: str, *, required: bool = False) -> Parameter:
+    return Parameter(name, description, OF_WHOM.schema, str, required)
+
+
+def _parse_start(text: str) -> int:
+    try:
+        instant = datetime.fromisoformat(text)
+        if instant.tzinfo is not None:
+            return cell_of_instant(instant)
+    except (ValueError, Refusal):
+        pass
+    raise parameter_refusal("starts_at", "must be the start of a slot, such as 2026-12-01T10:00:00Z")
+
+
+def _parse_slots(text: str) -> int:
+    if not (text.isascii() and text.isdigit() and len(text) < 5 and 0 < int(text) <= MAX_BOOKING_SLOTS):
+        raise parameter_refusal("slots", f"must be a whole number from 1 to {MAX_BOOKING_SLOTS}")
+    return int(text)
+
+
+_HOLDER = _id("user_id", "Of this person, with their groups."), _id("group_id", "Of this group.")
+_PLACE = (
+    _id("seat_id", "The seat.", required=True),
+    Parameter("starts_at", "The start.", {"type": "string", "format": "date-time"}, _parse_start, True),
+    Parameter("slots", "How many.", {"type": "integer", "minimum": 1, "default": 1}, _parse_slots),
+    _id("user_id", "For this person, for staff and their deputies."),
+    _id("booking_id", "As the new place of this booking."),
+)
+
+CALLS = Routes()
+
+
+@CALLS.get("/api/v1/me/passes", "My passes", {200: PassesView}, query=(LIMIT, CURSOR))
+async def mine(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    view = passes_of(state, user.id, context.services.replica.now_ms(), *_page(context))
+    return _paged_answer(context, view)
+
+
+@CALLS.get(
+    "/api/v1/spaces/{space_id}/cost",
+    "What a booking would cost in passes",
+    {200: CostView},
+    query=_PLACE,
+    problems=("not-found", "unknown-seat", "user-not-found", "booking-not-found", "forbidden"),
+)
+async def cost(context: RequestContext, _: None) -> web.Response:
+    """It does not say whether the seat is free, or whether other rules allow the booking."""
+    identity, query = context.identity(), context.query
+    state = await context.read_state()
+    actor = context.user_of(state, identity)
+    space = state.spaces.by_id.get(context.request.match_info["space_id"])
+    if space is None:
+        raise Refusal("not-found", "There is no such space.")
+    seat_id, slots, user_id = query["seat_id"], query.get("slots", 1), query.get("user_id", actor.id)
+    leaving = booking_for(state, actor.id, query["booking_id"]) if "booking_id" in query else None
+    if "booking_id" in query and (
+        leaving is None or leaving.status not in LIVE or leaving.space_id != space.id
+    ):
+        raise Refusal("booking-not-found")
+    if not any(seat.id == seat_id for seat in seats_shown(state, space, actor.id)):
+        raise Refusal("unknown-seat")
+    if slots * space.slot_cells > MAX_BOOKING_CELLS:
+        raise parameter_refusal("slots", "is more than one booking can have")
+    if leaving is not None:
+        user_id = leaving.user_id
+    elif not (acts_for(state, actor, user_id) or acts_as_staff(state, actor, space.id)):
+        raise Refusal("forbidden")
+    elif user_id not in state.accounts.users:
+        raise Refusal("user-not-found")
+    want = replace(trial_place(state, space, query["starts_at"], slots), seat_id=seat_id)
+    reading = ApplyContext(0, context.services.replica.now_ms())
+    payer, trial = Payer(state, reading, actor.id, user_id, want, leaving), Transaction(state, reading)
+    unit = payer.tariff.unit_of(seat_id)
+    if unit is None:
+        return json_answer(CostView(None, 0, 0, affordable=True), context.index)
+    balance = sum(each.balance for each in trial.usable(user_id, unit))
+    shortfall = payer.try_to_pay(trial, seat_id)
+    lines = (line for line in trial.lines if line.key.unit == unit and line.kind != "expired")
+    amount = -sum(line.amount for line in lines) if shortfall is None else shortfall.needed
+    view = CostView(unit, in_units(unit, amount), in_units(unit, balance), shortfall is None)
+    return json_answer(view, context.index)
+
+
+@CALLS.post(
+    "/api/v1/admin/passes",
+    "Grant passes",
+    {201: LedgerLineView},
+    body=GrantBody,
+    problems=_PROBLEMS,
+    example={"user_id": EXAMPLE_ID, "unit": "day", "amount": 10},
+)
+async def grant(context: RequestContext, body: GrantBody) -> web.Response:
+    """For administrators and staff. With an `Idempotency-Key`, a repeated grant counts once."""
+    item = _adjustment(context, body)
+    if item.lot.amount <= 0:
+        raise Refusal("invalid-body", errors=[("/amount", "must be more than 0")])
+    return await _adjust(context, body, item)
+
+
+@CALLS.post(
+    "/api/v1/admin/passes/corrections",
+    "Correct a balance",
+    {201: LedgerLineView},
+    body=GrantBody,
+    problems=(*_PROBLEMS, "balance-too-low"),
+    example={"user_id": EXAMPLE_ID, "unit": "day", "amount": -1, "reason": "Came without a booking"},
+)
+async def correct(context: RequestContext, body: GrantBody) -> web.Response:
+    """It needs a `reason`. A negative `amount` is taken from the passes with that `expires_on`, or else earliest expiry first."""
+    item = replace(_adjustment(context, body), kind="correct")
+    if not item.lot.amount:
+        raise Refusal("invalid-body", errors=[("/amount", "must not be 0")])
+    if not item.reason:
+        raise Refusal("invalid-body", errors=[("/reason", "is missing")])
+    return await _adjust(context, body, item)
+
+
+@CALLS.get(
+    "/api/v1/admin/passes",
+    "Balances of passes",
+    {200: BalancesView},
+    query=(*_HOLDER, LIMIT, CURSOR, FORMAT, DELIMITER),
+    problems=("forbidden",),
+    other_media_types=TABLE_TYPES,
+)
+async def balances(context: RequestContext, _: None) -> web.Response:
+    """For administrators and staff. A file has one row for each holder, unit and expiry, and can be imported."""
+    state, holder = await _state_for_staff(context), _holder(context)
+    now_ms, every = context.services.replica.now_ms(), state.passes.accounts
+    if holder is None:
+        accounts = list(every.values())
+    elif holder[0]:
+        accounts = accounts_of(state, holder[0])
+    else:
+        accounts = [every[key] for unit in UNITS if (key := AccountKey(*holder, unit)) in every]
+    if wants_table(context):
+        return await table_answer(context, "passes", BALANCE_COLUMNS, _balance_rows(state, accounts, now_ms))
+    limit, after = _page(context)
+    page = list(islice((each for each in accounts if each.number > after), limit + 1))
+    cursor = str(page[limit - 1].number) if len(page) > limit and holder is None else None
+    shown = page[:limit] if holder is None else accounts
+    return _paged_answer(context, BalancesView([balance_view(state, each, now_ms) for each in shown], cursor))
+
+
+@CALLS.get(
+    "/api/v1/admin/passes/ledger",
+    "The ledger of passes",
+    {200: LedgerView},
+    query=(*_HOLDER, LIMIT, CURSOR, FORMAT, DELIMITER),
+    problems=("forbidden",),
+    other_media_types=TABLE_TYPES,
+)
+async def ledger(context: RequestContext, _: None) -> web.Response:
+    """For administrators and staff. A file has all lines that are kept, oldest first."""
+    state, holder = await _state_for_staff(context), _holder(context)
+    every = state.passes.ledger
+    numbers = every if holder is None else state.passes.lines_of.get(holder, {})
+    if wants_table(context):
+        rows = (_ledger_row(state, line) for number in list(numbers) if (line := every.get(number)))
+        return await table_answer(context, "passes-ledger", LEDGER_COLUMNS, rows)
+    return _paged_answer(context, LedgerView(*ledger_page(state, reversed(numbers), *_page(context))))
+
+
+def _adjustment(context: RequestContext, body: GrantBody) -> Adjustment:
+    if (body.user_id is None) == (body.group_id is None):
+        raise Refusal("invalid-body", errors=[("/user_id", "or group_id must be given, but not both")])
+    try:
+        amount = stored_amount(body.unit, body.amount)
+    except ValueError as error:
+        raise Refusal("invalid-body", errors=[("/amount", str(error))]) from None
+    expires_on = None if body.expires_on is None else parse_date(body.expires_on)
+    if body.expires_on is not None and expires_on is None:
+        raise Refusal("invalid-body", errors=[("/expires_on", "must be a date such as 2026-12-01")])
+    key = AccountKey(body.user_id or "", body.group_id or "", body.unit)
+    return Adjustment(
+        "grant", key, lot_of(context.services.replica.state, amount, expires_on), body.reason.strip()
+    )
+
+
+async def _adjust(context: RequestContext, body: GrantBody, item: Adjustment) -> web.Response:
+    outcome = await submit(context, AdjustPasses((item,)), body)
+    assert isinstance(outcome.result, Adjusted)
+    line = replace(outcome.result.line, reason=item.reason)
+    return json_answer(line_view(context.services.replica.state, line), outcome.index, status=201)
+
+
+async def _state_for_staff(context: RequestContext) -> State:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    if user.role != "admin" and not staff_of(state, user.id):
+        raise Refusal("forbidden", "Only staff and administrators may do this.")
+    return state
+
+
+def _holder(context: RequestContext) -> tuple[str, str] | None:
+    holder = context.query.get("user_id", ""), context.query.get("group_id", "")
+    if all(holder):
+        raise parameter_refusal("group_id", "stands beside user_id")
+    return holder if any(holder) else None
+
+
+def _page(context: RequestContext) -> tuple[int, int]:
+    return context.query.get("limit", DEFAULT_LIMIT), cursor_position(context.query.get("cursor"))
+
+
+def _paged_answer(context: RequestContext, view: PassesView | BalancesView | LedgerView) -> web.Response:
+    link = [("Link", next_link(context, view.next))] if view.next else []
+    return json_answer(view, context.index, extra=link)
+
+
+def _balance_rows(state: State, accounts: list[PassAccount], now_ms: int) -> Iterator[tuple[Any, ...]]:
+    for account in accounts:
+        view = balance_view(state, account, now_ms)
+        for lot in view.lots:
+            yield (
+                view.user.login if view.user else "",
+                account.key.group_id,
+                view.unit,
+                lot.amount,
+                lot.expires_on or "",
+            )
+
+
+def _ledger_row(state: State, line: LedgerLine) -> tuple[Any, ...]:
+    view = line_view(state, line)
+    login, by = (each.login if each else "" for each in (view.user, view.by))
+    return (
+        view.number, view.at.isoformat(timespec="seconds"), view.kind, login, line.key.group_id, view.unit, view.amount, view.balance,
+        view.expires_on or "", line.space_id, view.date or "", line.booking_id, by, line.reason,
+    )  # fmt: skip

@@ -1,0 +1,87 @@
+"""Balances and ledger lines as the API shows them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import date
+from itertools import islice
+
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.people import person_view
+from deskraft.statemachine.booking.passes.model import UNITS, AccountKey, LedgerLine, PassAccount, in_units
+from deskraft.statemachine.limits import MAX_LEDGER_LINES_PER_HOLDER
+from deskraft.statemachine.state import State
+from deskraft.wire.bookings import PersonView
+from deskraft.wire.groups import GroupNameView
+from deskraft.wire.passes import BalanceView, LedgerLineView, LotView, PassesView
+
+
+def balance_view(state: State, account: PassAccount, now_ms: int) -> BalanceView:
+    """Lots whose time is over count as expired, even before the log has said so."""
+    key, lots = account.key, [lot for lot in account.lots if lot.expires_ms > now_ms]
+    left = sum(lot.amount for lot in lots)
+    totals = left, account.granted, account.corrected, account.spent, account.expired + account.balance - left
+    balance, granted, corrected, spent, expired = (in_units(key.unit, each) for each in totals)
+    parts = [LotView(in_units(key.unit, lot.amount), _date(lot.expires_on)) for lot in lots]
+    user, group = _person(state, key.user_id), _group(state, key.group_id)
+    return BalanceView(user, group, key.unit, balance, granted, corrected, spent, expired, parts)
+
+
+def line_view(state: State, line: LedgerLine) -> LedgerLineView:
+    """A line of the ledger."""
+    key = line.key
+    return LedgerLineView(
+        number=line.number,
+        at=instant_of_ms(line.at_ms),
+        kind=line.kind,
+        unit=key.unit,
+        amount=in_units(key.unit, line.amount),
+        balance=in_units(key.unit, line.balance),
+        user=_person(state, key.user_id or line.user_id),
+        group=_group(state, key.group_id),
+        expires_on=_date(line.expires_on),
+        booking_id=line.booking_id or None,
+        space_id=line.space_id or None,
+        date=_date(line.day),
+        by=_person(state, line.by_user_id),
+        reason=line.reason or None,
+    )
+
+
+def accounts_of(state: State, user_id: str) -> list[PassAccount]:
+    """The accounts from which a user pays."""
+    holders = (user_id, ""), *(("", each) for each in state.accounts.groups_of(user_id))
+    keys = (AccountKey(*holder, unit) for holder in holders for unit in UNITS)
+    return [state.passes.accounts[key] for key in keys if key in state.passes.accounts]
+
+
+def ledger_page(
+    state: State, newest_first: Iterable[int], limit: int, before: int
+) -> tuple[list[LedgerLineView], str | None]:
+    """The lines with numbers below `before` (0: the newest), and the cursor of the next page."""
+    numbers = list(islice((each for each in newest_first if not before or each < before), limit + 1))
+    lines = [line_view(state, state.passes.ledger[each]) for each in numbers[:limit]]
+    return lines, str(numbers[limit - 1]) if len(numbers) > limit else None
+
+
+def passes_of(
+    state: State, user_id: str, now_ms: int, limit: int = MAX_LEDGER_LINES_PER_HOLDER, before: int = 0
+) -> PassesView:
+    """Of a group's ledger a member sees their own lines only: the others would show where colleagues sit."""
+    balances = [balance_view(state, each, now_ms) for each in accounts_of(state, user_id)]
+    numbers = reversed(state.passes.lines_of.get((user_id, ""), {}))
+    return PassesView(balances, *ledger_page(state, numbers, limit, before))
+
+
+def _person(state: State, user_id: str) -> PersonView | None:
+    user = state.accounts.users.get(user_id)
+    return person_view(user) if user is not None and user.login_key else None
+
+
+def _group(state: State, group_id: str) -> GroupNameView | None:
+    group = state.accounts.groups.get(group_id)
+    return None if group is None else GroupNameView(group.id, group.name)
+
+
+def _date(ordinal: int) -> str | None:
+    return date.fromordinal(ordinal).isoformat() if ordinal else None

@@ -1,0 +1,87 @@
+"""Passes. Amounts are desk days or room hours; hours may have a fraction."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from msgspec import Meta, Struct
+
+from deskraft.wire.bookings import PersonView
+from deskraft.wire.fields import Instant
+from deskraft.wire.groups import GroupNameView
+
+PassUnit = Literal["day", "room_hour"]
+Amount = int | float
+
+
+class LotView(Struct, frozen=True):
+    """A part of a balance, and the last date on which it can be spent; null: any."""
+
+    amount: Amount
+    expires_on: str | None
+
+
+class BalanceView(Struct, frozen=True):
+    """The passes of a person or a group in one unit: granted + corrected = spent + expired + balance. `spent` is net of refunds."""
+
+    user: PersonView | None
+    group: GroupNameView | None
+    unit: PassUnit
+    balance: Amount
+    granted: Amount
+    corrected: Amount
+    spent: Amount
+    expired: Amount
+    lots: Annotated[list[LotView], Meta(description="Earliest expiry first, as they are spent.")]
+
+
+class LedgerLineView(Struct, frozen=True):
+    """One change of a balance. `amount` is signed, and `balance` is what was left afterwards."""
+
+    number: int
+    at: Instant
+    kind: Annotated[str, Meta(description="granted, corrected, spent, refunded or expired; an open set.")]
+    unit: PassUnit
+    amount: Amount
+    balance: Amount
+    user: Annotated[PersonView | None, Meta(description="The holder, or who spent a group's pass.")]
+    group: GroupNameView | None
+    expires_on: str | None
+    booking_id: str | None
+    space_id: str | None
+    date: Annotated[str | None, Meta(description="The local date of a desk day.")]
+    by: Annotated[PersonView | None, Meta(description="Who granted or corrected.")]
+    reason: str | None
+
+
+class PassesView(Struct, frozen=True):
+    """The balances that a person can spend, their own and their groups', and their ledger, newest first."""
+
+    balances: list[BalanceView]
+    ledger: list[LedgerLineView]
+    next: str | None = None
+
+
+class BalancesView(Struct, frozen=True):
+    """Balances, in the order of their first grants."""
+
+    items: list[BalanceView]
+    next: str | None
+
+
+class LedgerView(Struct, frozen=True):
+    """Lines of the ledger, newest first."""
+
+    items: list[LedgerLineView]
+    next: str | None
+
+
+class CostView(Struct, frozen=True):
+    """What a booking, or a change of one, would cost now."""
+
+    unit: Annotated[PassUnit | None, Meta(description="Null: no pass is needed.")]
+    amount: Annotated[Amount, Meta(description="0 on a date that is paid already; negative for a refund.")]
+    balance: Annotated[
+        Amount, Meta(description="Before the booking, with the passes of the person's groups.")
+    ]
+    affordable: bool

@@ -1,0 +1,1 @@
+"""Passes: desk days and room hours that bookings spend."""

@@ -1,0 +1,148 @@
+"""Where bookings meet passes. `decision.py` asks a `Payer` first; then each of the four things that happen to a booking settles it in the
+same log entry: it begins (`placement.confirm`), changes (`relocation.relocate`), is approved, or ends (`cancellation._end`).
+
+A request pays when it is made. A pending change pays for the dates of both its places, or for the longer time of a room, so that neither
+answer needs another pass.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.passes import prices
+from deskraft.statemachine.booking.passes.prices import Dues, Tariff
+from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.booking.policies import Breach
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Limit
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+TRIAL_WORK = 15
+
+
+class Payer:
+    """Whether one user can pay for one time, seat by seat. The arguments are those of `decision.decide`.
+
+    An answer is kept, so make a new one after anything was booked.
+    """
+
+    def __init__(
+        self,
+        tables: Tables,
+        context: ApplyContext,
+        actor_id: str,
+        user_id: str,
+        want: BookSeat,
+        leaving: Booking | None = None,
+        beside: Sequence[BookSeat] = (),
+    ) -> None:
+        self._tables, self._context, self._actor_id, self._user_id = tables, context, actor_id, user_id
+        self._want, self._leaving, self._beside = want, leaving, beside
+        self.tariff = Tariff(tables, user_id, want.space_id)
+        self._known: dict[object, Breach | None] = {}
+
+    def breach(self, seat_id: str) -> Breach | None:
+        """`no-pass`, with what is needed and what is left in days or minutes; None when the seat can be paid for."""
+        unit = self.tariff.unit_of(seat_id)
+        if unit is None:
+            return None
+        # A change may need approval in some zones only.
+        alike = unit, self._leaving and policies.zone_name(self._tables, self._want.space_id, seat_id)
+        if alike not in self._known:
+            self._known[alike] = breach_of(self.try_to_pay(Transaction(self._tables, self._context), seat_id))
+        return self._known[alike]
+
+    def try_to_pay(self, trial: Transaction, seat_id: str) -> Shortfall | None:
+        """Pay for the seat in a transaction, after the places that are booked beside it."""
+        tables, user_id, leaving, was = self._tables, self._user_id, self._leaving, self._want
+        want = BookSeat(was.booking_id, was.space_id, seat_id, was.start_cell, was.slots, was.grid)
+        self._context.work += TRIAL_WORK * (1 + len(self._beside))
+        for each in self._beside:
+            trial.settle("", user_id, _price(tables, user_id, each))
+        if leaving is None:
+            return trial.settle("", user_id, prices.price(self.tariff.unit_of(seat_id), want))
+        dues = prices.price_of_change(tables, self.tariff, leaving, want, self._context.now_ms)
+        waits = policies.answer_due_ms(
+            tables, self._actor_id, user_id, want, approved_booking(tables, leaving)
+        )
+        return trial.settle(leaving.id, user_id, dues, prices.approved_dues(tables, leaving) if waits else ())
+
+
+def payer_for(
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    user_id: str,
+    want: BookSeat,
+    leaving: Booking | None = None,
+    beside: Sequence[BookSeat] = (),
+) -> Payer | None:
+    """None when the user needs no pass anywhere in the space."""
+    if not prices.is_required_somewhere(tables, user_id, want.space_id):
+        return None
+    return Payer(tables, context, actor_id, user_id, want, leaving, beside)
+
+
+def breach_of(shortfall: Shortfall | None) -> Breach | None:
+    """The refusal for a shortfall."""
+    return None if shortfall is None else ("no-pass", Limit(shortfall.needed, left=shortfall.available))
+
+
+def _price(tables: Tables, user_id: str, want: BookSeat) -> Dues:
+    return prices.price(Tariff(tables, user_id, want.space_id).unit_of(want.seat_id), want)
+
+
+def _settle(tables: Tables, context: ApplyContext, booking: Booking, dues: Dues, approved: Dues = ()) -> None:
+    payment = tables.passes.payments.get(booking.id)
+    if dues or payment is not None:
+        transaction = Transaction(tables, context)
+        user_id = (
+            booking.user_id if payment is None else payment.user_id
+        )  # an erasure anonymises the booking first
+        shortfall = transaction.settle(booking.id, user_id, dues, approved)
+        assert shortfall is None, "`decide` has seen that it can be paid for"
+        transaction.commit()
+
+
+def charge_new(tables: Tables, context: ApplyContext, booking: Booking, want: BookSeat) -> None:
+    """A booking or request has been made."""
+    _settle(tables, context, booking, _price(tables, booking.user_id, want))
+
+
+def charge_change(
+    tables: Tables, context: ApplyContext, before: Booking, want: BookSeat | int | None, *, waits: bool
+) -> None:
+    """A booking is about to change: to a wanted place, to an earlier end cell, or with None back to its approved place."""
+    approved = prices.approved_dues(tables, before)
+    if isinstance(want, BookSeat):
+        tariff = Tariff(tables, before.user_id, want.space_id)
+        dues = prices.price_of_change(tables, tariff, before, want, context.now_ms)
+    else:
+        payment = tables.passes.payments.get(before.id)
+        dues = approved if want is None or payment is None else prices.within(payment.dues, 0, want)
+    _settle(tables, context, before, dues, approved if waits else ())
+
+
+def charge_approved(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """A request has been approved, so it needs no place to fall back on."""
+    if (payment := tables.passes.payments.get(booking.id)) is not None:
+        _settle(tables, context, booking, payment.dues)
+
+
+def charge_ended(tables: Tables, context: ApplyContext, before: Booking, ended: Booking) -> None:
+    """A no-show pays for all that was approved, and a booking that is cancelled after some use through its running slot. The rest is
+    refunded.
+    """
+    kept = prices.approved_dues(tables, before)
+    if ended.status != "released":
+        approved = approved_booking(tables, before)
+        start_cell = before.start_cell if approved is None else approved.start_cell
+        slot_cells = tables.spaces.by_id[before.space_id].slot_cells
+        slots = -(-(context.now_ms - start_cell * CELL_MS) // (slot_cells * CELL_MS))
+        was_used = used_cells(ended) > 0 or start_cell != before.start_cell
+        kept = prices.within(kept, 0, start_cell + slots * slot_cells) if was_used else ()
+    _settle(tables, context, before, kept)

@@ -1,0 +1,124 @@
+"""What a place costs: a desk day for each local date that a desk booking touches, and a room's time by the minute.
+
+Passes are required by the policy of the booking's owner, or by the seat's zone. Guests and administrators book without them; a member
+pays whoever makes the booking. A change that gains nothing costs nothing, even for a booking from before passes were required.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import lru_cache
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
+from deskraft.statemachine.booking.passes.model import Due, Unit
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
+from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK
+from deskraft.statemachine.store.tables import Tables
+
+Dues = tuple[Due, ...]
+
+_FIRST_MONDAY = 4  # days after the epoch
+_CLOCK_CHANGE_CELLS = 12
+
+
+def is_required_somewhere(tables: Tables, user_id: str, space_id: str) -> bool:
+    """Whether a user needs passes for any seat of a space."""
+    policy, rules = policies.policy_for(tables, user_id, space_id), tables.spaces.rules.get(space_id)
+    return (
+        (policy is not None and policy.passes_required)
+        or (rules is not None and bool(rules.zones) and any(each.passes_required for each in rules.zones))
+    ) and not (not user_id or user_id in NOBODY or policies.is_administrator(tables, user_id))
+
+
+class Tariff:
+    """Which seats of a space cost one user what."""
+
+    def __init__(self, tables: Tables, user_id: str, space_id: str) -> None:
+        self._tables, self._space_id = tables, space_id
+        self._everywhere = False
+        self._zones: set[str] = set()
+        if is_required_somewhere(tables, user_id, space_id):
+            policy, rules = policies.policy_for(tables, user_id, space_id), tables.spaces.rules.get(space_id)
+            self._everywhere = policy is not None and policy.passes_required
+            self._zones = {each.zone for each in (rules.zones if rules else ()) if each.passes_required}
+
+    def unit_of(self, seat_id: str) -> Unit | None:
+        """The unit in which a seat is paid; None: it is free of charge."""
+        if not (self._everywhere or policies.zone_name(self._tables, self._space_id, seat_id) in self._zones):
+            return None
+        return "day"  # ROOM
+
+
+def price(unit: Unit | None, want: BookSeat) -> Dues:
+    """The dues of a new booking."""
+    start, end = policies.range_of(want)
+    if unit == "day":
+        return tuple(Due(unit, want.space_id, *piece) for piece in _dates(want.grid, start, end))
+    return () if unit is None else (Due(unit, want.space_id, 0, start, end),)
+
+
+def price_of_change(tables: Tables, tariff: Tariff, before: Booking, want: BookSeat, now_ms: int) -> Dues:
+    """The dues of a booking once it has moved to a place. A running booking goes on paying for the time that it has had."""
+    unit, payment = tariff.unit_of(want.seat_id), tables.passes.payments.get(before.id)
+    dues = () if payment is None else payment.dues
+    for held, of_held in ((before, dues), (approved_booking(tables, before), approved_dues(tables, before))):
+        if held is not None and policies.covers(held, want) and tariff.unit_of(held.seat_id) == unit:
+            return within(of_held, *policies.range_of(want))
+    had = within(dues, 0, -(-now_ms // CELL_MS))
+    return tuple(dict.fromkeys((*price(unit, want), *had)))
+
+
+def approved_dues(tables: Tables, booking: Booking) -> Dues:
+    """The dues of a live booking as far as it is approved."""
+    payment = tables.passes.payments.get(booking.id)
+    if payment is None:
+        return ()
+    return payment.dues if booking.status == "confirmed" else payment.approved_dues
+
+
+def within(dues: Iterable[Due], start_cell: int, end_cell: int) -> Dues:
+    """The part of these dues that lies in a range of cells."""
+    return tuple(
+        replace(each, start_cell=first, end_cell=last)
+        for each in dues
+        if (first := max(each.start_cell, start_cell)) < (last := min(each.end_cell, end_cell))
+    )
+
+
+@lru_cache(maxsize=4096)  # pure, so members cannot diverge
+def _dates(grid: DayGrid, start: int, end: int) -> tuple[tuple[int, int, int], ...]:
+    """A range of cells cut at local midnights: each date's ordinal, with its part of the range.
+
+    The log knows no time zones. But the grid's week begins at a local midnight, which is nearer to its own Monday in UTC than to any other.
+    Other midnights are whole days from the week's edges, except after a change of the clocks: then an open window shows where it is.
+    """
+    monday, next_monday = grid.week
+    if monday >= next_monday:  # a grid that names no week: dates in UTC
+        monday = _FIRST_MONDAY * CELLS_PER_DAY
+        next_monday = monday + DAYS_OF_WEEK * CELLS_PER_DAY
+    week = (monday // CELLS_PER_DAY - _FIRST_MONDAY + DAYS_OF_WEEK // 2) // DAYS_OF_WEEK
+    monday_ordinal = EPOCH_DAY + _FIRST_MONDAY + week * DAYS_OF_WEEK
+
+    def midnight(days: int) -> int:
+        later = days - DAYS_OF_WEEK
+        cell = monday + days * CELLS_PER_DAY if later < 0 else next_monday + later * CELLS_PER_DAY
+        edges = [
+            edge
+            for first, count in grid.windows
+            if count > 1 and first < cell < (last := first + count * grid.slot_cells)
+            for edge in (first, last)
+        ]
+        return next((edge for edge in edges if abs(edge - cell) <= _CLOCK_CHANGE_CELLS), cell)
+
+    pieces = []
+    for days in range((start - monday) // CELLS_PER_DAY - 1, (end - monday) // CELLS_PER_DAY + 2):
+        first, last = max(start, midnight(days)), min(end, midnight(days + 1))
+        if first < last:
+            pieces.append((monday_ordinal + days, first, last))
+    return tuple(pieces)

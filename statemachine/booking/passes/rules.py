@@ -1,0 +1,142 @@
+"""Granting, correcting and expiring passes. What bookings spend is in `charging.py`."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.passes.model import (
+    NEVER_MS,
+    AccountKey,
+    Adjusted,
+    Adjustment,
+    AdjustPasses,
+    LedgerLine,
+    PassesChanged,
+    in_units,
+)
+from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_members
+from deskraft.statemachine.limits import (
+    MAX_IMPORTED,
+    MAX_PASS_ACCOUNTS,
+    MAX_PASS_AMOUNT,
+    MAX_PASS_LOTS,
+    MAX_REASON_CHARS,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.imports.model import Imported
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+_LAST_DATE = 3_652_059  # the ordinal of 9999-12-31
+
+
+@rule(AdjustPasses, bulk=True)
+def adjust_passes(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: AdjustPasses
+) -> Outcome:
+    """Grant or correct passes, as staff of any space. One grant or correction is answered with its line, an import with its counts."""
+    actor_id, items = envelope.scope, command.items
+    if not policies.tends_some_desk(tables, actor_id):
+        return context.refuse("forbidden")
+    if not 0 < len(items) <= MAX_IMPORTED or not all(map(_is_sound, items)):
+        return context.refuse("malformed")
+    is_single = len(items) == 1 and items[0].kind != "set"
+    transaction = Transaction(tables, context)
+    results = [adjust(tables, context, transaction, actor_id, item) for item in items]
+    refused = tuple((number, each) for number, each in enumerate(results) if isinstance(each, str))
+    if refused and is_single:
+        return context.refuse(refused[0][1])
+    if refused:
+        return context.refuse("import-refused", details=Imported(0, 0, 0, refused))
+    transaction.commit()
+    lines = [each for each in results if isinstance(each, LedgerLine)]
+    position = len(context.events)
+    for line in lines:
+        context.record(
+            PassesChanged(*line.key, line.kind, line.amount, line.balance, actor_id, context.now_ms)
+        )
+    if is_single:
+        key = lines[0].key
+        detail = f"{in_units(key.unit, lines[0].amount):+} {key.unit}"
+        subject = key.user_id or key.group_id
+        audit.record(tables, context.index, position, actor_id, f"passes-{lines[0].kind}", subject, detail)
+    elif lines:
+        audit.record(
+            tables, context.index, position, actor_id, "passes-imported", "", f"{len(lines)} changed"
+        )
+    for line in lines:
+        if line.amount > 0 and line.key.user_id:
+            serve_again(tables, context, line.key.user_id)
+        elif line.amount > 0:
+            serve_members(tables, context, line.key.group_id)
+    if is_single:
+        return Outcome("ok", context.index, position, Adjusted(replace(lines[0], reason="")))
+    added = sum(line.kind == "granted" for line in lines)
+    return Outcome(
+        "ok", context.index, position, Imported(added, len(lines) - added, len(items) - len(lines))
+    )
+
+
+def _is_sound(item: Adjustment) -> bool:
+    key, lot = item.key, item.lot
+    return (
+        bool(key.user_id) != bool(key.group_id)
+        and abs(lot.amount) <= MAX_PASS_AMOUNT * (1 if key.unit == "day" else 60)
+        and {"grant": lot.amount > 0, "correct": lot.amount != 0, "set": lot.amount >= 0}[item.kind]
+        and 0 <= lot.expires_on <= _LAST_DATE
+        and 0 < lot.expires_ms <= NEVER_MS
+        and (lot.expires_on == 0) == (lot.expires_ms == NEVER_MS)
+        and (item.kind == "correct") <= len(item.reason) <= MAX_REASON_CHARS
+    )
+
+
+def adjust(
+    tables: Tables, context: ApplyContext, transaction: Transaction, actor_id: str, item: Adjustment
+) -> LedgerLine | Code | None:
+    """Make one adjustment in a transaction. Returns its line with the whole amount, why it cannot be made, or None if nothing changes."""
+    if (fault := _why_no_holder(tables, item.key)) is not None:
+        return fault
+    account, lot = transaction.open(item.key), item.lot
+    same = next((each for each in account.lots if each.expires_on == lot.expires_on), None)
+    if item.kind == "set" and same is not None:
+        lot = replace(lot, amount=lot.amount - same.amount)
+    facts = {"by_user_id": actor_id, "reason": item.reason}
+    if lot.amount > 0:
+        if lot.expires_ms <= context.now_ms:
+            return "pass-expired"
+        is_full = item.key not in tables.passes.accounts and len(tables.passes.accounts) >= MAX_PASS_ACCOUNTS
+        if is_full or (same is None and len(account.lots) >= MAX_PASS_LOTS):
+            return "too-many-passes"
+        transaction.add(account, lot, "corrected" if item.kind == "correct" else "granted", **facts)
+    elif not lot.amount:
+        return None
+    elif item.kind == "set" or lot.expires_on:
+        if same is None or same.amount < -lot.amount:
+            return "balance-too-low"
+        transaction.add(account, lot, "corrected", **facts)
+    elif account.balance < -lot.amount:
+        return "balance-too-low"
+    else:
+        target = account.balance + lot.amount
+        while account.balance > target:
+            part = replace(account.lots[0], amount=min(account.balance - target, account.lots[0].amount))
+            account = transaction.take(account, part, "corrected", **facts)
+    return replace(transaction.lines[-1], amount=lot.amount)
+
+
+def _why_no_holder(tables: Tables, key: AccountKey) -> Code | None:
+    if key.group_id:
+        return None if key.group_id in tables.accounts.groups else "unknown-group"
+    user = tables.accounts.users.get(key.user_id)
+    return None if user is not None and user.login_key else "user-not-found"
+
+
+def expire(tables: Tables, context: ApplyContext, subject_id: str) -> None:
+    """The timer of an account has fired: book the expiry of its lots whose time is over."""
+    transaction = Transaction(tables, context)
+    transaction.account(tables.passes.account_of_timer(subject_id).key)
+    transaction.commit()
