@@ -52,6 +52,7 @@ from deskraft.api.booking import (
 )
 from deskraft.api.booking.bookings import routes as bookings
 from deskraft.api.booking.bookings import short_routes
+from deskraft.api.booking.passes import imports as pass_imports
 from deskraft.api.booking.passes import routes as passes
 from deskraft.api.booking.reports import booking_report, utilisation
 from deskraft.api.booking.seat_order import SeatOrders
@@ -139,6 +140,7 @@ API_CALLS = (
     *audit.CALLS,
     *groups.CALLS,
     *passes.CALLS,
+    *pass_imports.CALLS,
     *registration.CALLS,
     *security_log.CALLS,
     *all_sessions.CALLS,

@@ -37,6 +37,7 @@ from deskraft.client.errors import Unauthenticated
 from deskraft.client.events import Events
 from deskraft.client.factors import SecondFactors
 from deskraft.client.models import AuthOptions, Me, Session, User
+from deskraft.client.passes import Passes
 from deskraft.client.spaces import Browsing
 from deskraft.client.sso import SingleSignOn
 
@@ -148,6 +149,11 @@ class Client(
     def groups(self) -> Groups:
         """Groups of people, for administrators."""
         return Groups(self)
+
+    @property
+    def passes(self) -> Passes:
+        """Desk days and room hours: balances, costs, grants and the ledger."""
+        return Passes(self)
 
     @property
     def webhooks(self) -> Webhooks:

@@ -29,6 +29,7 @@ from deskraft.client.admin.groups import BlockingGroups
 from deskraft.client.admin.sinks import BlockingSinks
 from deskraft.client.admin.webhooks import BlockingWebhooks
 from deskraft.client.models import Session
+from deskraft.client.passes import BlockingPasses
 
 T = TypeVar("T")
 
@@ -115,6 +116,11 @@ class Client(Blocking):
     def groups(self) -> BlockingGroups:
         """Groups of people, for administrators."""
         return BlockingGroups(self._client.groups, self._run)
+
+    @property
+    def passes(self) -> BlockingPasses:
+        """Desk days and room hours: balances, costs, grants and the ledger."""
+        return BlockingPasses(self._client.passes, self._run)
 
     @property
     def webhooks(self) -> BlockingWebhooks:

@@ -108,7 +108,7 @@ async def rename(context: RequestContext, body: GroupNameBody) -> web.Response:
     "/api/v1/admin/groups/{group_id}",
     "Remove a group",
     {204: None},
-    problems=("not-found", "group-in-use", "forbidden"),
+    problems=("not-found", "group-in-use", "group-has-passes", "forbidden"),
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     outcome = await submit(context, RemoveGroup(_group_id(context)), EmptyBody(), translate=_refusal)

@@ -17,6 +17,7 @@ from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import end_of, is_free
+from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.waitlist.promotion import with_seat
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -90,6 +91,11 @@ def seat_filter(
     if denial is not None:
         return denial, None
     closed = policies.closed_zones(state, policies.whose_zones(state, actor_id, user_id, space.id), space.id)
+    payer = payer_for(state, context, actor_id, user_id, want, leaving)
+    if payer is not None:
+        matching = (seat.id for seat in space.seats if wanted.has(state, space.id, seat.id))
+        if (denial := payer.breach_of_all(matching)) is not None:
+            return denial, None
     day, mask = day_masks(start_cell, end_of(want))[0]
 
     def is_bookable(seat_id: str) -> bool:
@@ -98,6 +104,7 @@ def seat_filter(
             and seat_id != left_id
             and wanted.has(state, space.id, seat_id)
             and decision.seat_breach(state, context, closed, want, seat_id, leaving) is None
+            and (payer is None or payer.breach(seat_id) is None)
             and is_free(state, with_seat(want, seat_id))
         )
 

@@ -119,6 +119,7 @@ class Premises:
             body["zone_rules"] = [
                 {"zone": each.zone, "groups": [group.id for group in each.groups], "release_minutes": each.release_minutes, "hidden": each.hidden}
                 | ({"approval_minutes": each.approval_minutes} if each.approval_minutes else {})
+                | ({"passes_required": True} if each.passes_required else {})
                 for each in zone_rules
             ]  # fmt: skip
         if group_policies is not None:

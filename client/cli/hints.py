@@ -35,6 +35,7 @@ _NEXT = {
     "too-close": "Your bookings: deskraft history --when upcoming",
     "too-much-that-day": "Cancel one first: deskraft history --when upcoming",
     "too-much-that-week": "Cancel one first: deskraft history --when upcoming",
+    "no-pass": "See your balance: deskraft passes show",
     "too-much-that-month": "Cancel one first: deskraft history --when upcoming",
     "too-many-waiting": "Leave one first: deskraft waitlist show",
     "password-change-needed": "Choose your own password: deskraft password",

@@ -33,6 +33,7 @@ from deskraft.client.cli.commands.booking import (
     checkin,
     front_desk,
     moves,
+    passes,
     reports,
     series,
     waitlist,
@@ -83,6 +84,7 @@ COMMANDS: dict[str, click.Command] = {
     "registration": registration.registration,
     "invitation": registration.invitation,
     "notifications": notifications.notifications,
+    "passes": passes.passes,
     "basket": baskets.basket,
     "move": moves.move,
     "end": moves.end,
@@ -134,6 +136,7 @@ SECTIONS: dict[str, tuple[str, ...]] = {
     "More than one booking": ("basket", "series", "away", "waitlist", "calendar"),
     "Your account": (
         "name",
+        "passes",
         "favourites",
         "deputies",
         "visibility",

@@ -29,6 +29,7 @@ from deskraft.client.admin.sinks import BlockingSinks, Sinks
 from deskraft.client.admin.webhooks import BlockingWebhooks, Webhooks
 from deskraft.client.errors import DeskraftError
 from deskraft.client.models import Session, Wish
+from deskraft.client.passes import BlockingPasses, Passes
 from deskraft.console import main
 from tests.client.fake import FakeNode, fake_node
 
@@ -144,6 +145,13 @@ METHODS = {
     "POST /api/v1/admin/users/{user_id}/promote": how("people.promote", "u1", command="user promote"),
     "POST /api/v1/admin/users/{user_id}/demote": how("people.demote", "u1", command="user demote"),
     "POST /api/v1/admin/users/{user_id}/staff": how("people.set_staff", "u1", ["hq"], command="user staff"),
+    "GET /api/v1/me/passes": how("passes.mine", command="passes show"),
+    "GET /api/v1/spaces/{space_id}/cost": how("passes.cost", "hq", "A1", STARTS, command="passes cost"),
+    "POST /api/v1/admin/passes": how("passes.grant", 1, command="passes grant"),
+    "POST /api/v1/admin/passes/corrections": how("passes.correct", -1, command="passes correct"),
+    "GET /api/v1/admin/passes": how("passes.balances", command="passes list"),
+    "GET /api/v1/admin/passes/ledger": how("passes.ledger", command="passes ledger"),
+    "POST /api/v1/admin/passes/import": how("passes.import_table", "login,amount", command="import"),
     "GET /api/v1/admin/groups": how("groups.all", command="group list"),
     "POST /api/v1/admin/groups": how("groups.create", "founders", "Founders", command="group create"),
     "GET /api/v1/admin/groups/{group_id}": how("groups.get", "founders", command="group show"),
@@ -255,6 +263,7 @@ NEEDED: dict[str, dict[str, Any]] = {
     "premises.create": {
         "name": "n", "timezone": "Europe/Moscow", "opens": "08:00", "closes": "22:00", "slot_minutes": 60, "seats": ["A1"],
     },
+    "passes.correct": {"reason": "r"},
     "move": {"seat_id": "A2"},
 }  # fmt: skip
 ENDING = {"logout", "refresh", "people.log_out_everywhere", "people.erase"}
@@ -391,6 +400,7 @@ def test_the_names_are_documented() -> None:
         "": (_async_client.Client, _sync_client.Client),
         "people": (People, BlockingPeople),
         "groups": (Groups, BlockingGroups),
+        "passes": (Passes, BlockingPasses),
         "premises": (Premises, BlockingPremises),
         "webhooks": (Webhooks, BlockingWebhooks),
         "sinks": (Sinks, BlockingSinks),

@@ -76,6 +76,7 @@ BOOK_PROBLEMS = (
     "too-much-that-day",
     "too-much-that-week",
     "too-much-that-month",
+    "no-pass",
     "no-room",
 )
 NOTE_PROBLEMS = ("booking-completed", "forbidden", "booking-not-found", "booking-cancelled")

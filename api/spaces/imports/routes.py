@@ -29,6 +29,7 @@ from deskraft.api.spaces.imports.review import ROWS_A_TURN, Review, fits_one_ent
 from deskraft.api.spaces.imports.schemas import (
     MAX_FILE_BYTES,
     MAX_IMPORT_BYTES,
+    BalancesBody,
     ClosuresBody,
     ImportBody,
     options_of,
@@ -169,7 +170,7 @@ class TableRefusedError(Refusal):
         )
 
 
-async def read_table(body: ImportBody | ClosuresBody, what: What) -> tuple[Table, list[Row]]:
+async def read_table(body: ImportBody | BalancesBody | ClosuresBody, what: What) -> tuple[Table, list[Row]]:
     """The table of a request and its rows, read in a thread. Raises `TableRefusedError`."""
     source, options = source_of(body), options_of(body)
     if len(source) > MAX_FILE_BYTES:

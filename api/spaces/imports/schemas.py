@@ -81,6 +81,17 @@ class ImportJobBody(Body, frozen=True, omit_defaults=True):
     history: WithHistory = False
 
 
+class BalancesBody(Body, frozen=True, omit_defaults=True):
+    """A table with the columns `login` or `group`, `amount`, and optionally `unit` and `expires_on`, as `file` or as `csv`."""
+
+    csv: Text | None = None
+    file: File | None = None
+    columns: Columns = field(default_factory=dict)
+    date_order: DateOrder = None
+    encoding: GivenEncoding = ""
+    sheet: Sheet = ""
+
+
 class FilePieceBody(Body, frozen=True):
     """A piece of a file."""
 
@@ -103,7 +114,7 @@ class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
     sheet: Sheet = ""
 
 
-def source_of(body: ImportBody | ClosuresBody) -> bytes | str:
+def source_of(body: ImportBody | BalancesBody | ClosuresBody) -> bytes | str:
     """The table that a body has. Raises `Refusal` unless it has exactly one."""
     sources = [each for each in (body.file, body.csv) if each is not None]
     if len(sources) != 1:
@@ -111,7 +122,7 @@ def source_of(body: ImportBody | ClosuresBody) -> bytes | str:
     return sources[0]
 
 
-def options_of(body: ImportBody | ImportJobBody | ClosuresBody) -> Options:
+def options_of(body: ImportBody | BalancesBody | ImportJobBody | ClosuresBody) -> Options:
     """How a body wants its table read. Raises `Refusal`."""
     if body.encoding and not is_encoding(body.encoding):
         raise Refusal("invalid-body", errors=[("/encoding", "is not a known encoding, such as windows-1251")])

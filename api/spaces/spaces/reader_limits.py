@@ -14,6 +14,8 @@ from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, window_of, zone_of
 from deskraft.statemachine.booking import decision, personal_limits, policies
 from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.passes.charging import payer_for
+from deskraft.statemachine.booking.passes.prices import is_required_somewhere
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Space
 from deskraft.statemachine.state import State
@@ -36,17 +38,25 @@ def trial_place(state: State, space: Space, start_cell: int, slots: int) -> Book
 def limits_json(
     kept: KeptAnswers, state: State, space: Space, day: date, reader_id: str, now_ms: int
 ) -> bytes:
-    """The members `refusals` and `max_minutes`, each after a comma; empty when nothing binds the reader. "" is an anonymous user."""
+    """The members `refusals`, `no_pass_seats` and `max_minutes`, each after a comma; empty when nothing binds the reader. "" is an anonymous user."""
     if not reader_id or not (state.spaces.rules or state.accounts.own_limits):
         return b""
     policy = policies.policy_for(state, reader_id, space.id) or NO_POLICY
     own = state.accounts.own_limits.get(reader_id)
-    if (policy == NO_POLICY and own is None and not state.spaces.exclusive) or policies.is_administrator(
-        state, reader_id
-    ):
+    pays = is_required_somewhere(state, reader_id, space.id)
+    if (
+        policy == NO_POLICY and own is None and not state.spaces.exclusive and not pays
+    ) or policies.is_administrator(state, reader_id):
         return b""
     standing = policy, own and own.barred, policies.is_staff(state, reader_id, space.id), state.version
-    name = ("limits", reader_id, space.id, day, standing)
+    name = (
+        "limits",
+        reader_id,
+        space.id,
+        day,
+        standing,
+        pays and (state.passes.count, state.accounts.groups_of(reader_id)),
+    )
     content = kept.get(name, max(state.changes.of(reader_id), state.changes.of(SPACES)), now_ms)
     if content is None:
         content = Content(_made(state, space, day, reader_id, now_ms))
@@ -64,10 +74,13 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
         state, context, reader_id, trial_place(state, space, start_cell, 1)
     )
     longest = count if minutes is None else minutes // space.slot_minutes
+    payer = payer_for(state, context, reader_id, reader_id, trial_place(state, space, start_cell, 1))
+    unpaid = [seat.id for seat in space.seats if payer.breach(seat.id)] if payer else []
+    no_pass = payer and payer.breach_of_all(seat.id for seat in space.seats)
 
     def decide(first: int, slots: int) -> decision.Denial | None:
         want = trial_place(state, space, start_cell + first * space.slot_cells, slots)
-        return decision.decide(state, context, reader_id, want, begun=True, any_seat=True)
+        return decision.decide(state, context, reader_id, want, begun=True, any_seat=True) or no_pass
 
     refusals: list[SlotRefusalView | None] = [None] * count
     context.allow(MAX_WORK)
@@ -82,6 +95,7 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
             refusals[number] = SlotRefusalView(denial[0], limit.value or None, limit.left, until, next_start)
         number += 1
     text = b',"refusals":' + encode(refusals) if any(refusals) else b""
+    text += b',"no_pass_seats":' + encode(unpaid) if unpaid else b""
     return text if minutes is None else text + b',"max_minutes":%d' % minutes
 
 

@@ -103,6 +103,7 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "accounts.session_ends": _session_ends,
     "accounts.token_ends": _token_ends,
     "waitlist.queues": _queues,
+    "passes.paid_days": attrgetter("passes.paid_days"),  # the bookings of a day all hold the same pass
 }
 
 

@@ -7,7 +7,7 @@ answer needs another pass.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
@@ -55,6 +55,15 @@ class Payer:
         if alike not in self._known:
             self._known[alike] = breach_of(self.try_to_pay(Transaction(self._tables, self._context), seat_id))
         return self._known[alike]
+
+    def breach_of_all(self, seat_ids: Iterable[str]) -> Breach | None:
+        """The refusal of the first of these seats, if none of them can be paid for."""
+        first = None
+        for seat_id in seat_ids:
+            if (breach := self.breach(seat_id)) is None:
+                return None
+            first = first or breach
+        return first
 
     def try_to_pay(self, trial: Transaction, seat_id: str) -> Shortfall | None:
         """Pay for the seat in a transaction, after the places that are booked beside it."""

@@ -15,11 +15,13 @@ _NEEDED: Mapping[What, tuple[tuple[str, ...], ...]] = {
     "people": (("login",),),
     "seats": (("seat", "label"),),
     "bookings": (("seat",), ("starts", "date"), ("ends", "end_date", "time")),
+    "passes": (("login", "group"), ("amount",)),
     "closures": (("first",),),
 }
 # Headings whose meaning depends on the others: if a table has one heading of each of the first lists, the fields prefer the second.
 _IN_CONTEXT: Mapping[What, tuple[tuple[tuple[str, ...], Mapping[str, str]], ...]] = {
     "people": (),
+    "passes": (),
     "seats": (  # LibreBooking's "Location"
         (("планировщик", "имя"), {"zone": "место"}),
         (("terminplan",), {"zone": "position"}),

@@ -25,7 +25,7 @@ from deskraft.api.spaces.imports.reader.workbook import MAX_UNPACKED_BYTES, Date
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.wire.problems import ColumnView, ReadingView
 
-_DATE_FIELDS = ("starts", "ends", "date", "end_date", "first", "last")
+_DATE_FIELDS = ("starts", "ends", "date", "end_date", "first", "last", "expires_on")
 _FREE_TEXT = ("note", "description", "reason")
 _BREAK = re.compile(r"[\t-\r\x85\u2028\u2029]")
 _PADDING = " \xa0\u2007\u2009\u202f\u3000\u200b\u200e\u200f\u202a\u202c\u2060\ufeff\x1a"

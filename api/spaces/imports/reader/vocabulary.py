@@ -19,7 +19,7 @@ from functools import cache, lru_cache
 from importlib.resources import files
 from typing import Literal
 
-What = Literal["people", "seats", "bookings", "closures"]
+What = Literal["people", "seats", "bookings", "closures", "passes"]
 
 _SPACE = (
     "space_id, space, coworking, schedule, area, коворкинг, пространство, площадка, планировщик, корпус, "
@@ -109,6 +109,13 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         f"vollständige beschreibung, {_NOTE}",
         "created": "created, создан, erzeugt",
     },
+    "passes": {
+        "login": f"{_LOGIN}, user, пользователь, benutzer",
+        "group": "group, team, группа, команда, gruppe",
+        "unit": "unit, единица, вид, einheit",
+        "amount": "amount, balance, количество, остаток, anzahl, guthaben",
+        "expires_on": "expires_on, expires, expiry, valid until, действует до, срок действия, gültig bis",
+    },
     "closures": {
         "space": _SPACE,
         "first": f"first, first day, первый день, erster tag, {_FIRST_DATE}, {DATE}, dates, даты, период, {FROM}",
@@ -142,6 +149,10 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
         "@desk.is.requested",
         "declined": "declined, rejected, not approved, отклонена, отклонено, не подтверждена, abgelehnt, @history.declined, "
         "@desk.is.declined",
+    },
+    "pass_unit": {
+        "day": "day, days, desk day, desk days, день, дни, дней, tag, tage",
+        "room_hour": "room_hour, room hours, hour, hours, час, часы, часов, часы переговорных, stunde, stunden",
     },
     "usable": {
         "yes": "active, available, enabled, активен, активна, активно, активный, доступен, доступно, работает, aktiv, verfügbar",

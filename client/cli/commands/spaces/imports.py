@@ -28,7 +28,7 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 @click.command(name="import")
-@click.argument("what", type=click.Choice(["people", "seats", "bookings"]))
+@click.argument("what", type=click.Choice(["people", "seats", "bookings", "passes"]))
 @click.argument("file", type=_FILE)
 @click.option(
     "--space",
@@ -42,14 +42,14 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 @table_reading.reading_options
 @context.writing
 def import_(
-    what: Literal["people", "seats", "bookings"],
+    what: Literal["people", "seats", "bookings", "passes"],
     file: Path,
     space_id: str | None,
     dry_run: bool,
     history: bool,
     **given: Any,
 ) -> None:
-    """Import people, seats or bookings from a CSV or .xlsx file.
+    """Import people, seats, bookings or passes from a CSV or .xlsx file.
 
     For administrators. Nothing is imported unless every row is valid. It takes what `deskraft export --table` writes, what LibreBooking
     and MRBS export, and your own tables with headings in English, Russian or German, with up to 250,000 rows.
@@ -68,6 +68,8 @@ def import_(
     data, options = table_reading.read_file(file), table_reading.read_options(given)
 
     async def work(client: Client) -> Imported:
+        if what == "passes":
+            return await client.passes.import_table(data, dry_run=dry_run, options=options)
         with ProgressBar(dry_run=dry_run) as bar:
             return await client.import_table(
                 what,

@@ -40,6 +40,9 @@ def limit_options(command: Command) -> Command:
     """Gives a command an option for each limit, which is None when it is not given."""
     for name, explanation in reversed(_NUMBERS.items()):
         command = click.option(f"--{name}", type=click.IntRange(0), help=explanation)(command)
+    command = click.option(
+        "--passes-required/--no-passes", default=None, help="Bookings spend desk days or room hours."
+    )(command)
     return click.option(
         "--one-seat-at-a-time/--many-seats-at-a-time", default=None, help="Seats per person."
     )(command)

@@ -388,6 +388,7 @@ def policy(
     default=0,
     help="Staff has to approve bookings there, within this time.",
 )
+@click.option("--passes-required", is_flag=True, help="Bookings there spend passes.")
 @click.option("--everybody", is_flag=True, help="It is for nobody alone any more, and needs no approval.")
 @context.writing
 def zone(
@@ -397,6 +398,7 @@ def zone(
     release_minutes: int,
     hidden: bool,
     approval_minutes: int,
+    passes_required: bool,
     everybody: bool,
 ) -> None:
     """Say who may book in a zone, and whether staff approve it.
@@ -409,20 +411,23 @@ def zone(
       deskraft space zone hq rooms --approval-minutes 1440
       deskraft space zone hq attic --everybody
     """
-    has_rules = bool(groups or approval_minutes)
+    has_rules = bool(groups or approval_minutes or passes_required)
     if everybody == has_rules:
-        raise click.UsageError("give --group or --approval-minutes, or take both away by --everybody")
+        raise click.UsageError(
+            "give --group, --approval-minutes or --passes-required, or take all away by --everybody"
+        )
 
     async def work(client: Client) -> SpaceChange:
         here = (await client.premises.space(space_id)).space
         rules = [each for each in here.zone_rules if each.zone != name]
         if has_rules:
             names = [GroupName(each, "") for each in groups]
-            rules.append(ZoneRules(name, names, release_minutes, hidden, approval_minutes))
+            rules.append(ZoneRules(name, names, release_minutes, hidden, approval_minutes, passes_required))
         return await client.premises.revise(space_id, zone_rules=rules, if_match=here.revision)
 
     whose = f"for {', '.join(groups)}" if groups else "for everybody"
     waits = ", and staff approves bookings there" if approval_minutes else ""
+    waits += ", with a pass" if passes_required else ""
     show_change(context.run(work, explain), f"{name} in {space_id} is {whose}{waits}.")
 
 
@@ -525,6 +530,7 @@ def _format_field(one: SeatField) -> str:
 def _format_zone(rules: ZoneRules) -> str:
     whose = ", ".join(each.name for each in rules.groups) or "everybody"
     approved = f", approved by staff within {rules.approval_minutes} min" if rules.approval_minutes else ""
+    approved += ", with a pass" if rules.passes_required else ""
     released = f", for everybody {rules.release_minutes} min before" if rules.release_minutes else ""
     return f"{rules.zone}: for {whose}{released}{', hidden' if rules.hidden else ''}{approved}"
 

@@ -1,0 +1,197 @@
+"""`deskraft passes …`: desk days and room hours. `deskraft import passes` is beside the other imports."""
+
+from __future__ import annotations
+
+import codecs
+from collections.abc import Iterable
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from zoneinfo import ZoneInfo
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.booking.bookings import user_id_of
+from deskraft.client.private_files import write_private
+from deskraft.wire.passes import BalanceView, CostView, LedgerLineView
+
+if TYPE_CHECKING:
+    from rich.table import Table
+
+    from deskraft.client._async_client import Client
+
+_UNITS = {"day": "desk day", "room_hour": "room hour"}
+_PAGE = 200
+_user = click.option("--user", "login", metavar="LOGIN", type=completion.USER, help="A person's passes.")
+_group = click.option("--group", "group_id", type=completion.GROUP, help="A group's passes.")
+
+
+@click.group()
+@context.everywhere
+def passes() -> None:
+    """See, grant and correct desk days and room hours.
+
+    Bookings spend them where a space or zone requires passes.
+
+    \b
+    Examples:
+      deskraft passes show
+      deskraft passes grant 10 --user ann --expires 2027-03-31
+      deskraft passes ledger --output ledger.xlsx
+    """
+
+
+@passes.command()
+@context.everywhere
+def show() -> None:
+    """Show your balances and their latest changes.
+
+    \b
+    Example:
+      deskraft passes show
+    """
+    found = context.run(lambda client: client.passes.mine(), hints.advise)
+    context.show(
+        found,
+        *([_balances(found.balances), _ledger(found.ledger)] if found.balances else ["You have no passes."]),
+    )
+
+
+@passes.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.argument("seat", type=completion.SEAT)
+@click.argument("date", metavar="DATE", type=click.DateTime(["%Y-%m-%d"]))
+@click.argument("time", metavar="TIME", type=click.DateTime(["%H:%M"]))
+@click.option("--slots", type=click.IntRange(min=1), default=1, help="How many slots in a row.")
+@context.everywhere
+def cost(space_id: str, seat: str, date: datetime, time: datetime, slots: int) -> None:
+    """Show what a booking would cost you.
+
+    \b
+    Example:
+      deskraft passes cost hq A1 2026-12-01 10:00 --slots 2
+    """
+
+    async def work(client: Client) -> CostView:
+        zone = ZoneInfo((await client.space(space_id)).timezone)
+        return await client.passes.cost(space_id, seat, datetime.combine(date, time.time(), zone), slots)
+
+    found = context.run(work, hints.advise)
+    text = "It needs no pass."
+    if found.unit is not None:
+        text = f"It costs {_amount(found.amount, found.unit)}. You have {found.balance:g}."
+    context.show(found, text)
+
+
+def _adjustment(name: str, explanation: str) -> None:
+    @click.argument("amount", type=float)
+    @_user
+    @_group
+    @click.option("--unit", type=click.Choice(list(_UNITS)), default="day", help="Desk days, or room hours.")
+    @click.option(
+        "--expires", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help="The last day to spend them."
+    )
+    @click.option(
+        "--reason", default="", required=name == "correct", help="For the ledger; the holder sees it."
+    )
+    @context.writing
+    def adjust(
+        amount: float,
+        login: str | None,
+        group_id: str | None,
+        unit: Any,
+        expires: datetime | None,
+        reason: str,
+    ) -> None:
+        if (login is None) == (group_id is None):
+            raise click.UsageError("give --user or --group")
+
+        async def work(client: Client) -> LedgerLineView:
+            send = client.passes.grant if name == "grant" else client.passes.correct
+            holder = await _holder(client, login, group_id)
+            return await send(
+                amount, unit, expires_on=expires.date() if expires else "", reason=reason, **holder
+            )
+
+        line = context.run(work, hints.advise)
+        context.show(line, f"{login or group_id} now has {_amount(line.balance, unit)} ({line.amount:+g}).")
+
+    adjust.__doc__ = explanation
+    passes.command(name, context_settings={"ignore_unknown_options": True})(adjust)  # for a negative amount
+
+
+_adjustment(
+    "grant",
+    "Grant passes to a person or a group, as staff.\n\n\b\nExample:\n  deskraft passes grant 7.5 --group founders --unit room_hour",
+)
+_adjustment(
+    "correct",
+    'Add to a balance or take from it, as staff.\n\n\b\nExample:\n  deskraft passes correct -1 --user ann --reason "came on Monday"',
+)
+
+
+def _listing(name: str, what: Any, explanation: str) -> None:
+    @_user
+    @_group
+    @click.option(
+        "--output", type=click.Path(dir_okay=False, path_type=Path), help="Save all of it as CSV or .xlsx."
+    )
+    @context.everywhere
+    def listing(login: str | None, group_id: str | None, output: Path | None) -> None:
+        async def work(client: Client) -> Any:
+            holder = await _holder(client, login, group_id)
+            if output is None:
+                return await getattr(client.passes, what)(limit=_PAGE, **holder)
+            if output.suffix.lower() == ".xlsx":
+                return await client.passes.export(what, file_format="xlsx", **holder)
+            return codecs.BOM_UTF8 + await client.passes.export(what, **holder)
+
+        found = context.run(work, hints.advise)
+        if output is None:
+            more = ["There is more: save all of it with --output FILE."] if found.next else []
+            table = _ledger(found.items) if what == "ledger" else _balances(found.items)
+            context.show(found, table if found.items else "There are no passes.", *more)
+            return
+        try:
+            write_private(output, found)
+        except OSError as error:
+            context.fail(f"cannot write {output}: {error.strerror}")
+        context.show({"file": str(output)}, f"Saved {output}.")
+
+    listing.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft passes {name} --user ann"
+    passes.command(name)(listing)
+
+
+_listing("list", "balances", "List balances, as staff.")
+_listing("ledger", "ledger", "Show or save the ledger, as staff.")
+
+
+async def _holder(client: Client, login: str | None, group_id: str | None) -> dict[str, Any]:
+    return {"user_id": await user_id_of(client, login) if login else "", "group_id": group_id or ""}
+
+
+def _amount(amount: float, unit: str) -> str:
+    return f"{amount:g} {_UNITS[unit]}{'' if amount == 1 else 's'}"
+
+
+def _whose(item: BalanceView | LedgerLineView) -> str:
+    names = [item.group.name if item.group else "", render.person(item.user) if item.user else ""]
+    return ": ".join(filter(None, names))
+
+
+def _balances(balances: Iterable[BalanceView]) -> Table:
+    table = render.table("Holder", "Balance", "Expires")
+    for each in balances:
+        expiring = ", ".join(f"{lot.amount:g} after {lot.expires_on}" for lot in each.lots if lot.expires_on)
+        table.add_row(_whose(each), _amount(each.balance, each.unit), expiring)
+    return table
+
+
+def _ledger(lines: Iterable[LedgerLineView]) -> Table:
+    table = render.table("When", "Whose", "What", "Change", "Left", "For")
+    for each in lines:
+        purpose = each.reason or " ".join(filter(None, (each.space_id, each.date)))
+        left = _amount(each.balance, each.unit)
+        table.add_row(render.utc(each.at), _whose(each), each.kind, f"{each.amount:+g}", left, purpose)
+    return table

@@ -1,0 +1,157 @@
+"""Passes: `Client.passes` of both clients. Amounts are desk days or room hours.
+
+    await client.passes.grant(10, user_id=await client.people.find("ada"), expires_on="2027-03-31", key=invoice_id)
+    await client.passes.mine()
+
+A booking that cannot be paid for raises Refused "no-pass". All but `mine` and `cost` are for staff and administrators.
+"""
+
+from __future__ import annotations
+
+from datetime import date, datetime
+from typing import TYPE_CHECKING, Any, Literal
+from urllib.parse import quote
+
+from deskraft.client._blocking import Blocking, call
+from deskraft.client.admin.table_files import ReadOptions, table_body
+from deskraft.client.models import Imported
+from deskraft.wire.passes import BalancesView, CostView, LedgerLineView, LedgerView, PassesView, PassUnit
+
+if TYPE_CHECKING:
+    from deskraft.client._session import BaseClient
+
+_ALL = "/api/v1/admin/passes"
+
+
+class Passes:
+    """The calls of the asynchronous client. Lists come in pages: pass `next` as `cursor`."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
+
+    async def mine(self, *, limit: int | None = None, cursor: str | None = None) -> PassesView:
+        """The balances that the user can spend, and their ledger, newest first."""
+        query = _given(limit=limit, cursor=cursor)
+        return await self._client.send("GET", "/api/v1/me/passes", None, PassesView, query=query)
+
+    async def cost(
+        self,
+        space_id: str,
+        seat_id: str,
+        starts_at: datetime,
+        slots: int = 1,
+        *,
+        user_id: str = "",
+        booking_id: str = "",
+    ) -> CostView:
+        """What a booking would cost now: the user's, another person's, or as the new place of a booking."""
+        query = _given(
+            seat_id=seat_id,
+            starts_at=starts_at.isoformat(),
+            slots=slots,
+            user_id=user_id,
+            booking_id=booking_id,
+        )
+        path = f"/api/v1/spaces/{quote(space_id, safe='')}/cost"
+        return await self._client.send("GET", path, None, CostView, query=query)
+
+    async def grant(
+        self,
+        amount: float,
+        unit: PassUnit = "day",
+        *,
+        user_id: str = "",
+        group_id: str = "",
+        expires_on: date | str = "",
+        reason: str = "",
+        key: str | None = None,
+    ) -> LedgerLineView:
+        """Grant passes to a person or a group. Repeated with the same `key`, it counts once. Raises Refused: "pass-expired"."""
+        body = _given(
+            amount=amount,
+            unit=unit,
+            user_id=user_id,
+            group_id=group_id,
+            expires_on=str(expires_on),
+            reason=reason,
+        )
+        return await self._client.send("POST", _ALL, body, LedgerLineView, key=key)
+
+    async def correct(
+        self,
+        amount: float,
+        unit: PassUnit = "day",
+        *,
+        reason: str,
+        user_id: str = "",
+        group_id: str = "",
+        expires_on: date | str = "",
+        key: str | None = None,
+    ) -> LedgerLineView:
+        """Add to a balance, or take a negative amount from it. Raises Refused: "balance-too-low"."""
+        body = _given(
+            amount=amount,
+            unit=unit,
+            user_id=user_id,
+            group_id=group_id,
+            expires_on=str(expires_on),
+            reason=reason,
+        )
+        return await self._client.send("POST", _ALL + "/corrections", body, LedgerLineView, key=key)
+
+    async def balances(
+        self, *, user_id: str = "", group_id: str = "", limit: int | None = None, cursor: str | None = None
+    ) -> BalancesView:
+        """All balances, those that one person can spend, or a group's."""
+        query = _given(user_id=user_id, group_id=group_id, limit=limit, cursor=cursor)
+        return await self._client.send("GET", _ALL, None, BalancesView, query=query)
+
+    async def ledger(
+        self, *, user_id: str = "", group_id: str = "", limit: int | None = None, cursor: str | None = None
+    ) -> LedgerView:
+        """The ledger of everybody, a person or a group, newest first."""
+        query = _given(user_id=user_id, group_id=group_id, limit=limit, cursor=cursor)
+        return await self._client.send("GET", _ALL + "/ledger", None, LedgerView, query=query)
+
+    async def export(
+        self,
+        what: Literal["ledger", "balances"] = "ledger",
+        *,
+        user_id: str = "",
+        group_id: str = "",
+        file_format: Literal["csv", "xlsx"] = "csv",
+    ) -> bytes:
+        """The ledger or the balances as CSV in UTF-8, or as a workbook."""
+        query = _given(user_id=user_id, group_id=group_id, format=file_format)
+        return await self._client.fetch(_ALL + "/ledger" if what == "ledger" else _ALL, query)
+
+    async def import_table(
+        self,
+        table: str | bytes,
+        *,
+        dry_run: bool = False,
+        options: ReadOptions | None = None,
+        key: str | None = None,
+    ) -> Imported:
+        """Set balances from a table like that of `export("balances")`: all rows or none. Raises Refused: "import-refused"."""
+        query = {"dry_run": "true"} if dry_run else None
+        return await self._client.send(
+            "POST", _ALL + "/import", table_body(table, options), Imported, query=query, key=key
+        )
+
+
+class BlockingPasses(Blocking):
+    """The same calls, without an event loop: each waits for its answer. See `Passes`."""
+
+    mine = call(Passes.mine)
+    cost = call(Passes.cost)
+    grant = call(Passes.grant)
+    correct = call(Passes.correct)
+    balances = call(Passes.balances)
+    ledger = call(Passes.ledger)
+    export = call(Passes.export)
+    import_table = call(Passes.import_table)
+
+
+def _given(**values: Any) -> dict[str, Any]:
+    return {name: value for name, value in values.items() if value not in (None, "")}

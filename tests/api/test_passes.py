@@ -1,0 +1,319 @@
+"""Passes through the API: every way in which a booking begins, changes and ends, and what it costs."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from typing import Any
+from urllib.parse import quote
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from deskraft.api.core.local_time import grid_for
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.passes import store
+from deskraft.statemachine.booking.passes.prices import price
+from deskraft.statemachine.spaces.spaces.model import Space
+from scripts.tools.model.derived import differences
+from scripts.tools.model.passes import violations
+from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import BOOKINGS, a_clerk, id_of
+
+PASSES, GROUPS = "/api/v1/admin/passes", "/api/v1/admin/groups"
+HOUR_MS = 3_600_000
+
+
+class Office:
+    """A space that requires passes, with the members alice and bob, both in the group "team"."""
+
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.today = datetime.fromtimestamp(node.replica.now_ms() / 1000, ZoneInfo("Europe/Moscow")).date()
+
+    async def open(self) -> None:
+        self.admin, self.alice, self.bob = (
+            await self.node.admin(),
+            await self.node.user(),
+            await self.node.user("bob"),
+        )
+        self.alice_id, self.bob_id = await id_of(self.node, self.alice), await id_of(self.node, self.bob)
+        await self.post(GROUPS, {"id": "team", "name": "Team"}, status=201)
+        await self.node.post(f"{GROUPS}/team/members", {"add": [self.alice_id, self.bob_id]}, self.admin)
+        await self.set(policy={"passes_required": True})
+
+    def day(self, days: int) -> str:
+        return str(self.today + timedelta(days))
+
+    def place(self, days: int, hour: int = 10, seat: str = "A1", **more: Any) -> dict[str, Any]:
+        return {
+            "space_id": "hq",
+            "seat_id": seat,
+            "starts_at": f"{self.day(days)}T{hour:02}:00:00+03:00",
+        } | more
+
+    async def post(self, path: str, body: Any = None, token: str = "", status: int = 200) -> Any:
+        return await good(await self.node.post(path, body, token or self.admin), status)
+
+    async def get(self, path: str, token: str = "") -> Any:
+        return await good(await self.node.get(path, token or self.alice))
+
+    async def set(self, **rules: Any) -> None:
+        await good(await self.node.patch(HQ, rules, self.admin))
+
+    async def grant(self, amount: float, **more: Any) -> Any:
+        holder = {} if "group_id" in more else {"user_id": self.alice_id}
+        return await self.post(PASSES, {"unit": "day", "amount": amount} | holder | more, status=201)
+
+    async def book(self, *where: Any, token: str = "", **more: Any) -> str:
+        made = await self.post(BOOKINGS, self.place(*where, **more), token or self.alice, 201)
+        return f"{BOOKINGS}/{made['id']}"
+
+    async def refused(self, path: str, body: Any, token: str = "") -> Any:
+        return await expect_problem(await self.node.post(path, body, token or self.alice), 409, "no-pass")
+
+    async def totals(self, *names: str) -> list[float]:
+        balances = (await self.get("/api/v1/me/passes"))["balances"]
+        return [sum(each[name] for each in balances) for name in names]
+
+    async def left(self) -> float:
+        return (await self.totals("balance"))[0]
+
+    async def go_to(self, days: int, hour: int, minute: int = 0) -> None:
+        moment = datetime.fromisoformat(f"{self.day(days)}T{hour:02}:{minute:02}:00+03:00")
+        self.node.replica.clock_ms = int(moment.timestamp() * 1000)
+        self.admin = await self.node.admin()
+        self.alice, self.bob = [(await self.node.tokens(each))["access_token"] for each in ("alice", "bob")]
+
+
+@pytest.fixture
+async def office(node: Node):
+    office = Office(node)
+    await office.open()
+    yield office
+    assert differences(node.replica.state) == []
+    assert violations(node.replica.state) == []
+
+
+async def test_a_desk_day_is_paid_once_and_refunded_with_its_last_booking(office: Office) -> None:
+    problem = await office.refused(BOOKINGS, office.place(2))
+    assert (problem["limit"], problem["left"]) == (1, 0)
+    await office.grant(1)
+    morning, evening = await office.book(2), await office.book(2, 18)
+    await office.refused(BOOKINGS, office.place(3))
+    await office.post(morning + "/cancel", token=office.alice)
+    assert await office.left() == 0
+    await office.post(evening + "/cancel", token=office.alice)
+    ledger = (await office.get("/api/v1/me/passes"))["ledger"]
+    assert [(each["kind"], each["balance"], each["date"]) for each in ledger] == [
+        ("refunded", 1, office.day(2)), ("spent", 0, office.day(2)), ("granted", 1, None),
+    ]  # fmt: skip
+
+
+async def test_earliest_expiry_is_spent_first_and_its_late_refund_expires(office: Office) -> None:
+    await office.grant(5)
+    await office.grant(2, group_id="team", expires_on=office.day(1))
+    booking = await office.book(9)
+    await office.go_to(3, 9)
+    assert await office.totals("spent", "expired", "balance") == [1, 1, 5]
+    await office.post(booking + "/move", {"starts_at": office.place(10)["starts_at"]}, office.alice)
+    assert await office.totals("spent", "expired", "balance") == [1, 1, 5]
+    await office.post(booking + "/cancel", token=office.alice)
+    assert await office.totals("spent", "expired", "balance") == [0, 2, 5]
+
+
+async def test_a_no_show_and_a_used_booking_pay_but_an_undo_does_not(office: Office) -> None:
+    await office.grant(3)
+    await good(await office.node.put(HQ + "/check-in", {"grace_minutes": 15}, office.admin))
+    missed = await office.book(1)
+    await office.go_to(1, 10, 15)
+    assert ((await office.get(missed))["status"], await office.left()) == ("released", 2)
+    await office.post(await office.book(1, 15) + "/cancel", token=office.alice)
+    await office.go_to(2, 10, 30)
+    await office.post(await office.book(2, here=True) + "/cancel", token=office.alice)
+    assert await office.left() == 2
+    used = await office.book(2, here=True)
+    await office.go_to(2, 10, 40)
+    await office.post(used + "/cancel", token=office.alice)
+    assert await office.left() == 1
+
+
+@pytest.mark.parametrize("answer", ["approve", "decline"])
+async def test_a_pending_change_pays_for_both_dates_until_it_is_answered(office: Office, answer: str) -> None:
+    await office.grant(1)
+    booking = await office.book(2)
+    await office.set(policy={"approval_minutes": 600})
+    later = {"starts_at": office.place(3)["starts_at"]}
+    await office.refused(booking + "/move", later)
+    await office.grant(1)
+    await office.post(booking + "/move", later, office.alice)
+    assert await office.left() == 0
+    await office.post(f"{booking}/{answer}")
+    await office.post(await office.book(5) + "/decline")
+    assert await office.left() == 1
+
+
+async def test_baskets_series_and_imports_count_all_their_places(office: Office) -> None:
+    await office.grant(2, group_id="team")
+    await office.refused(BOOKINGS + "/basket", {"items": [office.place(days) for days in (2, 3, 4)]})
+    weekly = office.place(2) | {"rrule": "FREQ=WEEKLY;COUNT=3"}
+    await office.refused("/api/v1/series", weekly)
+    rows = [
+        f"hq,A1,{office.day(days)} 10:00,{office.day(days)} 11:00,{who}"
+        for days, who in enumerate(("alice", "bob", "bob"), 2)
+    ]
+    table = {"what": "bookings", "csv": "\n".join(["space,seat,starts_at,ends_at,login", *rows])}
+    problem = await expect_problem(
+        await office.node.post("/api/v1/admin/import", table, office.admin), 422, "import-refused"
+    )
+    assert [(each["line"], each["code"]) for each in problem["lines"]] == [(4, "no-pass")]
+    made = await office.post("/api/v1/series", weekly | {"mode": "free"}, office.alice, 201)
+    assert [each["code"] for each in made["items"]] == ["ok", "ok", "no-pass"]
+    await office.post(f"/api/v1/series/{made['id']}/cancel", token=office.alice)
+    assert await office.left() == 2
+
+
+async def test_the_member_pays_whoever_books_but_guests_and_administrators_do_not(office: Office) -> None:
+    for token in office.admin, await a_clerk(office.node):
+        await office.refused(BOOKINGS, office.place(2, user_id=office.alice_id), token)
+    await office.book(2, token=office.admin)
+    await office.book(3, token=office.admin, guest={"name": "Ada"})
+
+
+async def test_a_waiter_is_served_once_they_can_pay(office: Office) -> None:
+    await office.grant(1, group_id="team")
+    taken, bobs = await office.book(2, token=office.admin), await office.book(3, token=office.bob)
+    await office.post("/api/v1/waitlist", office.place(2), office.alice, 201)
+    await office.post(taken + "/cancel")
+    assert (await office.get(BOOKINGS))["items"] == []
+    await office.post(bobs + "/cancel", token=office.bob)
+    assert (len((await office.get(BOOKINGS))["items"]), await office.left()) == (1, 0)
+
+
+async def test_nothing_is_offered_that_cannot_be_paid_for(office: Office) -> None:
+    date = f"date={office.day(2)}"
+    assert (await office.get(f"/api/v1/spaces/hq/availability?{date}"))["refusals"][0]["code"] == "no-pass"
+    await good(await office.node.patch(HQ + "/seats/A2", {"zone": "loft"}, office.admin))
+    await office.set(
+        policy={"passes_required": False},
+        zone_rules=[{"zone": "loft", "groups": [], "passes_required": True}],
+    )
+    day = await office.get(f"/api/v1/spaces/hq/availability?{date}")
+    assert (day["no_pass_seats"], "refusals" in day) == (["A2"], False)
+    await office.book(2, token=office.bob)
+    problem = await expect_problem(
+        await office.node.post(BOOKINGS, office.place(2), office.alice), 409, "seat-taken"
+    )
+    assert {each["seat_id"] for each in problem["alternatives"]} == {"A1", "A3", "B1"}
+    start = quote(office.place(2)["starts_at"])
+    found = await office.get(f"/api/v1/suggestions?space_id=hq&{date}&time=10:00")
+    assert {each["seat_id"] for each in found["items"]} == {"A3", "B1"}
+    free = await office.book(2, 10, "A3")
+    await office.refused(free + "/move", {"seat_id": "A2"})
+    cost = f"/api/v1/spaces/hq/cost?seat_id=A2&starts_at={start}"
+    assert await office.get(cost) == {"unit": "day", "amount": 1, "balance": 0, "affordable": False}
+    await office.grant(1, group_id="team")
+    assert "no_pass_seats" not in await office.get(f"/api/v1/spaces/hq/availability?{date}")
+    await office.post(free + "/move", {"seat_id": "A2"}, office.alice)
+    assert await office.get(cost) == {"unit": "day", "amount": 0, "balance": 0, "affordable": True}
+    await office.post(free + "/move", {"seat_id": "A3"}, office.alice)
+    assert await office.left() == 1
+
+
+@pytest.mark.parametrize(
+    ("change", "status", "code"),
+    [
+        ({"amount": 0}, 422, "invalid-body"),
+        ({"amount": 1.5}, 422, "invalid-body"),
+        ({"amount": 1e300}, 422, "invalid-body"),
+        ({"group_id": "team"}, 422, "invalid-body"),
+        ({"expires_on": "soon"}, 422, "invalid-body"),
+        ({"expires_on": "2020-01-01"}, 422, "pass-expired"),
+        ({"user_id": "nobody"}, 404, "user-not-found"),
+    ],
+)
+async def test_wrong_grants(office: Office, change: dict[str, Any], status: int, code: str) -> None:
+    body = {"user_id": office.alice_id, "unit": "day", "amount": 1} | change
+    await expect_problem(await office.node.post(PASSES, body, office.admin), status, code)
+
+
+async def test_staff_grants_once_corrects_with_a_reason_and_exports(office: Office) -> None:
+    node, clerk = office.node, await a_clerk(office.node)
+    body = {"user_id": office.alice_id, "unit": "room_hour", "amount": 2.5}
+    await expect_problem(await node.post(PASSES, body, office.alice), 403, "forbidden")
+    await expect_problem(await node.get(PASSES + "/ledger", office.alice), 403, "forbidden")
+    first, again = [
+        await good(await node.post(PASSES, body, clerk, Idempotency_Key="k"), 201) for _ in range(2)
+    ]
+    assert first == again
+    await expect_problem(await node.post(PASSES + "/corrections", body, clerk), 422, "invalid-body")
+    less = body | {"amount": -2, "reason": "=typo"}
+    await office.post(PASSES + "/corrections", less, clerk, 201)
+    await expect_problem(await node.post(PASSES + "/corrections", less, clerk), 409, "balance-too-low")
+    assert await office.totals("granted", "corrected", "balance") == [2.5, -2, 0.5]
+    rows = (await (await node.get(PASSES + "/ledger?format=csv", clerk)).text()).splitlines()
+    assert len(rows) == 3 and ",corrected,alice,,room_hour,-2,0.5," in rows[2] and rows[2].endswith(",'=typo")
+
+
+async def test_exported_balances_import_unchanged(office: Office) -> None:
+    table = f"login;group;unit;amount;expires_on\nalice;;day;3;{office.day(9)}\n;Team;room_hour;1,5;\n"
+    assert (await office.post(PASSES + "/import?dry_run=true", {"csv": table}))["added"] == 2
+    assert await office.left() == 0
+    await office.post(PASSES + "/import", {"csv": table})
+    exported = await (await office.node.get(PASSES + "?format=csv", office.admin)).text()
+    assert ((await office.post(PASSES + "/import", {"csv": exported}))["unchanged"], await office.left()) == (
+        2,
+        4.5,
+    )
+    wrong = {"csv": "login,amount\nnobody,1\nbob,x\nalice,1\nalice,2\n"}
+    problem = await expect_problem(
+        await office.node.post(PASSES + "/import", wrong, office.admin), 422, "import-refused"
+    )
+    assert [each["line"] for each in problem["lines"]] == [2, 3, 5]
+
+
+async def test_erasure_refunds_the_group_and_leaves_no_trace(office: Office) -> None:
+    await office.grant(1, reason="invoice 7")
+    await office.grant(1, group_id="team")
+    await office.book(2), await office.book(3)
+    assert len((await office.get("/api/v1/me/export"))["passes"]["ledger"]) == 3
+    assert (await office.node.post("/api/v1/me/erase", {"password": PASSWORD}, office.alice)).status == 204
+    passes = office.node.replica.state.passes
+    assert office.alice_id not in repr([passes.accounts, passes.payments, passes.ledger, passes.lines_of])
+    assert [each["balance"] for each in (await office.get(PASSES, office.admin))["items"]] == [1]
+
+
+async def test_a_deleted_group_gets_no_refund_nor_does_its_namesake(office: Office) -> None:
+    await office.grant(1, group_id="team")
+    await expect_problem(await office.node.delete(f"{GROUPS}/team", office.admin), 409, "group-has-passes")
+    booking = await office.book(2)
+    assert (await office.node.delete(f"{GROUPS}/team", office.admin)).status == 204
+    await office.post(GROUPS, {"id": "team", "name": "Team"}, status=201)
+    await office.grant(4, group_id="team")
+    await office.post(booking + "/cancel", token=office.alice)
+    assert [each["balance"] for each in (await office.get(PASSES, office.admin))["items"]] == [4]
+
+
+async def test_the_ledger_forgets_old_lines_and_keeps_its_totals(office: Office, monkeypatch) -> None:
+    monkeypatch.setattr(store, "MAX_LEDGER_LINES_PER_HOLDER", 3)
+    for _ in range(5):
+        await office.grant(1)
+    first = await office.get("/api/v1/me/passes?limit=2")
+    rest = await office.get(f"/api/v1/me/passes?cursor={first['next']}")
+    assert [each["balance"] for each in first["ledger"] + rest["ledger"]] == [5, 4, 3]
+
+
+@pytest.mark.parametrize(
+    "zone", ["Europe/Berlin", "Pacific/Kiritimati", "Pacific/Pago_Pago", "Asia/Jerusalem", "America/Santiago"]
+)
+def test_desk_days_are_local_dates_even_when_the_clocks_change(zone: str) -> None:
+    space = Space(zone, zone, zone, 0, 1440, 60, (), "1.0")
+    for first in datetime(2027, 3, 24, tzinfo=UTC), datetime(2027, 10, 26, tzinfo=UTC):
+        for hour in range(12 * 24):
+            start = first + timedelta(hours=hour)
+            cell = int(start.timestamp()) // 300
+            dues = price("day", BookSeat("b", zone, "A1", cell, 2, grid_for(space, cell, 2, None)))
+            dates = {
+                (start + timedelta(hours=more)).astimezone(ZoneInfo(zone)).toordinal() for more in (0, 1)
+            }
+            assert [each.day for each in dues] == sorted(dates), start
