@@ -16,9 +16,10 @@ from deskraft.statemachine.booking.passes.prices import price
 from deskraft.statemachine.spaces.spaces.model import Space
 from scripts.tools.model.derived import differences
 from scripts.tools.model.passes import violations
-from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.conftest import Node, expect_problem
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS, a_clerk, id_of
+from tests.api.test_people import erase
 
 PASSES, GROUPS = "/api/v1/admin/passes", "/api/v1/admin/groups"
 HOUR_MS = 3_600_000
@@ -124,7 +125,7 @@ async def test_earliest_expiry_is_spent_first_and_its_late_refund_expires(office
 
 async def test_a_no_show_and_a_used_booking_pay_but_an_undo_does_not(office: Office) -> None:
     await office.grant(3)
-    await good(await office.node.put(HQ + "/check-in", {"grace_minutes": 15}, office.admin))
+    await office.post(HQ + "/checkin", {"grace_minutes": 15})
     missed = await office.book(1)
     await office.go_to(1, 10, 15)
     assert ((await office.get(missed))["status"], await office.left()) == ("released", 2)
@@ -277,7 +278,7 @@ async def test_erasure_refunds_the_group_and_leaves_no_trace(office: Office) -> 
     await office.grant(1, group_id="team")
     await office.book(2), await office.book(3)
     assert len((await office.get("/api/v1/me/export"))["passes"]["ledger"]) == 3
-    assert (await office.node.post("/api/v1/me/erase", {"password": PASSWORD}, office.alice)).status == 204
+    assert (await erase(office.node, office.alice)).status == 204
     passes = office.node.replica.state.passes
     assert office.alice_id not in repr([passes.accounts, passes.payments, passes.ledger, passes.lines_of])
     assert [each["balance"] for each in (await office.get(PASSES, office.admin))["items"]] == [1]

@@ -19,7 +19,6 @@ from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.api.spaces.imports.routes import TableRefusedError, read_table
 from deskraft.api.spaces.imports.schemas import MAX_IMPORT_BYTES, BalancesBody
-from deskraft.api.spaces.names import NameIndex
 from deskraft.api.spaces.spaces.admin import DRY_RUN
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Unit, in_units
 from deskraft.statemachine.booking.passes.rules import adjust
@@ -28,6 +27,7 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED, summary
 from deskraft.statemachine.state import State
+from deskraft.wire.names import NameIndex
 from deskraft.wire.tables import ImportView, RowView
 
 CALLS = Routes()
