@@ -52,7 +52,7 @@ class Tariff:
         """The unit in which a seat is paid; None: it is free of charge."""
         if not (self._everywhere or policies.zone_name(self._tables, self._space_id, seat_id) in self._zones):
             return None
-        return "day"  # ROOM
+        return "room_hour" if self._tables.spaces.is_room(self._space_id, seat_id) else "day"
 
 
 def price(unit: Unit | None, want: BookSeat) -> Dues:
