@@ -39,14 +39,14 @@ class WaitlistStore:
         # By space and UTC day: how many waiting entries reach from it into the next day.
         self.overnight: Counter[tuple[str, int]] = Counter()
         # By space: promoted entries that wait again if their request is declined. No space has an empty one.
-        self.provisional: dict[str, dict[str, None]] = {}
+        self.provisional: dict[str, set[str]] = {}
 
     def put(self, waiter: WaitlistEntry) -> None:
         """Add or replace a waitlist entry. A replacement is for the same time, and for the same seat unless it is promoted."""
         before = self.by_id.get(waiter.id)
         self.by_id[waiter.id] = waiter
         if waiter.slots_digest:
-            self.provisional.setdefault(waiter.want.space_id, {})[waiter.id] = None
+            self.provisional.setdefault(waiter.want.space_id, set()).add(waiter.id)
         if before is None:
             self.by_user.setdefault(waiter.user_id, {})[waiter.id] = None
             self._timers.set(WAITER_DUE + waiter.id, waiter.begins_ms)
@@ -63,7 +63,7 @@ class WaitlistStore:
         self.drop_postponed(waiter.id)
         if self.by_id.pop(waiter.id).slots_digest:
             provisional = self.provisional[waiter.want.space_id]
-            del provisional[waiter.id]
+            provisional.remove(waiter.id)
             if not provisional:
                 del self.provisional[waiter.want.space_id]
         self._timers.cancel(WAITER_DUE + waiter.id)
@@ -125,9 +125,9 @@ class WaitlistStore:
         ]
 
     def provisional_in(self, space_id: str, most: int) -> list[WaitlistEntry]:
-        """The `provisional` entries of a space; none if there are more than `most`, since their order differs after a snapshot."""
-        ids = self.provisional.get(space_id, {})
-        return [self.by_id[each] for each in ids] if len(ids) <= most else []
+        """The `provisional` entries of a space by id; none if there are more than `most`."""
+        ids = self.provisional.get(space_id, ())
+        return [self.by_id[each] for each in sorted(ids)] if len(ids) <= most else []
 
     def count_in(self, space_id: str) -> int:
         """How many wait in a space; an entry counts once for each UTC day that it touches."""
