@@ -31,7 +31,7 @@ from environment import (
 
 ROOMS_OF_MEMBERS = [f"tests/{room}" for room in ("chaos", "docs", "integration", "scripts")]
 # Members need a processor as soon as they want one. Pages of one node in memory do not.
-STARTING = ["-m", "members and not nightly", "tests/browser", *ROOMS_OF_MEMBERS]
+STARTING = ["-m", "members and not nightly", "tests"]
 COMPUTING = ["-m", "not members and not nightly", "tests", *(f"--ignore={path}" for path in ROOMS_OF_MEMBERS)]
 COMPUTING_TIMEOUT_SECONDS = 600  # of one test that takes seconds when the machine is its own
 QUICK = [

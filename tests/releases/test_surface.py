@@ -81,7 +81,7 @@ PLANTS = {
         '"begins_at":',
         "event deskraft.booking.confirmed (in full) .data .starts_at: removed",
     ),
-    "command": ("client", r'"history": history', '"past": history', "deskraft history: removed"),
+    "command": ("client", r'"history": bookings', '"past": bookings', "deskraft history: removed"),
     "flag": ("client", r'"--slots",', '"--length",', "deskraft book --slots: removed"),
     "exit code": (
         "client",

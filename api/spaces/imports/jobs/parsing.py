@@ -21,7 +21,7 @@ from deskraft.wire.problems import LineView, ReadingView
 
 MAX_PARSING_SECONDS = 600  # then the import job stops
 
-_decode_message = msgpack.Decoder(worker.Message).decode
+_decode_message = msgpack.Decoder(worker.WorkerMessage).decode
 _decode_cells = msgpack.Decoder(list[worker.Cells]).decode
 
 

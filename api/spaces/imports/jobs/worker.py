@@ -78,10 +78,10 @@ class Unreadable(Struct, tag=True):
     reading: ReadingView | None
 
 
-Message = Progress | Batch | Parsed | Unreadable
+WorkerMessage = Progress | Batch | Parsed | Unreadable
 
 
-def send(pipe: IO[bytes], message: Message | Task) -> None:
+def send(pipe: IO[bytes], message: WorkerMessage | Task) -> None:
     """Write one message."""
     data = msgpack.encode(message)
     pipe.write(len(data).to_bytes(_LENGTH_BYTES) + data)
@@ -93,7 +93,7 @@ def receive(pipe: IO[bytes]) -> bytes:
     return pipe.read(int.from_bytes(pipe.read(_LENGTH_BYTES)))
 
 
-def parse(task: Task, data: bytes, emit: Callable[[Message], None]) -> None:
+def parse(task: Task, data: bytes, emit: Callable[[WorkerMessage], None]) -> None:
     """Read a file, and pass on the messages."""
     table = None
     try:

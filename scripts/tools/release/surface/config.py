@@ -17,6 +17,8 @@ from scripts.tools.release.surface.model import Node
 SAMPLE = Path(__file__).with_name("every_key.yml")
 Key = tuple[str | int, ...]
 _ABSENT = object()
+_MODE, _DOMAINS = ("bootstrap", "registration"), ("bootstrap", "registration_domains")
+_PAIRS: dict[Key, Key] = {_MODE: _DOMAINS, _DOMAINS: _MODE}
 _RANGE = re.compile(r"between (\d+) and (\d+)$")
 
 
@@ -60,7 +62,7 @@ def describe(parser: Parser) -> tuple[Node, list[str]]:
         node = Node()
         small = _reduced(document, key)
         if key and isinstance(key[-1], str):
-            node.required = bool(parser.objection(_with(small, key, _ABSENT)))
+            node.required = _is_required(parser, small, key)
         if isinstance(value, dict):
             known = parser.objection(_with(small, (*key, "zzzz"), 1)).partition("known here: ")[2]
             missing.extend(_name((*key, each)) for each in known.split(", ") if each and each not in value)
@@ -74,6 +76,15 @@ def describe(parser: Parser) -> tuple[Node, list[str]]:
         return node
 
     return node_of((), document), missing
+
+
+def _is_required(parser: Parser, document: Any, key: Key) -> bool:
+    """Whether the key cannot be left out. Two keys that need each other are optional if both can be."""
+    without = _with(document, key, _ABSENT)
+    if not parser.objection(without):
+        return False
+    partner = _PAIRS.get(key)
+    return partner is None or bool(parser.objection(_with(without, partner, _ABSENT)))
 
 
 def _items(value: Any) -> Iterator[tuple[str | int, Any]]:

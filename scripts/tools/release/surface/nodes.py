@@ -60,7 +60,14 @@ class _Receiver(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         self.send_response(200)
         self.end_headers()
-        self.wfile.write(b"not a node")
+        if (
+            self.path == "/.well-known/openid-configuration"
+        ):  # the session also saves this server as an identity provider
+            here = f"http://{self.headers['Host']}"
+            names = ("issuer", "authorization_endpoint", "token_endpoint", "jwks_uri")
+            self.wfile.write(json.dumps(dict.fromkeys(names, here)).encode())
+        else:
+            self.wfile.write(b"not a node")
 
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
