@@ -45,8 +45,9 @@ class ImportJobs(BaseClient):
     async def _import_as_job(self, terms: dict[str, Any], data: bytes, progress: Progress | None) -> Imported:
         """After a resumption, the rows of earlier attempts count as unchanged. Raises as `import_table`."""
         for attempts_left in reversed(range(MAX_ATTEMPTS)):
+            job = await self.send("POST", _JOBS, terms | {"size": len(data)}, ImportJob)
             try:
-                job = await self._run_job(terms, data, progress or (lambda _: None))
+                job = await self._follow(job, data, progress or (lambda _: None))
                 return _result(job, dry_run=terms["dry_run"])
             except (Refused, NoNodeAnswers, OutcomeUnknown) as error:
                 if not attempts_left or (
@@ -55,8 +56,7 @@ class ImportJobs(BaseClient):
                     raise
         raise AssertionError("the last attempt returns or raises")
 
-    async def _run_job(self, terms: dict[str, Any], data: bytes, progress: Progress) -> ImportJob:
-        job = await self.send("POST", _JOBS, terms | {"size": len(data)}, ImportJob)
+    async def _follow(self, job: ImportJob, data: bytes, progress: Progress) -> ImportJob:
         path = f"{_JOBS}/{job.id}"
         try:
             while job.status in _RUNNING:

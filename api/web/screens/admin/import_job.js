@@ -40,17 +40,17 @@ export class ImportJob {
     this.count = el("span", { class: "note" });
     this.bar = el("progress", { "aria-label": t("job.progress") });
     this.note = el("p", { class: "note" });
-    const stop = button(t("job.stop"), () => {
+    const stop = () => {
       this.stop();
       onStop();
-    });
+    };
     this.node = el(
       "div",
       { class: "table-progress" },
       el("div", { class: "row" }, this.step, this.count),
       this.bar,
       this.note,
-      el("div", { class: "row" }, stop),
+      el("div", { class: "row" }, button(t("job.stop"), stop, "")),
     );
   }
 
