@@ -14,6 +14,7 @@ from deskraft.api.auth.tokens import AccessTokens
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.replica import NotYetError
 from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.limits import SESSION_MS
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MINUTES
@@ -128,15 +129,15 @@ class Cluster:
             self.state.bookings.by_id.values(), key=lambda row: [*map(int, row.revision.split("."))]
         )
         return [
-            Booking(row.id, logins.get(row.user_id, GUEST), _place(row), row.status, self._is_checked_in(row))
+            Booking(
+                row.id,
+                logins.get(row.user_id, GUEST),
+                _place(row),
+                row.status,
+                is_checked_in(self.state, row),
+            )
             for row in rows
         ]
-
-    def _is_checked_in(self, row):
-        for step in reversed(self.state.history_of(row)):
-            if step.start_cell != row.start_cell or step.kind == "checked-in":
-                return step.start_cell == row.start_cell
-        return False
 
     def waitlist(self):
         """The status of each waitlist entry, and the id that its booking has or would have."""

@@ -99,3 +99,17 @@ def test_changing_an_overdue_extension_again_gives_it_a_deadline_in_the_future(o
     office.change(booking, "A1", 10, 15)
     request = office.cluster.state.requests.open[booking]
     assert (request.due_ms, request.restarted) == (office.at(12.25) * 60_000, False)
+
+
+def test_a_declined_change_to_another_start_keeps_the_check_in(office):
+    office.set_grace("office", 15)
+    booking = office.take("ann", "A1", 10, 12)
+    office.go_to(office.at(9.75))
+    office.check_in("ann", booking)
+    office.change(booking, "R1", 15, 17)
+    office.answer(booking, "decline")
+    office.go_to(office.at(11))
+    assert (office.model.bookings[booking].status, office.model.bookings[booking].checked_in) == (
+        "confirmed",
+        True,
+    )

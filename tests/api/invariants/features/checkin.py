@@ -73,6 +73,11 @@ class CheckIn(Machine):
         walks_in = old is None and new.place.start <= self.model.now
         if walks_in or change.cause.action == "checkin":
             self.arrived[new.id] = new.place.start
+        elif change.cause.action in ("move", "approve"):
+            # Another start needs another check-in, unless it is only requested and then declined.
+            is_back = self.arrived.get(new.id) == new.place.start
+            if (is_back and not same_start) or (not is_back and new.status == "confirmed"):
+                self.arrived.pop(new.id, None)
         came = self.arrived.get(new.id) == new.place.start
         self.require(came or not new.checked_in, Invariant.CHECK_IN, "checked-in-without-coming", change)
         if (same_start and old.checked_in) or (came and new.status == "confirmed"):
