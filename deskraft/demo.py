@@ -237,12 +237,19 @@ def refuse_taken_ports(nodes: Mapping[str, NodeAddress]) -> None:
 # --- the processes ---------------------------------------------------------------------------------
 
 
-def start(node_id: str, config_path: Path, log: Path, environment: Mapping[str, str], *options: str) -> Child:
+def start(
+    node_id: str,
+    config_path: Path,
+    log: Path,
+    environment: Mapping[str, str],
+    *options: str,
+    python: str = sys.executable,
+) -> Child:
     """Start one node with its output going to its log."""
     if log.exists() and log.stat().st_size > MAX_LOG_BYTES:
         log.replace(log.with_name(f"{log.name}.1"))
     command = [
-        sys.executable,
+        python,
         "-m",
         "deskraft.console",
         "node",

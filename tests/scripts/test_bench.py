@@ -39,7 +39,9 @@ def test_lists_of_names() -> None:
 
 
 def test_a_peer_or_a_commit_makes_a_run_paired(capsys: pytest.CaptureFixture[str]) -> None:
-    assert (parse([]).paired, parse([]).case) == (False, list(CASES))
+    assert parse([]).peers == list(PEERS)
+    assert {"office", "worst", "failover", "growth", "mix"} < set(parse([]).case) < set(CASES)
+    assert not parse(["--case", "book"]).paired
     for words in (["--peers", "etcd"], ["--against", "HEAD"]):
         assert parse(words).paired and "failure" not in parse(words).case
         with pytest.raises(SystemExit):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -33,6 +34,7 @@ from scripts.tools.benchmarks.goals import failover, links, loads, recorded, sta
 from scripts.tools.benchmarks.history import costs
 from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.library import LibraryFigures
+from scripts.tools.benchmarks.office import heavy, plain, rush, scaling
 from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.page_figures import PageFigures
 from scripts.tools.benchmarks.pauses import PauseFigures
@@ -41,6 +43,10 @@ from scripts.tools.benchmarks.processes import ROOT, disk_sync_ms, python_work_m
 from scripts.tools.benchmarks.worst import run as worst
 
 GOAL_CASES: dict[str, Callable[[Path, Namespace], Coroutine[None, None, dict[str, float]]]] = {
+    "office": plain.run,
+    "heavy": heavy.run,
+    "rush": rush.run,
+    "scaling": scaling.run,
     "state": state.run,
     "calls": loads.calls,
     "basket": loads.basket,
@@ -61,6 +67,29 @@ def _page(folder: Path) -> list[PageFigures]:
     return uvloop.run(page.run(folder))
 
 
+def _installed(peers: list[str]) -> list[str]:
+    """The default set does without the peers that are missing."""
+    finders = {
+        "postgres": benchmark.postgres_programs,
+        "etcd": lambda: shutil.which("etcd"),
+        "rqlite": benchmark.rqlite_program,
+    }
+    missing = [name for name in peers if name in finders and finders[name]() is None]
+    for name in missing:
+        say(f"peer {name}: left out, it is not installed")
+    return [name for name in peers if name not in missing]
+
+
+def _worst_cases(chosen: Namespace) -> list[str]:
+    """Beside other cases they get a process of their own, because their state is never freed. What was violated."""
+    words = ["--case", "worst", "--seconds", str(chosen.seconds), "--sizes", ",".join(chosen.sizes)]
+    words += ["--only", ",".join(chosen.only)] if chosen.only else []
+    failed = subprocess.run(
+        [sys.executable, "-m", "scripts.tools.benchmarks", *words], check=False
+    ).returncode
+    return ["worst: a case did not do what it declares; see its table"] if failed else []
+
+
 def main() -> int:
     """0: nothing violated; 1: something was, or nothing could be measured."""
     chosen = benchmark.parse(sys.argv[1:])
@@ -75,6 +104,8 @@ def main() -> int:
     except (subprocess.CalledProcessError, OSError):
         print("bench: --record needs a git checkout, to name the commit", file=sys.stderr)
         return 2
+    if chosen.default_peers:
+        chosen.peers = _installed(chosen.peers)
     figures: dict[str, float] = {}
     load_before, work_before_ms = os.getloadavg()[0], python_work_ms()
     parent = ROOT / "data"  # a disk, as a node's: /tmp may be memory, where a sync costs nothing
@@ -169,6 +200,7 @@ def main() -> int:
             *backlog_violations,
             *pause_violations,
             *paired_violations,
+            *(_worst_cases(chosen) if "worst" in chosen.case else ()),
         ],
         series,
         backup=backup_figures,

@@ -79,8 +79,8 @@ async def run(folder: Path, seconds: float, bookings: int) -> BackupFigures:
                 before = await _phase(load, asyncio.sleep(seconds))
                 confirmed = sum(map(len, world.ledger.confirmed))
                 await admin.schedule_backups(BackupSchedule(24 * 60, 1, str(kept)))
-                await _appears(kept, "*")
-                return before, await _phase(load, _appears(kept, "*.backup")), confirmed
+                await appears(kept, "*")
+                return before, await _phase(load, appears(kept, "*.backup")), confirmed
 
             backing_up = asyncio.create_task(back_up())
             tally = await load.run(0.0, seconds, and_until=backing_up)
@@ -100,7 +100,8 @@ async def run(folder: Path, seconds: float, bookings: int) -> BackupFigures:
     )
 
 
-async def _appears(folder: Path, pattern: str) -> None:
+async def appears(folder: Path, pattern: str) -> None:
+    """Wait for such a file. Raises TimeoutError."""
     for _ in range(int(BACKUP_SECONDS / POLL_SECONDS)):
         if await asyncio.to_thread(lambda: any(folder.glob(pattern))):
             return

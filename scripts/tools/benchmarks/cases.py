@@ -71,7 +71,7 @@ class World:
 
     def __init__(self, users: list[User]) -> None:
         self.users = users
-        self.ledger = Ledger()
+        self.ledger = Ledger(len(users))
         self._keys = count(1)
         today = datetime.now(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
         self.first_day = today + timedelta(days=2)  # two days on, it has begun in no zone and is open in all

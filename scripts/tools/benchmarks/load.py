@@ -14,6 +14,7 @@ import time
 from array import array
 from collections import Counter
 from dataclasses import dataclass, field
+from ssl import SSLContext
 from typing import Any, NamedTuple, Protocol, cast
 
 CONNECT_SECONDS = 1.0
@@ -68,7 +69,10 @@ class Tally:
 class Load:
     """Users 0 to `users` - 1, each with a connection; user i lives on target i modulo the targets."""
 
-    def __init__(self, targets: list[tuple[str, int]], users: int, script: Script) -> None:
+    def __init__(
+        self, targets: list[tuple[str, int]], users: int, script: Script, tls: SSLContext | None = None
+    ) -> None:
+        self.tls = tls
         self.targets = targets
         self.script = script
         self.tally = Tally()
@@ -187,7 +191,7 @@ class _Connection:
             link = self.link = _Link(self)
             try:
                 async with asyncio.timeout(CONNECT_SECONDS):
-                    await loop.create_connection(lambda link=link: link, host, port)  # type: ignore[misc]
+                    await loop.create_connection(lambda link=link: link, host, port, ssl=self._load.tls)  # type: ignore[misc]
             except (OSError, TimeoutError):
                 if self.link is not link or link.transport is not None:
                     return  # it was connected and lost again, which has been dealt with

@@ -13,7 +13,7 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from msgspec import Struct
 
@@ -24,6 +24,7 @@ from scripts.tools.benchmarks.people import USERS, Asker, SetupFailedError
 from scripts.tools.benchmarks.processes import ROOT, Constants, Nodes, Servers
 
 OURS = "this tree"
+OTHER_PYTHON = "other Python"
 CONSTANT = "aiohttp"
 
 
@@ -82,11 +83,8 @@ async def run(folder: Path, chosen: argparse.Namespace) -> tuple[list[Series], l
     measured: list[Series] = []
     wrong: list[str] = []
     with ExitStack() as stack:
-        names = [OURS, *chosen.against, *(name for name in chosen.peers if name != CONSTANT)]
-        systems = [
-            await _start(stack, name, Path(tempfile.mkdtemp(dir=folder)), is_peer=name in chosen.peers)
-            for name in names
-        ]
+        names = [*names_of_nodes(chosen), *(name for name in chosen.peers if name != CONSTANT)]
+        systems = [await _start(stack, name, Path(tempfile.mkdtemp(dir=folder)), chosen) for name in names]
         constant = System(CONSTANT, stack.enter_context(Constants()), systems[0].world)
         for case in (name for name in chosen.case if name in cases.CASES):
             measured += await in_turns(case, [*systems, constant], chosen.rounds, chosen.seconds, wrong)
@@ -96,21 +94,32 @@ async def run(folder: Path, chosen: argparse.Namespace) -> tuple[list[Series], l
     return measured, wrong
 
 
-async def _start(stack: ExitStack, name: str, folder: Path, *, is_peer: bool) -> System:
+async def _start(stack: ExitStack, name: str, folder: Path, chosen: argparse.Namespace) -> System:
     say(f"starting {name}")
     servers: Nodes | Servers
-    if is_peer:
+    if name in chosen.peers:
         from scripts.tools.benchmarks.peers import clusters  # with asyncpg, which comes with the tests
 
         servers = stack.enter_context(clusters.PEERS[name](folder))
         users = people.unchecked_users()
     else:
-        source = None if name == OURS else export(name, folder / "source")
-        servers = stack.enter_context(Nodes(folder, cases.SPACES, source))
+        servers = stack.enter_context(nodes_of(name, folder, cases.SPACES, chosen))
         users = await people.sign_in(servers.addresses)
     world = cases.World(users)
     await over_http.prepare(servers.addresses, world)
     return System(name, servers, world)
+
+
+def names_of_nodes(chosen: argparse.Namespace) -> list[str]:
+    """The systems that are Deskraft, this tree first."""
+    return [OURS, *chosen.against, *([OTHER_PYTHON] if chosen.python else [])]
+
+
+def nodes_of(name: str, folder: Path, spaces: list[dict[str, Any]], chosen: argparse.Namespace) -> Nodes:
+    """One of `names_of_nodes`, not started yet."""
+    if name == OTHER_PYTHON:
+        return Nodes(folder, spaces, ROOT, python=str(chosen.python))
+    return Nodes(folder, spaces, None if name == OURS else export(name, folder / "source"))
 
 
 def export(commit: str, folder: Path) -> Path:

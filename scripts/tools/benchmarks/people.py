@@ -148,8 +148,9 @@ async def renew(addresses: list[tuple[str, int]], users: list[User]) -> list[Use
 class Ledger:
     """What the users were told."""
 
-    def __init__(self) -> None:
-        self.confirmed: list[dict[str, Slot]] = [{} for _ in range(USERS)]
+    def __init__(self, users: int = USERS) -> None:
+        self.confirmed: list[dict[str, Slot]] = [{} for _ in range(users)]
+        self.earlier: set[str] = set()  # bookings that were there before the load
         self.cancelled: set[str] = set()
         self._sold: dict[Slot, str] = {}
 
@@ -183,7 +184,7 @@ async def read_back(addresses: list[tuple[str, int]], users: list[User], ledger:
     async def some(first: int) -> None:
         asker = Asker(addresses[first])
         for number in range(first, len(users), len(addresses)):
-            found = await _bookings_of(asker, users[number])
+            found = await bookings_of(asker, users[number])
             violations.extend(judge(ledger, number, found, holders))
         asker.close()
 
@@ -191,7 +192,8 @@ async def read_back(addresses: list[tuple[str, int]], users: list[User], ledger:
     return violations
 
 
-async def _bookings_of(asker: Asker, user: User) -> dict[str, dict[str, Any]]:
+async def bookings_of(asker: Asker, user: User) -> dict[str, dict[str, Any]]:
+    """All of them, by id."""
     found: dict[str, dict[str, Any]] = {}
     cursor = ""
     while True:
@@ -214,6 +216,8 @@ def judge(
         if booking_id not in found:
             wrong.append(f"lost: booking {booking_id} of {told[booking_id]} was confirmed and is gone")
     for booking_id, item in found.items():
+        if booking_id in ledger.earlier:
+            continue
         slot = told.get(booking_id)
         expected = "cancelled" if booking_id in ledger.cancelled else "confirmed"
         if slot is None:

@@ -80,7 +80,9 @@ class Nodes:
         *,
         voters: int = 3,
         edit: Edit | None = None,
+        python: str = sys.executable,
     ) -> None:
+        self._python = python
         self._folder = folder
         self._path = write_cluster(folder, spaces, voters, edit)
         self.config = load_config(self._path)
@@ -109,7 +111,14 @@ class Nodes:
             raise KeyboardInterrupt
 
     def _start(self, node_id: str, *options: str) -> launch.Child:
-        return launch.start(node_id, self._path, self._folder / f"{node_id}.log", self._environment, *options)
+        return launch.start(
+            node_id,
+            self._path,
+            self._folder / f"{node_id}.log",
+            self._environment,
+            *options,
+            python=self._python,
+        )
 
     async def add_learner(self) -> tuple[str, int]:
         """Start a member that never votes; its address. It is not waited for."""
@@ -148,6 +157,10 @@ class Nodes:
     def cpu_seconds_of_each(self) -> list[float]:
         """Of the running processes."""
         return [cpu_seconds(child.process.pid) for child in self._alive()]
+
+    def pids(self) -> list[int]:
+        """Of the running processes."""
+        return [child.process.pid for child in self._alive()]
 
     def resident_mb(self) -> list[float]:
         """Memory of each node, in megabytes."""

@@ -143,18 +143,18 @@ def tables(report: Report) -> str:
     heads: tuple[str, ...]
     if report.series:
         heads, *rows = paired.rows(report.series)
-        lines += ["", *_columns(heads, rows)]
+        lines += ["", *columns(heads, rows)]
     rows = [
         (f"{case_of(key)}: {GOALS[key].title}", shown(value))
         for key, value in report.figures.items()
-        if not GOALS[key].wanted
+        if not GOALS[key].wanted and case_of(key) != "office"  # which prints a table of its own
     ]
     if rows:
-        lines += ["", *_columns(("without a goal", "measured"), rows)]
+        lines += ["", *columns(("figure", "measured"), rows)]
     if report.history:
         lines += [
             "",
-            *_columns(("with a past", "measured"), [(each.name, each.text) for each in report.history]),
+            *columns(("with a past", "measured"), [(each.name, each.text) for each in report.history]),
         ]
     if report.core:
         rows = [
@@ -165,7 +165,7 @@ def tables(report: Report) -> str:
             for run in report.core
         ]  # fmt: skip
         heads = ("core", "outstanding", "per s", "p50 ms", "p99 ms", "max ms", "CPU s/1000", "maker's core")
-        lines += ["", *_columns(heads, rows)]
+        lines += ["", *columns(heads, rows)]
     if report.http:
         rows = [
             (
@@ -179,7 +179,7 @@ def tables(report: Report) -> str:
             "over HTTP", "requests", "per s", "p50 ms", "p99 ms", "max ms", "CPU s/1000", "constant's", "ratio",
             "load's own", "statuses", "errors",
         )  # fmt: skip
-        lines += ["", *_columns(heads, rows)]
+        lines += ["", *columns(heads, rows)]
         lines += [f"{each.name}: {note}" for each in report.http for note in each.notes]
         lines += [
             f"{each.name}: {each.failed} requests given up"
@@ -198,7 +198,7 @@ def tables(report: Report) -> str:
             )
             for each in report.library
         ]
-        lines += ["", *_columns(("client", "requests", "p50 ms", "p99 ms", "added ms"), rows)]
+        lines += ["", *columns(("client", "requests", "p50 ms", "p99 ms", "added ms"), rows)]
     if report.page:
         rows = [
             (
@@ -210,7 +210,7 @@ def tables(report: Report) -> str:
         heads = (
             "page, CPU ms", "times", "scripting", "drawing", "longest task", "worst scripting", "worst task", "shown after ms",
         )  # fmt: skip
-        lines += ["", *_columns(heads, rows)]
+        lines += ["", *columns(heads, rows)]
     lines += [line for each in report.login for line in ("", *each.lines())]
     if percents := report.idle_percent:
         nodes = ", ".join(f"{percent:.2f}" for percent in percents)
@@ -242,7 +242,7 @@ def tables(report: Report) -> str:
             "MB before",
             "MB after",
         )
-        lines += ["", *_columns(heads, rows)]
+        lines += ["", *columns(heads, rows)]
     return "\n".join(lines)
 
 
@@ -259,7 +259,7 @@ def _catchup(run: CatchupFigures) -> list[str]:
     heads = ("catchup", "seconds", "bookings", "p50 ms", "p99 ms", "max ms", "p50 ratio", "p99 ratio")
     mega = 1e6
     return [
-        *_columns(heads, rows),
+        *columns(heads, rows),
         f"catchup: {run.bookings:,} bookings, a snapshot of {run.snapshot_bytes / mega:.1f} MB: fetched in {run.fetch_seconds:.1f} s "
         f"({run.bytes_per_second / mega:.1f} MB/s), checked and in force {run.install_seconds:.1f} s later",
         f"catchup: cut at {run.paused_at_bytes / mega:.1f} MB, went on from {run.resumed_from_bytes / mega:.1f} MB; "
@@ -279,7 +279,7 @@ def _counts(counts: dict[int, int] | dict[str, int]) -> str:
     return ", ".join(f"{name} ×{number}" for name, number in counts.items())
 
 
-def _columns(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> list[str]:
+def columns(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> list[str]:
     """Lines of a table; the name and whatever counts several things stand to the left."""
     widths = [max(len(row[i]) for row in [heads, *rows]) for i in range(len(heads))]
     left = {i for i, head in enumerate(heads) if i == 0 or head in ("system", "statuses", "errors")}

@@ -7,6 +7,7 @@ import re
 import resource
 import time
 from collections.abc import Callable
+from ssl import SSLContext
 from typing import cast
 
 OPEN_AT_ONCE = 100
@@ -54,6 +55,7 @@ async def open_streams(
     token_of: Callable[[int], str],
     query_of: Callable[[int], str] = lambda _: "",
     make: Callable[[bytes], Listener] = Listener,
+    tls: SSLContext | None = None,
 ) -> list[Listener | bytes]:
     """All of them, some at a time, at one `host:port`; for each a listener, or the first line of what was answered instead of a stream.
 
@@ -69,7 +71,9 @@ async def open_streams(
         request = head + (f"Authorization: Bearer {token}\r\n" if token else "") + "\r\n"
         async with gate:
             try:
-                _, listener = await loop.create_connection(lambda: make(request.encode()), host, int(port))
+                _, listener = await loop.create_connection(
+                    lambda: make(request.encode()), host, int(port), ssl=tls
+                )
             except OSError as error:
                 return str(error).encode()
             line = await listener.opened

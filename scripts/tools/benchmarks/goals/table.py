@@ -1,4 +1,4 @@
-"""Every figure of docs/operating/performance.md, with its goal. The keys are those of the kept results."""
+"""Every figure of docs/operating/performance.md, with its target if it has one. The keys are those of the kept results."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series, ratios
 
 DELAYS_MS = (40, 150)  # each way
+OFFICE_SEATS = (100, 1_000)
+OFFICE_CALLS = ("day", "suggestions", "book", "history", "cancel")
 
 
 class Goal(NamedTuple):
@@ -30,20 +32,42 @@ class Goal(NamedTuple):
         return (self.least is None or value >= self.least) and (self.most is None or value <= self.most)
 
 
-def _http(case: str, per_second: float, cpu: float, lead: float) -> dict[str, Goal]:
+def _http(case: str) -> dict[str, Goal]:
     return {
-        f"{case}.rate": Goal("requests/s", least=per_second),
-        f"{case}.cpu": Goal("CPU, × the baseline's", most=cpu),
-        f"{case}.lead": Goal("rate, × the best peer's", least=lead),
+        f"{case}.rate": Goal("requests/s"),
+        f"{case}.cpu": Goal("CPU, × the baseline's"),
+        f"{case}.lead": Goal("rate, × the best peer's"),
     }
 
 
+def _office(prefix: str, p99_ms: float | None, growth: float | None) -> dict[str, Goal]:
+    goals = {f"{prefix}.growth": Goal("CPU a request at 1,000 seats, × that at 100", most=growth)}
+    for seats in OFFICE_SEATS:
+        goals[f"{prefix}.{seats}.rate"] = Goal(f"{seats:,} seats: requests/s")
+        goals[f"{prefix}.{seats}.cpu"] = Goal(f"{seats:,} seats: CPU a request, ms")
+        for call in OFFICE_CALLS:
+            goals[f"{prefix}.{seats}.{call}"] = Goal(f"{seats:,} seats: p99 of {call}, ms", most=p99_ms)
+    return goals
+
+
 GOALS = {
-    **_http("book", 6_800, 4.5, 4),
-    "book.p99": Goal("p99, ms", most=30),
-    **_http("availability", 16_000, 2.2, 8),
-    **_http("history", 13_000, 2.2, 8),
-    **_http("mix", 8_200, 3, 6),
+    **_office("office", 100, 1.5),
+    **_office("office.against", None, None),
+    "heavy.rate": Goal("requests/s"),
+    "heavy.p99": Goal("p99 of the slowest call, ms", most=200),
+    "heavy.report": Goal("slowest yearly report, s"),
+    "heavy.elections": Goal("elections"),
+    "rush.seconds": Goal("from the opening to the last answer, s", most=2),
+    "rush.slowest": Goal("slowest answer, ms"),
+    "scaling.three": Goal("reads/s of three nodes"),
+    "scaling.ratio": Goal("reads of five nodes, × those of three", least=1.5),
+    "scaling.lowest": Goal("the same in the worst round"),
+    "scaling.highest": Goal("the same in the best round"),
+    **_http("book"),
+    "book.p99": Goal("p99, ms"),
+    **_http("availability"),
+    **_http("history"),
+    **_http("mix"),
     "failover.p50": Goal("median, s", most=0.15),
     "failover.max": Goal("slowest, s", most=0.5),
     **{
@@ -51,17 +75,17 @@ GOALS = {
         for peer in ("etcd", "rqlite")
         for key, word in (("p50", "median"), ("max", "slowest"))
     },
-    "core.rate": Goal("commands/s with 100 outstanding", least=45_000),
-    "core.p50": Goal("median with one outstanding, ms", most=1.4),
-    "state.rate": Goal("commands/s", least=150_000),
-    "basket.rate": Goal("bookings/s", least=20_000),
+    "core.rate": Goal("commands/s with 100 outstanding"),
+    "core.p50": Goal("median with one outstanding, ms"),
+    "state.rate": Goal("commands/s"),
+    "basket.rate": Goal("bookings/s"),
     "logins.p99": Goal("p99 of bookings meanwhile, ms", most=100),
     "logins.seconds": Goal("until all 200 are logged in, s"),
     "streams.reach": Goal("slowest change to the last of 10,000, s", most=1),
     "streams.p99": Goal("p99 of bookings meanwhile, ms", most=100),
     "streams.memory": Goal("KB a stream", most=12),
-    "members.five": Goal("bookings/s of five voters, % of three", least=80),
-    "members.learners": Goal("CPU of a read with two learners, × without", most=1.1),
+    "members.five": Goal("bookings/s of five voters, % of three"),
+    "members.learners": Goal("CPU of a read with two learners, × without"),
     **{
         f"links.{delay_ms}.{what}.{where}": Goal(f"{delay_ms} ms: {what} on {where}, round trips", most=most)
         for delay_ms in DELAYS_MS

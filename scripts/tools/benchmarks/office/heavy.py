@@ -1,0 +1,184 @@
+"""The case `heavy`: the office of 1,000 seats over TLS, with 2,000 event streams open, while yearly reports and a backup run."""
+
+from __future__ import annotations
+
+import asyncio
+import multiprocessing
+import ssl
+import time
+from argparse import Namespace
+from datetime import timedelta
+from multiprocessing.connection import Connection
+from pathlib import Path
+from typing import Any
+
+import uvloop
+
+from deskraft.client._async_client import Client
+from deskraft.client.models import BackupSchedule
+from deskraft.demo import say
+from deskraft.node.config.authority import Authority
+from deskraft.node.config.keyring import Keyring
+from deskraft.node.storage.backup_key import RecoveryKey
+from scripts.tools.benchmarks import cases, people
+from scripts.tools.benchmarks.backup import appears
+from scripts.tools.benchmarks.goals import common
+from scripts.tools.benchmarks.load import Load
+from scripts.tools.benchmarks.office.workload import Administrator, Office, space
+from scripts.tools.benchmarks.over_http import WARM_UP_SECONDS
+from scripts.tools.benchmarks.people import USERS, SetupFailedError
+from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.listeners import Listener, allow_descriptors, open_streams
+
+SEATS = 1_000
+SPACE_ID = space(SEATS)["id"]
+STREAMS = 2_000
+OPEN_FILES = 4_096
+PAST_DAYS = 360
+PAST_PEOPLE = 30  # who came on each of those days
+TLS = {"cert_file": "certs/{id}.pem", "key_file": "certs/{id}.key", "mode": "accept"}
+
+
+class _Counter(Listener):
+    """Parsing the events would take the CPU from the nodes; the case `streams` checks them."""
+
+    received = 0
+    lost = False
+
+    def data_received(self, data: bytes) -> None:
+        if self.opened.done():
+            self.received += len(data)
+        else:
+            super().data_received(data)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.lost = True
+        super().connection_lost(error)
+
+
+def _listen(addresses: list[tuple[str, int]], tokens: list[str], ca_file: Path, pipe: Connection) -> None:
+    """In a process of its own. Reports the streams that failed: once when all are open, and again when asked."""
+
+    async def listen() -> None:
+        tls, streams = ssl.create_default_context(cafile=ca_file), []
+        for number, (host, port) in enumerate(addresses):
+            count = len(range(number, STREAMS, len(addresses)))
+            streams += await open_streams(
+                f"{host}:{port}", count, lambda at: tokens[at % len(tokens)], make=_Counter, tls=tls
+            )
+        pipe.send([f"a stream was not opened: {each!r}" for each in streams if isinstance(each, bytes)])
+        await asyncio.to_thread(pipe.recv)
+        silent = sum(each.lost or not each.received for each in streams if isinstance(each, _Counter))
+        pipe.send([f"{silent} streams were closed or got nothing"] if silent else [])
+
+    uvloop.run(listen())
+
+
+def _past(world: cases.World) -> bytes:
+    """A year of bookings, as a table to import."""
+    lines = ["space_id,seat_id,login,starts_at,ends_at"]
+    for days in range(PAST_DAYS):
+        day = (world.first_day - timedelta(days=4 + days)).date()
+        for number, user in enumerate(world.users[:PAST_PEOPLE]):
+            seat = (days * PAST_PEOPLE + number) % SEATS + 1
+            lines.append(f"{SPACE_ID},S{seat:02},{user.login},{day} 09:00,{day} 17:00")
+    return "\n".join(lines).encode()
+
+
+async def _report_for_ever(admin: Administrator, world: cases.World, took: list[float]) -> None:
+    last = (world.first_day - timedelta(days=1)).date()
+    path = f"/api/v1/admin/reports/occupancy?space_id={SPACE_ID}&from={last - timedelta(days=364)}&to={last}&by=seat"
+    while True:
+        began = time.perf_counter()
+        await admin.ask("GET", path)
+        took.append(time.perf_counter() - began)
+
+
+async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
+    """The load lasts `--seconds`, and until the backup is complete."""
+    if not allow_descriptors(OPEN_FILES):
+        raise SetupFailedError(f"the case heavy needs `ulimit -n {OPEN_FILES}`")
+    ca_file, backups = folder / "certs" / "ca.pem", folder / "backups"
+    backups.mkdir()
+
+    def edit(document: dict[str, Any]) -> None:
+        authority = Authority.create(ca_file.parent, document["cluster"])
+        for node_id in document["nodes"]:
+            authority.issue(node_id, ["127.0.0.1"], 1)
+        document.update(tls=TLS, limits={"streams_per_user": STREAMS // USERS})
+
+    with Nodes(folder, [space(SEATS)], edit=edit) as nodes:
+        Keyring.add_backup_key(nodes.config.secret_file, RecoveryKey.generate().backup_key)
+        world, admin = await common.world_on(nodes), Administrator(nodes)
+        await admin.furnish(world, SEATS)
+        async with Client([f"http://{host}:{port}" for host, port in nodes.addresses]) as client:
+            await client.login("admin", nodes.admin_password)
+            say(f"importing {PAST_DAYS * PAST_PEOPLE:,} past bookings")
+            await client.import_table("bookings", _past(world), history=True)
+            await _enter_past(nodes, world)
+            spawning = multiprocessing.get_context("spawn")
+            pipe, theirs = spawning.Pipe()
+            tokens = [user.header.split()[-1].decode() for user in world.users]
+            listening = spawning.Process(
+                target=_listen, args=(nodes.addresses, tokens, ca_file, theirs), daemon=True
+            )
+            listening.start()
+            theirs.close()
+            try:
+                common.refuse(await asyncio.to_thread(pipe.recv))
+                figures = await _measure(nodes, world, admin, client, chosen.seconds, ca_file, backups)
+                pipe.send(None)
+                common.refuse(await asyncio.to_thread(pipe.recv))
+            finally:
+                listening.kill()
+                listening.join()
+        await common.audit(nodes, world)
+    return figures
+
+
+async def _enter_past(nodes: Nodes, world: cases.World) -> None:
+    """Check that the past has arrived, and make it known to the audit."""
+    asker = people.Asker(nodes.addresses[0])
+    for user in world.users[:PAST_PEOPLE]:
+        found = await people.bookings_of(asker, user)
+        if len(found) != PAST_DAYS:
+            raise SetupFailedError(f"{user.login} has {len(found)} of {PAST_DAYS} past bookings")
+        world.ledger.earlier.update(found)
+    asker.close()
+
+
+async def _measure(
+    nodes: Nodes,
+    world: cases.World,
+    admin: Administrator,
+    client: Client,
+    seconds: float,
+    ca_file: Path,
+    backups: Path,
+) -> dict[str, float]:
+    async def back_up() -> None:
+        await asyncio.sleep(WARM_UP_SECONDS)
+        await client.schedule_backups(BackupSchedule(24 * 60, 1, str(backups)))
+        await appears(backups, "*.backup")
+
+    script, term, reports = Office(world, SEATS), await admin.term(), list[float]()
+    load = Load(nodes.addresses, USERS, script, ssl.create_default_context(cafile=ca_file))
+    reporting, backing_up = (
+        asyncio.create_task(_report_for_ever(admin, world, reports)),
+        asyncio.create_task(back_up()),
+    )
+    try:
+        tally = await load.run(WARM_UP_SECONDS, seconds, backing_up)
+        await backing_up
+        if reporting.done():
+            await reporting  # raises why it has ended
+    finally:
+        reporting.cancel()
+        backing_up.cancel()
+    common.refuse(tally.violations + ([] if reports else ["no report was finished"]))
+    return {
+        "heavy.rate": tally.answered / tally.seconds,
+        "heavy.p99": max(script.p99_ms(len(tally.latencies)).values()),
+        "heavy.report": max(reports),
+        "heavy.elections": await admin.term() - term,
+    }

@@ -1,0 +1,82 @@
+"""The case `office`: the workload at two sizes, in rounds that alternate between the sizes and the systems."""
+
+from __future__ import annotations
+
+import tempfile
+from argparse import Namespace
+from contextlib import ExitStack
+from pathlib import Path
+from statistics import median
+
+from deskraft.demo import say
+from scripts.tools.benchmarks import cases, over_http, paired, people, report
+from scripts.tools.benchmarks.goals import common
+from scripts.tools.benchmarks.goals.table import OFFICE_CALLS, OFFICE_SEATS, shown
+from scripts.tools.benchmarks.load import Load
+from scripts.tools.benchmarks.office.workload import Administrator, Office, space
+from scripts.tools.benchmarks.people import USERS
+
+Round = dict[str, float]  # "rate", "cpu", and each call's p99
+
+
+async def one_round(system: paired.System, script: Office, seconds: float) -> Round:
+    """Raises RuntimeError at a violation."""
+    measured = await over_http.loaded(system.servers, Load(system.servers.addresses, USERS, script), seconds)
+    tally = measured.tally
+    common.refuse([f"{system.name}: {text}" for text in tally.violations])
+    rates = {"rate": tally.answered / tally.seconds, "cpu": measured.cpu_s_per_request * 1000}
+    return rates | script.p99_ms(len(tally.latencies))
+
+
+async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
+    """Each size on each system gets `--seconds` in all. The figures are medians, of this tree and of the first other commit."""
+    with ExitStack() as stack:
+        turns: list[tuple[paired.System, int, Office, list[Round]]] = []
+        clusters = []
+        for name in paired.names_of_nodes(chosen):
+            say(f"starting {name}")
+            own_folder = Path(tempfile.mkdtemp(dir=folder))
+            nodes = stack.enter_context(
+                paired.nodes_of(name, own_folder, [*map(space, OFFICE_SEATS)], chosen)
+            )
+            world, admin = cases.World(await people.sign_in(nodes.addresses)), Administrator(nodes)
+            clusters.append((nodes, world))
+            for seats in OFFICE_SEATS:
+                await admin.furnish(world, seats)
+                turns.append((paired.System(name, nodes, world), seats, Office(world, seats), []))
+        for number in range(chosen.rounds):
+            say(f"case office, round {number + 1} of {chosen.rounds}")
+            for system, _, script, rounds in turns[:: -1 if number % 2 else 1]:
+                rounds.append(await one_round(system, script, chosen.seconds / chosen.rounds))
+        for nodes, world in clusters:
+            await common.audit(nodes, world)
+    measured = {(system.name, seats): rounds for system, seats, _, rounds in turns}
+    print("", *_table(measured), sep="\n", flush=True)
+    figures = {}
+    for prefix, name in zip(("office", "office.against"), (paired.OURS, *chosen.against), strict=False):
+        for seats in OFFICE_SEATS:
+            rounds = measured[name, seats]
+            figures |= {f"{prefix}.{seats}.{key}": median(each[key] for each in rounds) for key in rounds[0]}
+        small, large = (measured[name, seats] for seats in OFFICE_SEATS)
+        figures[f"{prefix}.growth"] = median(_cpu_ratios(large, small))
+    return figures
+
+
+def _cpu_ratios(these: list[Round], those: list[Round]) -> list[float]:
+    return paired.ratios([each["cpu"] for each in these], [each["cpu"] for each in those])
+
+
+def _table(measured: dict[tuple[str, int], list[Round]]) -> list[str]:
+    rows = []
+    for (name, seats), rounds in measured.items():
+        ratios = _cpu_ratios(rounds, measured[paired.OURS, seats])
+        ratio = (
+            "-" if name == paired.OURS else f"{median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+        )
+        rows.append(
+            (name, f"{seats:,}", *(shown(median(each[key] for each in rounds)) for key in rounds[0]), ratio)
+        )
+    return report.columns(
+        ("office", "seats", "per s", "CPU ms", *(f"p99 {call}" for call in OFFICE_CALLS), "its CPU / ours"),
+        rows,
+    )

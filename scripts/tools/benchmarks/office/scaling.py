@@ -1,0 +1,73 @@
+"""The case `scaling`: reads of five nodes against three. Each node gets a fifth of a core, so that one machine stands in for five."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from argparse import Namespace
+from contextlib import ExitStack
+from pathlib import Path
+from statistics import median
+
+from deskraft.demo import say
+from scripts.tools.benchmarks import cases, over_http, paired
+from scripts.tools.benchmarks.goals import common
+from scripts.tools.benchmarks.processes import Nodes
+
+CGROUPS = Path("/sys/fs/cgroup")
+MEMBERSHIPS = Path("/proc/self/cgroup")
+QUOTA_US, PERIOD_US = 2_000, 10_000  # a long period would stop a leader for long enough to cause elections
+VOTERS = (5, 3)
+
+
+def limited_group(stack: ExitStack, name: str) -> Path:
+    """A new cgroup with the quota, below this process's own, until the stack closes. Raises OSError."""
+    own = dict(line.split(":", 2)[1:] for line in MEMBERSHIPS.read_text().splitlines())
+    version_1 = next((path for controllers, path in own.items() if "cpu" in controllers.split(",")), None)
+    if version_1 is None:
+        group = CGROUPS / own.get("", "").lstrip("/") / name
+        settings = {"cpu.max": f"{QUOTA_US} {PERIOD_US}"}
+    else:
+        group = CGROUPS / "cpu" / version_1.lstrip("/") / name
+        settings = {"cpu.cfs_period_us": str(PERIOD_US), "cpu.cfs_quota_us": str(QUOTA_US)}
+    group.mkdir()
+    stack.callback(group.rmdir)
+    for file, value in settings.items():
+        if not (group / file).exists():
+            raise OSError(f"the CPU controller is not enabled below {group.parent}")
+        (group / file).write_text(value)
+    return group
+
+
+async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
+    """No figures where no quota can be set."""
+    wrong: list[str] = []
+    with ExitStack() as stack:
+        try:
+            groups = [
+                limited_group(stack, f"deskraft-bench-{os.getpid()}-{number}")
+                for number in range(sum(VOTERS))
+            ]
+        except OSError as error:
+            say(f"scaling: skipped, because no CPU quota can be set: {error}")
+            return {}
+        systems, pids = [], []
+        for voters in VOTERS:
+            nodes = stack.enter_context(
+                Nodes(Path(tempfile.mkdtemp(dir=folder)), cases.SPACES, voters=voters)
+            )
+            world = await common.world_on(nodes)
+            await over_http.prepare(nodes.addresses, world)
+            systems.append(paired.System(f"{voters} nodes", nodes, world))
+            pids += nodes.pids()
+        for group, pid in zip(groups, pids, strict=True):
+            (group / "cgroup.procs").write_text(str(pid))
+        five, three = await paired.in_turns("availability", systems, chosen.rounds, chosen.seconds, wrong)
+    common.refuse(wrong)
+    ratios = paired.ratios(five.per_second, three.per_second)
+    return {
+        "scaling.three": median(three.per_second),
+        "scaling.ratio": median(ratios),
+        "scaling.lowest": min(ratios),
+        "scaling.highest": max(ratios),
+    }

@@ -1,0 +1,197 @@
+"""An office with rules on, and people who read a day, ask for suggestions, book an offered seat, read their history and cancel."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import time
+import zlib
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import msgspec
+
+from scripts.tools.benchmarks import cases
+from scripts.tools.benchmarks.goals.table import OFFICE_CALLS
+from scripts.tools.benchmarks.load import Request
+from scripts.tools.benchmarks.over_http import quantile
+from scripts.tools.benchmarks.people import INSTANT_FORMAT, Asker, SetupFailedError, compose
+from scripts.tools.benchmarks.processes import Nodes
+
+DAYS = 5
+SLOT = timedelta(minutes=30)
+SLOTS = 28  # 08:00 to 22:00
+OPENS = timedelta(hours=5)  # 08:00 in Moscow, after midnight UTC
+BOOKED_SLOTS = 8
+BASKET = 20
+CHECKED_EVERY = 50  # days; unpacking all would take the CPU from the nodes
+POLICY = {"horizon_days": 14, "one_seat_at_a_time": True, "daily_minutes": 480, "weekly_minutes": 2_400}
+
+_OK = frozenset({200})
+_CREATED_OR_TAKEN = frozenset({201, 409})
+
+
+def space(seats: int) -> dict[str, Any]:
+    """Of cluster.yml."""
+    return cases.space(f"office{seats}", seats) | {"opens": "08:00", "closes": "22:00", "slot_minutes": 30}
+
+
+def start_of(world: cases.World, day: int, slot: int) -> str:
+    """When a slot of one of the DAYS begins."""
+    return (world.first_day + timedelta(days=day) + OPENS + slot * SLOT).strftime(INSTANT_FORMAT)
+
+
+class Administrator:
+    """Prepares a cluster over its API. Raises SetupFailedError."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self._nodes = nodes
+        self._header = b""
+
+    async def ask(self, method: str, path: str, body: object = None) -> dict[str, Any]:
+        """One request that has to succeed."""
+        asker = Asker(self._nodes.addresses[0])
+        try:
+            if not self._header:
+                login = {"login": "admin", "password": self._nodes.admin_password}
+                _, tokens = await asker.ask("POST", "/api/v1/auth/login", login)
+                self._header = f"Authorization: Bearer {tokens['access_token']}\r\n".encode()
+            status, answer = await asker.ask(method, path, body, self._header)
+        finally:
+            asker.close()
+        if status >= 300:
+            raise SetupFailedError(f"{method} {path}: {status} {answer}")
+        return answer
+
+    async def term(self) -> int:
+        """It rises with each election."""
+        return int((await self.ask("GET", "/api/v1/cluster"))["term"])
+
+    async def furnish(self, world: cases.World, seats: int) -> None:
+        """Turn the rules on. Each seat gets one booking a day, of a random length: half the day on average."""
+        office, chance, items = space(seats), random.Random(cases.SEED), []
+        await self.ask("PATCH", f"/api/v1/admin/spaces/{office['id']}", {"policy": POLICY})
+        for day in range(DAYS):
+            for seat_id in office["seats"]:
+                if slots := chance.randint(0, SLOTS):
+                    starts_at = start_of(world, day, chance.randint(0, SLOTS - slots))
+                    items.append(
+                        {"space_id": office["id"], "seat_id": seat_id, "starts_at": starts_at, "slots": slots}
+                    )
+        baskets = [items[at : at + BASKET] for at in range(0, len(items), BASKET)]
+
+        async def book() -> None:
+            while baskets:
+                await self.ask("POST", "/api/v1/bookings/basket", {"items": baskets.pop()})
+
+        await asyncio.gather(*(book() for _ in range(10)))
+
+
+class _Offer(msgspec.Struct):
+    seat_id: str
+    starts_at: datetime
+
+
+class _Offers(msgspec.Struct):
+    items: list[_Offer]
+
+
+class _Person(msgspec.Struct):
+    call: str = "day"
+    sent_at: float = 0.0
+    date: str = ""
+    slot: tuple[str, str, str] = ("", "", "")
+    booking_id: str = ""
+
+
+class Office(cases.Case):
+    """Everybody goes through OFFICE_CALLS. Somebody who is offered nothing, or loses the seat to another, has nothing to cancel."""
+
+    def __init__(self, world: cases.World, seats: int) -> None:
+        super().__init__(world)
+        self._space_id = space(seats)["id"]
+        self._seats = seats
+        self._random = random.Random(cases.SEED)
+        self._people = [_Person() for _ in world.users]
+        self._offers = msgspec.json.Decoder(_Offers)
+        self._days_read = 0
+        self.answers: list[
+            tuple[str, float]
+        ] = []  # the call and its seconds, in the order of the tally's latencies
+
+    def next(self, user: int) -> Request:
+        """The user's next call."""
+        person = self._people[user]
+        data = self._request(user, person)
+        person.sent_at = time.perf_counter()
+        return Request(data, _CREATED_OR_TAKEN if person.call == "book" else _OK, None)
+
+    def _request(self, user: int, person: _Person) -> bytes:
+        world = self.world
+        match person.call:
+            case "day":
+                person.date = world.hq_dates[self._random.randrange(DAYS)]
+                path = f"/api/v1/spaces/{self._space_id}/availability?date={person.date}"
+            case "suggestions":
+                hour, half = divmod(16 + self._random.randint(0, SLOTS - BOOKED_SLOTS), 2)
+                when = f"date={person.date}&time={hour:02}:{half * 30:02}&slots={BOOKED_SLOTS}"
+                path = f"/api/v1/suggestions?space_id={self._space_id}&{when}"
+            case "book":
+                body = '{{"space_id":"{}","seat_id":"{}","starts_at":"{}","slots":{}}}'
+                return world.post(user, "/api/v1/bookings", body.format(*person.slot, BOOKED_SLOTS).encode())
+            case "history":
+                path = "/history"
+            case _:
+                return world.post(user, f"/api/v1/bookings/{person.booking_id}/cancel", b"")
+        gzip = b"Accept-Encoding: gzip\r\n" if person.call == "day" else b""
+        return compose("GET", path, b"", world.users[user].header + gzip)
+
+    def done(self, user: int, request: Request, status: int, body: bytes) -> str | None:
+        """Judge the answer, and choose the next call."""
+        person = self._people[user]
+        self.answers.append((person.call, time.perf_counter() - person.sent_at))
+        match person.call:
+            case "day":
+                person.call = "suggestions"
+                return self._wrong_with_day(body)
+            case "suggestions":
+                person.call = "history"
+                if offers := self._offers.decode(body).items:
+                    offer = self._random.choice(offers)
+                    starts_at = offer.starts_at.astimezone(UTC).strftime(INSTANT_FORMAT)
+                    person.call, person.slot = "book", (self._space_id, offer.seat_id, starts_at)
+            case "book":
+                person.call = "history"
+                if status != 201:
+                    return None if b"seat-taken" in body else f"an offered seat was refused: {body[:200]!r}"
+                person.booking_id = cases.booking_id(body) or ""
+                self.world.ledger.confirmed[user][person.booking_id] = person.slot
+            case "history":
+                person.call = "cancel" if person.booking_id else "day"
+                if person.booking_id.encode() not in body:
+                    return f"booking {person.booking_id} is missing from the history"
+            case _:
+                self.world.ledger.cancelled.add(person.booking_id)
+                person.call, person.booking_id = "day", ""
+        return None
+
+    def _wrong_with_day(self, body: bytes) -> str | None:
+        self._days_read += 1
+        if self._days_read % CHECKED_EVERY != 1:
+            return None
+        try:
+            seats = zlib.decompress(body, 16 + zlib.MAX_WBITS).count(b'"label":')
+        except zlib.error as error:
+            return f"a day is not valid gzip: {error}"
+        return None if seats == self._seats else f"a day has {seats} of {self._seats} seats"
+
+    def p99_ms(self, last: int) -> dict[str, float]:
+        """Of each call, among the last answers. Raises RuntimeError when one was never made."""
+        answers, self.answers = self.answers[len(self.answers) - last :], []
+        found = {}
+        for call in OFFICE_CALLS:
+            seconds = sorted(took for name, took in answers if name == call)
+            if not seconds:
+                raise RuntimeError(f"no call `{call}` was answered in a round: give it more --seconds")
+            found[call] = quantile(seconds, 0.99) * 1000
+        return found
