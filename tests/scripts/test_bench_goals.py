@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import shutil
 import subprocess
@@ -14,6 +15,7 @@ import pytest
 from scripts import benchmark
 from scripts.tools.benchmarks.goals import recorded, table
 from scripts.tools.benchmarks.goals.streams import Tracker
+from scripts.tools.benchmarks.office import scaling
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
 from scripts.tools.benchmarks.report import Machine, Report
 
@@ -40,15 +42,15 @@ def test_a_run_replaces_the_one_that_it_supersedes(tmp_path: Path) -> None:
             Series("book", "v1", [3000], [40], [0.8]),
             Series("book", CONSTANT, [20_000], [5], [0.1]),
         ]
-        report = Report(
-            machine, 1, [], [], [], [], [], [], [], [], series, figures=table.figures_of([], [], series)
-        )
+        figures = table.figures_of([], [], series)
+        assert (figures["book.cpu"], figures["book.lead"]) == (4, rate / 2000)
+        figures |= {key: rate for key in table.GOALS if table.case_of(key) in ("office", "rush")}
+        report = Report(machine, 1, [], [], [], [], [], [], [], [], series, figures=figures)
         recorded.record(report, commit, "--case book", tmp_path)
     page = (tmp_path / recorded.PAGE).read_text(encoding="utf-8")
     for row in (
-        "| 6,000 | ≥ 6,800 |",
-        "the baseline's | 4 | ≤ 4.5 |",
-        "the best peer's | 3 | ≥ 4 |",
+        "| newer | 1,000 | 6,000 | 6,000 |",
+        "| `rush` | slowest answer, ms | 6,000 |",
         "| Deskraft newer | **6,000** / 20 / 4.0 |",
     ):
         assert row in page
@@ -67,6 +69,17 @@ async def test_a_stream_that_loses_repeats_or_reorders_is_found(second: tuple[in
             reader.data_received(b"id: %d.0\nda" % index)
             reader.data_received(b"ta: {}\n\n")
     assert tracker.complete(2) == (second == (9, 10))
+
+
+def test_scaling_is_skipped_where_no_quota_can_be_set(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "memberships").write_text("0::/\n")
+    monkeypatch.setattr(scaling, "MEMBERSHIPS", tmp_path / "memberships")
+    monkeypatch.setattr(scaling, "CGROUPS", tmp_path)
+    assert asyncio.run(scaling.run(tmp_path, benchmark.parse([]))) == {}
+    assert "skipped, because no CPU quota can be set" in "".join(capsys.readouterr())
+    assert [each.name for each in tmp_path.iterdir()] == ["memberships"]
 
 
 @pytest.mark.nightly

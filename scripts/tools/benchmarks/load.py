@@ -18,6 +18,7 @@ from ssl import SSLContext
 from typing import Any, NamedTuple, Protocol, cast
 
 CONNECT_SECONDS = 1.0
+TLS_CONNECT_SECONDS = 10.0  # all users shake hands at once
 PAUSE_SECONDS = 0.02  # before a request is sent again
 ANSWER_SECONDS = 4.0  # every request is promised an answer within 2.5 s; an attempt without one is given up
 GIVE_UP_SECONDS = 15.0  # of a request with all its attempts
@@ -190,7 +191,7 @@ class _Connection:
             host, port = self._load.targets[self._target]
             link = self.link = _Link(self)
             try:
-                async with asyncio.timeout(CONNECT_SECONDS):
+                async with asyncio.timeout(TLS_CONNECT_SECONDS if self._load.tls else CONNECT_SECONDS):
                     await loop.create_connection(lambda link=link: link, host, port, ssl=self._load.tls)  # type: ignore[misc]
             except (OSError, TimeoutError):
                 if self.link is not link or link.transport is not None:

@@ -12,9 +12,9 @@ from statistics import median
 
 import msgspec
 
-from scripts.benchmark import STORES
+from scripts.benchmark import OFFICE_CASES, STORES
 from scripts.tools.benchmarks import paired
-from scripts.tools.benchmarks.goals.table import GOALS, case_of, shown
+from scripts.tools.benchmarks.goals.table import GOALS, OFFICE_CALLS, OFFICE_SEATS, case_of, shown
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
 from scripts.tools.benchmarks.processes import ROOT
 from scripts.tools.benchmarks.report import Machine, Report
@@ -58,13 +58,15 @@ def _with_peers(runs: list[Run]) -> Run | None:
 
 
 def current(runs: list[Run]) -> list[Run]:
-    """Of runs, newest first, those behind the page: the newest for each figure, and the newest with peers."""
+    """Of runs, newest first, what is behind the page: the newest figures of each case, and the newest rounds with peers."""
     known: set[str] = set()
     kept = []
     for run in runs:
-        if run.figures.keys() - known or run is _with_peers(runs):
-            kept.append(run)
-        known |= run.figures.keys()
+        figures = {key: value for key, value in run.figures.items() if case_of(key) not in known}
+        if figures or run is _with_peers(runs):
+            series = run.series if run is _with_peers(runs) else []
+            kept.append(msgspec.structs.replace(run, figures=figures, series=series))
+        known |= set(map(case_of, run.figures))
     return kept
 
 
@@ -89,7 +91,9 @@ def drawn(docs: Path = DOCS) -> dict[Path, str]:
     newest = _with_peers(runs)
     picture = f"![Requests a second of each system; the table has the figures](../{CHART})"
     blocks = {
-        "goals": _goals(runs),
+        "office": _office(runs),
+        "demanding": _figures(runs, set(OFFICE_CASES) - {"office"}),
+        "figures": _figures(runs, set(map(case_of, GOALS)) - {*OFFICE_CASES, *CASES}),
         "peers": f"{picture}\n\n{_side_by_side(newest)}" if newest else NOTHING,
         "runs": _runs(runs),
     }
@@ -109,12 +113,32 @@ def _name(system: str, run: Run) -> str:
     return f"Deskraft {run.commit if system == OURS else system}"
 
 
-def _goals(runs: list[Run]) -> str:
-    rows = []
-    for key, goal in GOALS.items():
-        if (value := next((run.figures[key] for run in runs if key in run.figures), None)) is not None:
-            rows.append((f"`{case_of(key)}`", goal.title, shown(value), goal.wanted))
-    return _table(("Case", "Figure", "Measured", "Target"), rows)
+def _figures(runs: list[Run], cases: set[str]) -> str:
+    newest = {key: value for run in runs[::-1] for key, value in run.figures.items()}
+    rows = [
+        (f"`{case_of(key)}`", goal.title, shown(newest[key]))
+        for key, goal in GOALS.items()
+        if key in newest and case_of(key) in cases
+    ]
+    return _table(("Case", "Figure", "Measured"), rows)
+
+
+def _office(runs: list[Run]) -> str:
+    """Of one run, because figures of different runs cannot be compared."""
+    run = next((each for each in runs if "office.growth" in each.figures), None)
+    if run is None:
+        return NOTHING
+    commits = [run.commit, *re.findall(r"--against (\S+)", run.arguments)]
+    rows = [
+        (
+            commit,
+            f"{seats:,}",
+            *(shown(run.figures[f"{prefix}.{seats}.{key}"]) for key in ("rate", "cpu", *OFFICE_CALLS)),
+        )
+        for prefix, commit in zip(("office", "office.against"), commits, strict=False)
+        for seats in OFFICE_SEATS
+    ]
+    return _table(("Commit", "Seats", "Requests/s", "CPU", *(f"p99 {call}" for call in OFFICE_CALLS)), rows)
 
 
 def _side_by_side(run: Run) -> str:
@@ -144,17 +168,14 @@ def _runs(runs: list[Run]) -> str:
 
 
 def _chart(run: Run) -> str:
-    """Bars on one scale, with a mark at each goal. Plain text, so that a test can compare it."""
+    """Bars on one scale. Plain text, so that a test can compare it."""
     left, width, step = 150, 480, 20
     bars = [each for each in run.series if each.system != CONSTANT]
-    goals = {case: GOALS[f"{case}.rate"].least or 0 for case in CASES}
-    scale = width / max(*goals.values(), *(median(each.per_second) for each in bars))
+    scale = width / max(median(each.per_second) for each in bars)
     parts, y = [], 0
-    for case, goal in goals.items():
+    for case in CASES:
         y += step + 10
-        at = round(left + goal * scale)
         parts.append(f'<text x="10" y="{y}" font-weight="bold">{case}, requests/s</text>')
-        parts.append(f'<path d="M{at} {y + 5}l-5 -10h10z"/><text x="{at + 9}" y="{y}">goal {goal:,}</text>')
         for series in (each for each in bars if each.case == case):
             y += step
             rate, colour = median(series.per_second), "#1f6feb" if series.system == OURS else "#8c959f"

@@ -93,11 +93,9 @@ async def _figures(folder: Path, chosen: argparse.Namespace) -> AsyncIterator[Fi
                 start.resident_bytes / 1e6,
                 "MB",
             )
-            more = (start.resident_bytes - without.resident_bytes) / archive.rows
-            # Nearly all of it is for the quotas of the last weeks, so the goal says nothing of a short past.
-            yield Figure(
-                "growth: memory for each past booking", more, "B", 8 if archive.rows >= 10**7 else None
-            )
+            # Nearly all of it is for the quotas of the last weeks, so it does not grow with the past.
+            more = (start.resident_bytes - without.resident_bytes) / 1e6
+            yield Figure("growth: memory of the archive", more, "MB")
         if "archive" in chosen.case:
             async for figure in serving.figures(nodes, archive, chosen.seconds):
                 yield figure

@@ -25,7 +25,6 @@ from scripts.tools.benchmarks.backup import appears
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.office.workload import Administrator, Office, space
-from scripts.tools.benchmarks.over_http import WARM_UP_SECONDS
 from scripts.tools.benchmarks.people import USERS, SetupFailedError
 from scripts.tools.benchmarks.processes import Nodes
 from scripts.tools.cluster.listeners import Listener, allow_descriptors, open_streams
@@ -34,6 +33,7 @@ SEATS = 1_000
 SPACE_ID = space(SEATS)["id"]
 STREAMS = 2_000
 OPEN_FILES = 4_096
+WARM_UP_SECONDS = 2.0  # covers the TLS handshakes
 PAST_DAYS = 360
 PAST_PEOPLE = 30  # who came on each of those days
 TLS = {"cert_file": "certs/{id}.pem", "key_file": "certs/{id}.key", "mode": "accept"}
