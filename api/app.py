@@ -50,6 +50,7 @@ from deskraft.api.booking import (
     waitlist,
     who_is_in,
 )
+from deskraft.api.booking.assignments import routes as assignments
 from deskraft.api.booking.bookings import routes as bookings
 from deskraft.api.booking.bookings import short_routes
 from deskraft.api.booking.passes import imports as pass_imports
@@ -163,6 +164,7 @@ API_CALLS = (
     *kiosks.CALLS,
     *series.CALLS,
     *waitlist.CALLS,
+    *assignments.CALLS,
     *short_routes.CALLS,
     *health.CALLS,
     *diagnosis.CALLS,

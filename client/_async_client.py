@@ -29,6 +29,7 @@ from deskraft.client.admin.service_accounts import ServiceAccounts
 from deskraft.client.admin.sinks import Sinks
 from deskraft.client.admin.tables import Tables
 from deskraft.client.admin.webhooks import Webhooks
+from deskraft.client.assignments import Assignments
 from deskraft.client.bookings import Bookings
 from deskraft.client.cluster import Membership
 from deskraft.client.deprecated import DeprecatedCalls
@@ -149,6 +150,11 @@ class Client(
     def groups(self) -> Groups:
         """Groups of people, for administrators."""
         return Groups(self)
+
+    @property
+    def assignments(self) -> Assignments:
+        """Fixed desks."""
+        return Assignments(self)
 
     @property
     def passes(self) -> Passes:

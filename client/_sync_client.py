@@ -28,6 +28,7 @@ from deskraft.client.admin.admin_spaces import BlockingPremises
 from deskraft.client.admin.groups import BlockingGroups
 from deskraft.client.admin.sinks import BlockingSinks
 from deskraft.client.admin.webhooks import BlockingWebhooks
+from deskraft.client.assignments import BlockingAssignments
 from deskraft.client.models import Session
 from deskraft.client.passes import BlockingPasses
 
@@ -116,6 +117,11 @@ class Client(Blocking):
     def groups(self) -> BlockingGroups:
         """Groups of people, for administrators."""
         return BlockingGroups(self._client.groups, self._run)
+
+    @property
+    def assignments(self) -> BlockingAssignments:
+        """Fixed desks."""
+        return BlockingAssignments(self._client.assignments, self._run)
 
     @property
     def passes(self) -> BlockingPasses:

@@ -39,7 +39,7 @@ LoggedEvent = tuple[int, int, Event]
 FeedRow = tuple[int, int, Event | None]  # of a snapshot; without an event, in front: lost through here
 
 _NAMING_USERS = ("user_id", "by_user_id", "admin_id")
-_RECORDS_OF_USERS = ("booking", "before", "waiter", "session")
+_RECORDS_OF_USERS = ("booking", "before", "waiter", "assignment", "session")
 
 BEGINNING: EventPosition = (0, 0)  # before every event: entries that change something have higher indexes
 

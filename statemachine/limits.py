@@ -50,6 +50,14 @@ MAX_RESETS_PER_USER = 5  # such links mailed to one user in a day: no more are
 ADDRESS_TRUSTED_AFTER_MS = 24 * 3600 * 1000
 MAX_CALENDARS = 100_000  # users who have some: too-many-calendars
 MAX_CALENDARS_PER_USER = 20  # the same
+# Fixed desks, ended ones too. The space's oldest ended one is forgotten; without one: too-many-assignments.
+MAX_ASSIGNMENTS = 50_000
+MAX_ASSIGNMENTS_PER_SPACE = 5_000  # the same
+MAX_ASSIGNMENTS_PER_SEAT = 14  # fixed desks that are not over: too-many-assignments
+MAX_ASSIGNMENTS_PER_USER = 500  # fixed desks, ended ones too: too-many-assignments
+MAX_RELEASED_DAYS = 400  # of a fixed desk that are given away, from today on: too-many-releases
+MAX_COMING_RELEASES = 120  # separate ranges of those days: too-many-releases
+MAX_RELEASES = 2_000  # the same with past ones: too-many-releases
 MAX_KIOSKS_PER_SPACE = 50  # too-many-kiosks
 MAX_KIOSK_NAME_CHARS = 100  # invalid-body
 MAX_PICTURE_BYTES = 192 * 1024  # of a floor plan image in one command; a larger image is stored in parts

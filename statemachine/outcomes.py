@@ -11,6 +11,7 @@ from deskraft.statemachine.accounts.registration.model import Invitation
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.tokens.model import AccessToken
 from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.checkin.model import CheckInRule
@@ -74,6 +75,14 @@ Code = Literal[
     "booked-already",  # one waits for nothing that one has
     "series-not-found",  # or another user's
     "too-many-changes",  # the history of the booking is full
+    # Fixed desks (booking/assignments).
+    "assignment-not-found",  # or another user's
+    "seat-assigned",  # to somebody else on one of those dates
+    "not-a-desk",  # a room cannot be assigned
+    "not-assigned",  # the assignment has none of those dates
+    "day-booked",  # a date that was given away cannot be taken back
+    "too-many-assignments",
+    "too-many-releases",
     # People (people.py).
     "user-blocked",  # by an administrator: no log-in
     "password-change-needed",  # a one-time password: nothing else may be done with the session
@@ -201,6 +210,7 @@ NEVER_OTHERWISE: frozenset[Code] = frozenset(
         "not-live",
         "waiting-not-found",
         "series-not-found",
+        "assignment-not-found",
         "session-not-found",
         "user-not-found",
         "token-not-found",
@@ -237,6 +247,7 @@ class Outcome(Record, frozen=True):
         | BasketResult
         | SeriesResult
         | WaitlistEntry
+        | Assignment
         | CheckInRule
         | CalendarFeed
         | Kiosk

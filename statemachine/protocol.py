@@ -40,6 +40,7 @@ from deskraft.statemachine.accounts.tokens.model import TokenCommand, TokenEvent
 from deskraft.statemachine.accounts.user_limits.model import UserLimitCommand, UserLimitEvent
 from deskraft.statemachine.accounts.users.model import UserCommand, UserEvent
 from deskraft.statemachine.booking.approval.model import ApprovalCommand, ApprovalEvent
+from deskraft.statemachine.booking.assignments.model import AssignmentCommand, AssignmentEvent
 from deskraft.statemachine.booking.baskets.model import BasketCommand
 from deskraft.statemachine.booking.bookings.model import BookingCommand, BookingEvent
 from deskraft.statemachine.booking.checkin.model import CheckinCommand, CheckinEvent
@@ -92,6 +93,7 @@ Command = (
     | UserLimitCommand
     | UserCommand
     | ApprovalCommand
+    | AssignmentCommand
     | BasketCommand
     | BookingCommand
     | CheckinCommand
@@ -133,6 +135,7 @@ Event = (
     | UserLimitEvent
     | UserEvent
     | ApprovalEvent
+    | AssignmentEvent
     | BookingEvent
     | CheckinEvent
     | FrontDeskEvent

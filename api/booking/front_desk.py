@@ -12,6 +12,7 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
+from deskraft.api.booking.assignments.views import Presence, presences
 from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, open_cells, zone_of
@@ -87,7 +88,7 @@ async def day(context: RequestContext, _: None) -> web.Response:
 
 
 async def bookings_on(replica: Replica, space: Space, on: date) -> list[Booking]:
-    """The bookings that touch a local day, by seat and time: first the seats as the space lists them, then retired ones."""
+    """The bookings that touch a local day and its fixed desks, by seat and time: first the listed seats, then retired ones."""
     state = replica.state
     first, end = open_cells(space.timezone, _WHOLE_DAY, on)
     days = range((first - MAX_BOOKING_CELLS) // CELLS_PER_DAY, end // CELLS_PER_DAY + 1)  # of their starts
@@ -106,6 +107,8 @@ async def bookings_on(replica: Replica, space: Space, on: date) -> list[Booking]
         async for each in paced(found)
         if each.start_cell < end and first < each.end_cell
     ]
+    if space.id in state.assignments.by_space:
+        touching += [each async for seat_id in paced(seats) for each in presences(state, space, on, seat_id)]
     if archived is not None:
         ranges = {space.id: (first - MAX_BOOKING_CELLS, end)}
         async for some in replica.archive.beginning_in(archived, ranges, ends_after=first):
@@ -129,6 +132,7 @@ def _item(state: State, booking: Booking, zone: tzinfo, now_ms: int) -> DeskItem
         guest=GuestView(details.guest) if details is not None and details.guest else None,
         note=details.note or None if details is not None else None,
         seat_unavailable=status == "confirmed" and is_seat_unavailable(state, booking),
+        assignment_id=booking.id if isinstance(booking, Presence) else None,
     )
 
 

@@ -270,6 +270,11 @@ def _seat_near(
                 and start_cell < booking.end_cell
             ):
                 return "" if is_hidden(state, reader_id, space.id, booking.seat_id) else booking.seat_id
+    for fixed in state.assignments.of_user(colleague.id):
+        if fixed.space_id == space.id and state.assignments.period(space.id, start_cell, end_cell).held_by(
+            fixed
+        ):
+            return "" if is_hidden(state, reader_id, space.id, fixed.seat_id) else fixed.seat_id
     return ""
 
 

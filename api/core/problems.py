@@ -331,6 +331,25 @@ KINDS: dict[str, Kind] = {
         "It is too late to cancel",
         "In this space you can cancel up to `limit` minutes before the start.",
     ),
+    "assignment-not-found": Kind(404, "There is no such fixed desk"),
+    "seat-assigned": Kind(
+        409,
+        "The seat is already a fixed desk on one of those days",
+        "End that assignment, or choose other days.",
+    ),
+    "not-a-desk": Kind(422, "A room cannot be a fixed desk"),
+    "not-assigned": Kind(422, "The fixed desk does not include those dates"),
+    "day-booked": Kind(
+        409,
+        "One of those days has been booked",
+        "Nothing was taken back. `released` of the fixed desk lists the booked days.",
+    ),
+    "too-many-assignments": Kind(
+        409, "Too many fixed desks", "The seat, the person or the space has as many as it can."
+    ),
+    "too-many-releases": Kind(
+        409, "Too many days are given away", "Take some back, or ask staff to end the fixed desk."
+    ),
     "out-of-service": Kind(
         409, "The seat is out of service at that time", "See `alternatives` for free ones."
     ),

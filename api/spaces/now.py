@@ -13,6 +13,7 @@ from typing import Literal, NamedTuple
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.assignments.views import presences
 from deskraft.api.core.local_time import instant_of_cell, local_date, window_of, zone_of
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer
@@ -103,6 +104,15 @@ def _hours(state: State, space: Space, now_cell: int) -> tuple[bool, int | None]
 
 def _seat_view(now: _Now, space: Space, seat: Seat, *, initials: bool) -> SeatNowView:
     taken = _ahead(now, seat_name(space.id, seat.id))
+    if now.state.assignments.of_seat(space.id, seat.id):
+        today = local_date(space, now.cell)
+        fixed = [
+            each
+            for day in (today, today + timedelta(1))
+            for each in presences(now.state, space, day, seat.id)
+        ]
+        taken += [each for each in fixed if each.end_cell > now.cell]
+        taken.sort(key=lambda each: max(each.start_cell, now.cell))  # a booking that was kept comes first
     current = taken.pop(0) if taken and taken[0].start_cell <= now.cell else None
     details = now.state.spaces.details_of(space.id, seat.id)
     outages = [each for each in details.outages if each.end_cell > now.cell] if details is not None else []

@@ -27,6 +27,7 @@ from deskraft.client.cli.commands.accounts import (
     users,
 )
 from deskraft.client.cli.commands.booking import (
+    assignments,
     availability,
     baskets,
     bookings,
@@ -98,6 +99,7 @@ COMMANDS: dict[str, click.Command] = {
     "visibility": choices.visibility,
     "colleagues": choices.colleagues,
     "who": who_is_in.who,
+    "assignment": assignments.assignment,
     "waitlist": waitlist.waitlist,
     "checkin": checkin.checkin,
     "note": front_desk.note,
@@ -133,7 +135,7 @@ SECTIONS: dict[str, tuple[str, ...]] = {
         "note",
         "events",
     ),
-    "More than one booking": ("basket", "series", "away", "waitlist", "calendar"),
+    "More than one booking": ("basket", "series", "away", "waitlist", "assignment", "calendar"),
     "Your account": (
         "name",
         "passes",

@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, field
 
+from deskraft.wire.assignments import AssignmentView
 from deskraft.wire.bookings import (
     BookingView,
     FavouriteView,
@@ -306,6 +307,7 @@ class ExportView(Struct, frozen=True):
     passes: Annotated[PassesView | None, Meta(description="Balances and the ledger, in the first part.")] = (
         None
     )
+    assignments: Annotated[list[AssignmentView], Meta(description="Fixed desks, ended ones too.")] = []
 
 
 class OneTimePasswordView(Struct, frozen=True):

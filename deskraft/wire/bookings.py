@@ -333,6 +333,9 @@ class DeskItemView(Struct, frozen=True):
     guest: GuestView | None
     note: str | None
     seat_unavailable: SeatUnavailable = False
+    assignment_id: Annotated[str | None, Meta(description="Set for a fixed desk, which is no booking.")] = (
+        None
+    )
 
 
 class RequestView(Struct, frozen=True):

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Any
 
 from msgspec import Struct
@@ -53,6 +53,7 @@ from deskraft.statemachine.accounts.users.model import (
     UserUnblocked,
 )
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.assignments.model import NO_END, AssignmentChanged
 from deskraft.statemachine.booking.bookings.model import (
     Alternative,
     Booking,
@@ -89,6 +90,7 @@ from deskraft.statemachine.spaces.inventory.model import SeatDeleted, SpaceDelet
 from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
 from deskraft.statemachine.spaces.pictures.model import PictureChanged
 from deskraft.statemachine.spaces.spaces.model import SeatRevised, Space, SpaceCreated, SpaceRevised
+from deskraft.wire.spaces import WEEKDAYS
 
 Data = dict[str, Any]
 
@@ -323,6 +325,28 @@ def _promoted(event: WaiterPromoted) -> EventStory:
 
 def _stopped_waiting(event: WaitingEnded) -> EventStory:
     return _waiting_story(event.reason, event.waiter, event.at_ms)
+
+
+def _assignment_changed(event: AssignmentChanged) -> EventStory:
+    """Others learn only that the seat's availability has changed."""
+    row = event.assignment
+    place = {"space_id": row.space_id, "seat_id": row.seat_id}
+    data: Data = {
+        "assignment_id": row.id,
+        **place,
+        "user_id": None if row.user_id in NOBODY else row.user_id,
+        "from": date.fromordinal(row.first_day).isoformat(),
+        "until": None if row.last_day == NO_END else date.fromordinal(row.last_day).isoformat(),
+        "weekdays": [name for bit, name in enumerate(WEEKDAYS) if row.weekdays >> bit & 1],
+        "by_user_id": event.by_user_id or None,
+    }
+    for first, last in event.days:
+        data |= {"first": date.fromordinal(first).isoformat(), "last": date.fromordinal(last).isoformat()}
+    public = Seen("deskraft.seat.availability-changed", f"spaces/{row.space_id}/seats/{row.seat_id}", place)
+    name, spaces = f"deskraft.assignment.{event.what}", (row.space_id,)
+    return EventStory(
+        name, f"assignments/{row.id}", event.at_ms, data, _owners(row.user_id), spaces, public, spaces
+    )
 
 
 # --- spaces ---------------------------------------------------------------------------------------------------
@@ -573,6 +597,7 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     WaitingBegun: _joined,
     WaiterPromoted: _promoted,
     WaitingEnded: _stopped_waiting,
+    AssignmentChanged: _assignment_changed,
     SpaceCreated: _space_created,
     SpaceRevised: _space_revised,
     CheckInSet: _check_in_set,

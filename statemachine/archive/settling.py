@@ -175,6 +175,8 @@ def _finish(tables: Tables) -> None:
     archive.mark = replace(
         archive.mark, swept=0, sweep_at_ms=now_ms + max(1, ARCHIVE_AFTER_MS // SWEEPS), timed=bool(cutoffs)
     )
+    for space_id, cell in cutoffs.items():
+        tables.assignments.forget_holders_before(space_id, cell)
     risen = {space_id: cell for space_id, cell in cutoffs.items() if cell > archive.cutoffs.get(space_id, 0)}
     if risen and archive.mark.rows:
         archive.cutoffs.update(risen)

@@ -33,6 +33,7 @@ from deskraft.statemachine.accounts.users.model import NOBODY, AccountStatus, Us
 from deskraft.statemachine.archive.store import ArchiveMark
 from deskraft.statemachine.booking.approval.held_places import held_besides, occupy
 from deskraft.statemachine.booking.approval.model import OpenRequest
+from deskraft.statemachine.booking.assignments.model import Assignment, AssignmentZone
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, BookingDetails
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
 from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
@@ -508,6 +509,22 @@ def _load_pending_change(tables: Tables, change: PendingChange) -> None:
 )
 def _load_zone_data(tables: Tables, data: ZoneData) -> None:
     tables.zone_data[data.zone] = (*tables.zone_data.get(data.zone, ()), data)
+
+
+@_table("assignment_zones", AssignmentZone, lambda tables, _: one_by_one(tables.assignments.zones.values()))
+def _load_assignment_zone(tables: Tables, zone: AssignmentZone) -> None:
+    require(zone.space_id in tables.spaces.by_id, "the time zone of no space")
+    require(zone.space_id not in tables.assignments.zones, "two time zones of a space")
+    tables.assignments.put_zone(zone)
+
+
+@_table("assignments", Assignment, lambda tables, _: listed(tables.assignments.by_id.values()))
+def _load_assignment(tables: Tables, row: Assignment) -> None:
+    require(row.id not in tables.assignments.by_id, "an assignment twice")
+    require(row.space_id in tables.assignments.zones, "an assignment without a time zone")
+    require(tables.occupancy.seat(row.space_id, row.seat_id) is not None, "an assignment of no seat")
+    require(row.user_id in tables.accounts.users or row.user_id in NOBODY, "an assignment to nobody")
+    tables.assignments.put(row)
 
 
 @_table("registration", RegistrationRule, lambda tables, _: listed(tables.registration.rules))

@@ -5,7 +5,7 @@ nothing of grids, zones or opening hours, so it stays right when those change. I
 bookings: never written to a snapshot, rebuilt on restore.
 
 Beside the bitmaps it knows which seats a space lists now (retired ones keep their bitmaps) and when a seat is out of
-service, so that nobody is offered a place that cannot be taken.
+service or somebody's fixed desk, so that nobody is offered a place that cannot be taken.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Outage, Space
+from deskraft.statemachine.store.assignments import AssignmentStore
 from deskraft.statemachine.store.interning import intern_number
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
 
@@ -28,11 +29,12 @@ _DIGITS_AS_BYTES = bytes.maketrans(b"01", b"\0\1")
 class Occupancy:
     """Bitmaps of all seats of all spaces. `changes` counts the modifications; `recent` records them."""
 
-    __slots__ = ("_order", "_outages", "_spaces", "changes", "recent")
+    __slots__ = ("_order", "_outages", "_spaces", "assignments", "changes", "recent")
 
     def __init__(self) -> None:
         self.changes = 0
         self.recent = OccupancyHistory()
+        self.assignments = AssignmentStore()
         self._spaces: dict[str, dict[str, SeatDays]] = {}
         # Seats, and their places.
         self._order: dict[str, tuple[list[tuple[str, SeatDays]], dict[str, int]]] = {}
@@ -84,6 +86,12 @@ class Occupancy:
         outages = of_space.get(seat_id, ())
         return any(each.start_cell < end_cell and start_cell < each.end_cell for each in outages)
 
+    def is_blocked(self, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> bool:
+        """Whether the seat cannot be booked at some cell of `[start_cell, end_cell)`: it is out of service, or a fixed desk."""
+        return self.out_of_service(space_id, seat_id, start_cell, end_cell) or bool(
+            self.assignments.held_cells(space_id, seat_id, start_cell, end_cell)
+        )
+
     def out_cells(self, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> int:
         """The cells of `[start_cell, end_cell)` at which the seat is out of service; bit 0 is `start_cell`."""
         bits = 0
@@ -99,8 +107,10 @@ class Occupancy:
         return None if seats is None else seats.get(seat_id)
 
     def take(self, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> bool:
-        """`claim` cells of a known seat, unless it is out of service then."""
-        if self._outages and self.out_of_service(space_id, seat_id, start_cell, end_cell):
+        """`claim` cells of a known seat, unless it is blocked then."""
+        if (self._outages or self.assignments.by_id) and self.is_blocked(
+            space_id, seat_id, start_cell, end_cell
+        ):
             return False
         return self.claim(self._spaces[space_id][seat_id], start_cell, end_cell)
 
@@ -154,7 +164,7 @@ class Occupancy:
             if (
                 not days.get(day, 0) & mask
                 and (len(masks) == 1 or not any(days.get(later, 0) & more for later, more in masks))
-                and not self.out_of_service(space_id, other_id, start_cell, end_cell)
+                and not self.is_blocked(space_id, other_id, start_cell, end_cell)
             ):
                 yield other_id
 

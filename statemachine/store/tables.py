@@ -75,6 +75,7 @@ class Tables:
         self.registration = RegistrationStore(self.timers)
         self.spaces = SpaceStore(self.changes)
         self.occupancy = Occupancy()
+        self.assignments = self.occupancy.assignments
         self.alternatives = Finder(self.occupancy)
         self.never_booked = NeverBookedStore(self.occupancy)
         self.bookings = BookingStore(self.views, self.timers, self.changes, self.never_booked)

@@ -63,6 +63,7 @@ async def test_a_day_is_for_staff_of_the_space(node: Node) -> None:
             "guest": booking["guest"],
             "note": booking["note"],
             "seat_unavailable": False,
+            "assignment_id": None,
         }
         for booking, who in ((early, user), (guest, None), (mine, user))
     ]

@@ -27,6 +27,7 @@ from deskraft.client.admin.admin_spaces import BlockingPremises, Premises
 from deskraft.client.admin.groups import BlockingGroups, Groups
 from deskraft.client.admin.sinks import BlockingSinks, Sinks
 from deskraft.client.admin.webhooks import BlockingWebhooks, Webhooks
+from deskraft.client.assignments import Assignments, BlockingAssignments
 from deskraft.client.errors import DeskraftError
 from deskraft.client.models import Session, Wish
 from deskraft.client.passes import BlockingPasses, Passes
@@ -225,6 +226,18 @@ METHODS = {
     "GET /api/v1/me/visibility": how("people.visibility", command="visibility"),
     "PUT /api/v1/me/visibility": how("people.set_visibility", "groups", command="visibility"),
     "GET /api/v1/spaces/{space_id}/people": how("who_is_in", "hq", "2026-12-01", command="who"),
+    "POST /api/v1/spaces/{space_id}/assignments": how("assignments.assign", "hq", "A1", "u1", "2026-12-01", command="assignment add"),
+    "GET /api/v1/spaces/{space_id}/assignments": how("assignments.of_space", "hq", command="assignment list"),
+    "GET /api/v1/assignments": how("assignments.mine", command="assignment list"),
+    "GET /api/v1/spaces/{space_id}/assignments/{assignment_id}": how("assignments.get", "hq", "f1", command="assignment show"),
+    "DELETE /api/v1/spaces/{space_id}/assignments/{assignment_id}": how("assignments.end", "hq", "f1", command="assignment end"),
+    "PATCH /api/v1/spaces/{space_id}/assignments/{assignment_id}": how("assignments.shorten", "hq", "f1", "2026-12-01", command="assignment end"),
+    "POST /api/v1/spaces/{space_id}/assignments/{assignment_id}/release": how(
+        "assignments.release", "hq", "f1", "2026-12-01", command="assignment release"
+    ),
+    "POST /api/v1/spaces/{space_id}/assignments/{assignment_id}/reclaim": how(
+        "assignments.reclaim", "hq", "f1", "2026-12-01", command="assignment reclaim"
+    ),
     "POST /api/v1/waitlist": how("wait_for", "hq", command="waitlist join"),
     "GET /api/v1/waitlist": how("waitings", command="waitlist show"),
     "GET /api/v1/waitlist/{waiting_id}": how("waiting", "w1", command="waitlist show"),
@@ -400,6 +413,7 @@ def test_the_names_are_documented() -> None:
         "": (_async_client.Client, _sync_client.Client),
         "people": (People, BlockingPeople),
         "groups": (Groups, BlockingGroups),
+        "assignments": (Assignments, BlockingAssignments),
         "passes": (Passes, BlockingPasses),
         "premises": (Premises, BlockingPremises),
         "webhooks": (Webhooks, BlockingWebhooks),

@@ -20,6 +20,7 @@ from deskraft.api.accounts.users.schemas import ChangePasswordBody, EraseBody
 from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.assignments.views import assignment_view
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.booking.moves import step_view
 from deskraft.api.booking.passes.views import passes_of
@@ -206,6 +207,9 @@ async def export(context: RequestContext, _: None) -> web.Response:
         histories=histories,
         security_log=security_log,
         identities=identities_of(state, user.id),
+        assignments=[
+            assignment_view(state, each, now_ms, past=True) for each in state.assignments.of_user(user.id)
+        ],
         passes=None if "cursor" in context.query else passes_of(state, user.id, now_ms),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]

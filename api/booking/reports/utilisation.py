@@ -6,6 +6,7 @@ by seat, zone, group or space, or by weekday and hour, which are the numbers beh
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import date, timedelta
 
 from aiohttp import web
@@ -92,7 +93,9 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
         ]
         total = _sum([tally.all for _, tally in tallies])
         if by == "group":
-            rows = await _group_rows(state, archive, span_of(spaces[0], first, last), total.open_minutes)
+            rows = await _group_rows(
+                state, archive, span_of(spaces[0], first, last), total.open_minutes, tallies[0][1].holders
+            )
         else:
             rows = _rows(state, tallies, first, by)
     one = spaces[0] if query.get("space_id") else None
@@ -121,10 +124,12 @@ def span_of(space: Space, first: date, last: date) -> Span:
 
 
 async def _group_rows(
-    state: State, archive: ArchiveReader, span: Span, open_minutes: int
+    state: State, archive: ArchiveReader, span: Span, open_minutes: int, holders: Mapping[str, int]
 ) -> list[OccupancyRowView]:
     """Each group's share of the open time; "" is everybody else. Bitmaps hold no users, so bookings are counted."""
     minutes = await minutes_by_group(state, archive, span)
+    for user_id, fixed in holders.items():
+        minutes.update(dict.fromkeys(state.accounts.groups_of(user_id) or ("",), fixed))
     names = {group.id: group.name for group in state.accounts.groups.values()} | {"": ""}
     return [_row(key, name, Count(minutes[key], open_minutes)) for key, name in names.items()]
 

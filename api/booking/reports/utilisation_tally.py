@@ -1,7 +1,7 @@
 """Counting how seats are used: taken and open cells of a space's local days, by hour, day and seat.
 
 Read from the bitmaps of the state and the archive, so it counts bookings that were not cancelled or released, completed ones included,
-and the time that cancelled ones ran.
+the time that cancelled ones ran, and the open time of fixed desks.
 A local day is cut into the hours that its wall clock shows: one that the clock skips is empty, one that it shows twice is as long as
 two. *Open* are the cells within the opening hours by the current rules, times the seats that are listed today, without those out of
 service. So taken may exceed open where hours or seats have been removed since.
@@ -13,6 +13,7 @@ show later bookings. Days that are over do not change.
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Iterator
 from datetime import date, timedelta
 from functools import lru_cache
@@ -69,6 +70,7 @@ class Tally:
         self.all = Count()
         self.days = [Count() for _ in range(days)]
         self.seats: dict[str, Count] = {}
+        self.holders = Counter[str]()  # minutes of fixed desks, by user
         self.cells = [[Count() for _ in range(HOURS)] for _ in range(7)]  # by weekday, Monday first, and hour
 
 
@@ -145,6 +147,12 @@ async def tally_of(
     async for seat_id in _sliced(seat_ids):
         bits = held.pop(seat_id) | archived.pop(seat_id, 0)  # megabytes, freed slice by slice
         bits |= archived.pop(used_key(seat_id), 0)
+        if fixed := state.assignments.held_cells(space.id, seat_id, start, end) & opened:
+            fixed &= ~state.occupancy.out_cells(space.id, seat_id, start, end) & ~bits
+            bits |= fixed
+            period = state.assignments.period(space.id, start, end)
+            for row in state.assignments.reaching(space.id, seat_id, start):
+                tally.holders[row.user_id] += (period.held_by(row) & fixed).bit_count() * CELL_MINUTES
         open_bits = (
             opened & ~state.occupancy.out_cells(space.id, seat_id, start, end) if seat_id in listed else 0
         )

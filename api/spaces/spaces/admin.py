@@ -389,7 +389,11 @@ def _affected(context: RequestContext, make: Make) -> Refusal:
     state = context.services.replica.state
     command = make(state)
     assert isinstance(command, ReviseSpace | PutSeat | ChangeSeats)
-    touched = _touched(state, command)
+    return affected_refusal(state, _touched(state, command))
+
+
+def affected_refusal(state: State, touched: Sequence[Booking]) -> Refusal:
+    """The refusal that lists the bookings which a change affects, with the token for the consent."""
     view = AffectedView(len(touched), token_of(touched), state.index, _listed(touched, state))
     return Refusal("affected-changed", members={"affected": view})
 

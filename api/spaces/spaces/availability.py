@@ -5,10 +5,10 @@ A piece is encoded, hashed and compressed once (`JoinedContent`). A booking rebu
 bookings only their blocks. What limits forbid the reader is in the tail (`reader_limits.py`).
 
 Whatever makes a row differ between readers must be in `Viewer`, or be keyed by seat as `mine` is: both are part of a piece's cache key.
-Whatever else a row shows must change either the seat's occupancy bits or the revision of the space.
+Whatever else a row shows must change either the seat's occupancy bits, the space's assignments or its revision.
 
-A slot is `past` once it has begun, booked or not; else `mine` or `taken`; else `closed` while the seat is out of service; else
-`reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
+A slot is `past` once it has begun, booked or not; else `mine` or `taken`, by a booking or as a fixed desk; else `closed` while the seat is out of
+service; else `reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ import msgspec
 from deskraft.api.core.content import Content, JoinedContent, KeptAnswers
 from deskraft.api.core.local_time import instant_of_cell, window_of, zone_of
 from deskraft.api.spaces.spaces.reader_limits import limits_json
+from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.policies import MINUTE_MS, closed_zones
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -74,13 +75,15 @@ class _Seat(NamedTuple):
     out: int  # the cells at which it is out of service
     zone: str
     days: SeatDays
+    assigned: int  # the cells at which it is a fixed desk
 
 
 class DayPage:
     """One space on one day, for one revision of its rules."""
 
     __slots__ = (
-        "_bitmaps", "_block_changed", "_blocks", "_checked", "_days", "_first_bit", "_first_day", "_head", "_last_day", "_listed", "_name",
+        "_assigned", "_assignments", "_bitmaps", "_block_changed", "_blocks", "_built",
+        "_checked", "_days", "_first_bit", "_first_day", "_head", "_last_day", "_listed", "_name",
         "_places", "_revision", "_seat_days", "_slot_cells", "_slot_count", "_start_cell",
     )  # fmt: skip
 
@@ -92,6 +95,9 @@ class DayPage:
         slots = [{"starts_at": start, "ends_at": end} for start, end in pairwise(names)]
         head = {"space_id": space.id, "date": day.isoformat(), "timezone": space.timezone, "slots": slots}
         self._revision = space.revision
+        self._assignments = state.assignments.changed.get(space.id)
+        self._assigned = _assigned_cells(state, space.id, edges[0], edges[-1])
+        self._built = state.index
         self._listed = state.occupancy.listed(space.id)
         self._head = Content(msgspec.json.encode(head)[:-1] + b',"seats":[')
         seats = [
@@ -101,6 +107,7 @@ class DayPage:
                 state.occupancy.out_cells(space.id, seat.id, edges[0], edges[-1]),
                 "" if (details := state.spaces.details_of(space.id, seat.id)) is None else details.zone,
                 days,
+                state.assignments.held_cells(space.id, seat.id, edges[0], edges[-1]),
             )
             for seat, (_, days) in zip(space.seats, self._listed, strict=True)
             if wanted.has(state, space.id, seat.id)
@@ -120,12 +127,16 @@ class DayPage:
         self._block_changed = [state.index] * len(self._blocks)
 
     def is_current(self, state: State, space: Space) -> bool:
-        """False once the space has changed, or a snapshot has replaced the state."""
-        return self._revision == space.revision and self._listed is state.occupancy.listed(space.id)
+        """False once the space or its assignments have changed, or a snapshot has replaced the state."""
+        return (
+            self._revision == space.revision
+            and self._listed is state.occupancy.listed(space.id)
+            and self._assignments == state.assignments.changed.get(space.id)
+        )
 
     def content(self, kept: KeptAnswers, state: State, space: Space, reader_id: str, now_ms: int) -> Content:
         """The page as JSON; "" is an anonymous user."""
-        has_some, changed_index = False, 0
+        has_some, changed_index = reader_id in self._assigned, self._built
         for day, name_of_day in self._days:
             if reader_id and state.bookings.live_on(reader_id, day):
                 has_some = True
@@ -192,11 +203,13 @@ class DayPage:
         begun, count, cells = viewer.begun, self._slot_count, self._slot_cells
         closed = {zone: (released, hidden) for zone, released, hidden in viewer.closed}
         texts = []
-        for seat_id, text, out, zone, days in seats:
+        for seat_id, text, out, zone, days, assigned in seats:
             released, hidden = closed.get(zone, (count, False))
             if hidden and released <= begun and seat_id not in mine:
                 continue
-            row = _row(count, cells, begun, self._taken(days), mine.get(seat_id, 0), out, released)
+            row = _row(
+                count, cells, begun, self._taken(days) | assigned & ~out, mine.get(seat_id, 0), out, released
+            )
             texts.append(text + row + b"}")
         return b",".join(texts)
 
@@ -216,7 +229,8 @@ class DayPage:
                 free = [
                     seat.id
                     for seat in seats
-                    if seat.zone not in reserved and not (seat.out | self._taken(seat.days)) & mask
+                    if seat.zone not in reserved
+                    and not (seat.out | seat.assigned | self._taken(seat.days)) & mask
                 ]
                 piece = kept.keep((name, number), Content(msgspec.json.encode(free)[1:-1]), index)
             if piece.body:
@@ -245,8 +259,13 @@ class DayPage:
         return self._begun(now_ms + zone.release_minutes * MINUTE_MS) if zone.release_minutes else 0
 
     def _bits_of_user(self, state: State, space_id: str, user_id: str) -> dict[str, int]:
-        """The cells of the user's live bookings by seat; bit 0 is the beginning of the window."""
+        """The cells of the user's live bookings and fixed desks by seat; bit 0 is the beginning of the window."""
         seats: dict[str, int] = {}
+        for seat_id, cells in self._assigned.get(user_id, ()):
+            place = self._places.get(seat_id)
+            if place is not None:  # a booking that was kept, or an outage, comes first
+                seat = self._blocks[place // BLOCK_SEATS][place % BLOCK_SEATS]
+                seats[seat_id] = seats.get(seat_id, 0) | cells & ~(self._taken(seat.days) | seat.out)
         for day in range(self._first_day, self._last_day + 1):
             for booking_id in state.user_bookings_on_day(user_id, day):
                 booking = state.bookings.by_id[booking_id]
@@ -257,6 +276,17 @@ class DayPage:
                 if length > 0:
                     seats[booking.seat_id] = seats.get(booking.seat_id, 0) | ((1 << length) - 1) << start
         return seats
+
+
+def _assigned_cells(state: State, space_id: str, start_cell: int, end_cell: int) -> dict[str, Mine]:
+    """The cells of each holder's fixed desks."""
+    by_user: dict[str, Mine] = {}
+    for each in state.assignments.of_space(space_id):
+        if each.user_id != ERASED and (
+            cells := state.assignments.period(space_id, start_cell, end_cell).held_by(each)
+        ):
+            by_user[each.user_id] = (*by_user.get(each.user_id, ()), (each.seat_id, cells))
+    return by_user
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_ROWS)  # most seats look alike

@@ -31,6 +31,7 @@ from deskraft.statemachine.accounts.users.model import (
     UserUnblocked,
 )
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.assignments.model import NO_END, Assignment, AssignmentChanged
 from deskraft.statemachine.booking.bookings.model import (
     Booking,
     BookingAffected,
@@ -101,6 +102,7 @@ _SEATS = (Seat("A1", "A1"), Seat("A2", "By the window"))
 _SPACE = Space("hq", "HQ", "Europe/Moscow", 480, 1320, 60, _SEATS, "7.2")
 _WANT = BookSeat("b1", "hq", "A1", START_CELL + 24, 1, DayGrid("1.1", 12, ((START_CELL, 14),)))
 _WAITER = WaitlistEntry("w1", "ann", _WANT, "waiting", AT_MS, 7, 2, "7.2")
+_ASSIGNMENT = Assignment("f1", "hq", "A1", "ann", 739_951, NO_END, 0b11111, START_CELL, "7.2")
 
 EVERY_EVENT: tuple[Event, ...] = (
     SeatBooked(_BOOKING, AT_MS),
@@ -117,6 +119,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     WaitingBegun(_WAITER, AT_MS),
     WaiterPromoted(_WAITER, _BOOKING, AT_MS),
     WaitingEnded(_WAITER, "expired", AT_MS),
+    AssignmentChanged("released", _ASSIGNMENT, "ann", AT_MS, ((739_964, 739_968),)),
     SpaceCreated(_SPACE, AT_MS),
     SpaceRevised(_SPACE, SpaceRules("hq", policy=Policy(horizon_days=30)), "root", AT_MS),
     CheckInSet(CheckInRule("hq", 15, "7.2"), "root", AT_MS),

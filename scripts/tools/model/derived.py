@@ -21,6 +21,9 @@ LEFT_OUT = {
     "changes": "when it was last changed what nodes have kept answers about: no rule looks there",
     "discarded": "memory that waits to be freed",
     "steps": "how far `apply` has come within an entry",
+    "assignments.changes": "for caches",
+    "assignments.changed": "the same",
+    "assignments._period": "the last answer, found again when it is asked for",
     "alternatives": "the last answer, found again when it is asked for",
 }
 
@@ -103,6 +106,9 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "accounts.session_ends": _session_ends,
     "accounts.token_ends": _token_ends,
     "waitlist.queues": _queues,
+    "assignments.by_space": lambda state: {key: list(ids) for key, ids in state.assignments.by_space.items()},
+    "assignments.by_user": lambda state: {key: list(ids) for key, ids in state.assignments.by_user.items()},
+    "assignments._by_seat": attrgetter("assignments._by_seat"),  # nobody walks over the seats
     "passes.paid_days": attrgetter("passes.paid_days"),  # the bookings of a day all hold the same pass
 }
 

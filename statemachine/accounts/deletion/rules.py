@@ -16,6 +16,7 @@ from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.security_log import rules as security_log
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS
 from deskraft.statemachine.outcomes import Outcome
@@ -93,6 +94,7 @@ def _is_kept(tables: Tables, user: User) -> bool:
         or user.id in accounts.tokens_by_user
         or user.id in accounts.services
         or tables.bookings.upcoming_of(user.id, tables.now_ms)
+        or assignments.has_current(tables, user.id)
         or _was_booked_for(tables, user.id)
     )
 

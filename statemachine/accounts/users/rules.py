@@ -52,6 +52,7 @@ from deskraft.statemachine.accounts.users.model import (
     UserUnblocked,
 )
 from deskraft.statemachine.archive.settling import erase_archived
+from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import DECISION_VERSION
@@ -382,6 +383,7 @@ def erase(
     tables.bookings.forget_series(user.id)
     context.work += tables.passes.forget(user_id=user.id)
     forget_user(tables, context, user.id)
+    assignments.forget_holder(tables, context, user.id)
     tables.erase_from_events(context, user.id)
     tables.security.forget_origins(user.id)
     tables.registration.note_use(user.id)

@@ -40,6 +40,7 @@ class Finder:
         """
         question = (
             self._occupancy.changes,
+            self._occupancy.assignments.changes,
             now_ms // CELL_MS,
             command.start_cell,
             command.slots,
@@ -75,6 +76,7 @@ def find_alternatives(
     last = min(start + ALTERNATIVES_REACH_CELLS, last_window[0] + last_window[1] * grid.slot_cells)
     last = max(first, last)  # around a start of some days ago, all that is in reach is over
     taken = cells_between(days, first, last) | occupancy.out_cells(space_id, command.seat_id, first, last)
+    taken |= occupancy.assignments.held_cells(space_id, command.seat_id, first, last)
     nearest = islice(_nearest_starts(taken, first, last, command), tried)
     found = [
         Alternative(space_id, command.seat_id, other, other + length)

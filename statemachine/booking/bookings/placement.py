@@ -70,7 +70,7 @@ def is_free(tables: Tables, want: BookSeat) -> bool:
     days = tables.occupancy.seat(want.space_id, want.seat_id)
     assert days is not None, "a faultless wish has a seat"
     start_cell, end_cell = want.start_cell, end_of(want)
-    return not cells_between(days, start_cell, end_cell) and not tables.occupancy.out_of_service(
+    return not cells_between(days, start_cell, end_cell) and not tables.occupancy.is_blocked(
         want.space_id, want.seat_id, start_cell, end_cell
     )
 

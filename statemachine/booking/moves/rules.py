@@ -126,7 +126,8 @@ def _conflict(tables: Tables, booking: Booking, place: Alternative) -> Code | No
         return "out-of-service"
     days = tables.occupancy.seat(space_id, seat_id)
     assert days is not None, "a valid place has a seat"
-    return "seat-taken" if cells_between(days, start, end) & ~own else None
+    taken = cells_between(days, start, end) | tables.assignments.held_cells(space_id, seat_id, start, end)
+    return "seat-taken" if taken & ~own else None
 
 
 def _due_ms(tables: Tables, actor_id: str, before: Booking, want: BookSeat) -> int:

@@ -73,7 +73,11 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
     )  # not in the verdict: others spend a group's passes
     for seat_id in seat_ids:
         context.work += SEAT_WORK
-        if tables.occupancy.out_of_service(want.space_id, seat_id, want.start_cell, end_cell):
+        if tables.assignments.by_id:
+            context.work += SEAT_WORK * sum(
+                1 for _ in tables.assignments.reaching(want.space_id, seat_id, want.start_cell)
+            )
+        if tables.occupancy.is_blocked(want.space_id, seat_id, want.start_cell, end_cell):
             continue
         if waiter.declined_seats and requeue.was_declined(tables, waiter, with_seat(want, seat_id)):
             continue

@@ -106,7 +106,7 @@ class SeatOffers:
         if (
             not cells_between(days, start_cell, end_cell)
             and any(start < end_cell and start_cell < end for start, end in gained)
-            and not occupancy.out_of_service(self._space_id, details.seat_id, start_cell, end_cell)
+            and not occupancy.is_blocked(self._space_id, details.seat_id, start_cell, end_cell)
         ):
             return True
         self._unavailable[time] = self._unavailable.get(time, 0) | 1 << number

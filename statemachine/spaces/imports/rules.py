@@ -21,6 +21,7 @@ from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, User
 from deskraft.statemachine.booking import decision
+from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import history, placement
 from deskraft.statemachine.booking.bookings.model import BookingDetails
@@ -238,6 +239,7 @@ def _put_seats(
     rebase_waiters(tables, context, before)
     for details in seats:
         context.record(SeatRevised(details, space.revision, actor_id, context.now_ms))
+    assignments.end_on_lost_desks(tables, context, space_id, actor_id)
     offer_seats(tables, context, space_id, freed)
 
 

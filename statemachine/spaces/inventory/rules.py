@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.limits import MAX_CELL, MAX_SEATS_PER_SPACE
@@ -52,6 +53,7 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         )
     _store(tables, context, actor, before, command)
     spaces.settle(tables, context, actor, touched, command.consent)
+    assignments.end_on_lost_desks(tables, context, before.id, actor)
     offer_seats(tables, context, before.id, freed)
     affected, cancelled = spaces.counts_of(touched, command.consent)
     counts = {"added": command.added, "changed": command.changed, "deleted": command.deleted}

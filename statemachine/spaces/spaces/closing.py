@@ -47,6 +47,11 @@ def offset_at(offsets: Offsets, cell: int) -> int:
     return offsets[max(0, bisect_right(offsets, cell, key=_since_cell) - 1)][1]
 
 
+def day_start(offsets: Offsets, day: int) -> int:
+    """The first cell of a local date, given as its ordinal."""
+    return _first_cell(offsets, (day - EPOCH_DAY) * CELLS_PER_DAY)
+
+
 def periods_at(offsets: Offsets, cell: int) -> tuple[tuple[int, int], tuple[int, int]]:
     """The local week from Monday, and the month, that a cell lies in."""
     day = (cell + offset_at(offsets, cell)) // CELLS_PER_DAY

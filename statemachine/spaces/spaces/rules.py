@@ -28,6 +28,7 @@ from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive.settling import start_retention
 from deskraft.statemachine.booking.approval.closures import mark_closed
+from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
 from deskraft.statemachine.booking.policies import is_policy_sound
@@ -160,6 +161,8 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if command.rules.seat_fields != was.seat_fields:
         _refit_values(tables, command.rules)
     new_zone = command.offsets[1] if command.offsets and space.timezone != before.timezone else ()
+    if new_zone:
+        assignments.follow_zone(tables, context, (space.id,), new_zone)
     anew = refit(tables, context, before, was, command.windows, new_zone)
     pending.begin(tables, context, actor, command.consent, (space.id, ""), *lost)
     position = context.record(SpaceRevised(space, command.rules, actor, context.now_ms))
@@ -172,6 +175,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     audit.record(tables, context.index, position, actor, what, space.id, detail)
     if retired:
         users.dismiss_staff(tables, context, actor, space.id)
+        assignments.end_on_lost_desks(tables, context, space.id, actor)
     change = SpaceChange(space.id, "", space.revision, affected, cancelled)
     return Outcome("ok", context.index, position, change)
 
@@ -217,6 +221,8 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
     settle(tables, context, actor, touched, command.consent)
+    if details.retired or details.kind:
+        assignments.end_on_lost_desks(tables, context, space.id, actor)
     offer_seats(tables, context, space.id, [(details, freed)])
     affected, cancelled = counts_of(touched, command.consent)
     what = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"

@@ -2,10 +2,12 @@
 
 Bookings are stored as instants. When a country changes its clocks and the nodes get new time zone data, a booking made for 10:00 may show
 11:00. No rule reads these records: `deskraft cluster doctor` compares them with today's data to find such bookings.
+Fixed desks are stored as local dates, so they follow the new data.
 """
 
 from __future__ import annotations
 
+from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.limits import MAX_ZONE_DATA_KEPT
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -26,4 +28,8 @@ def note_zone_data(tables: Tables, context: ApplyContext, _: Envelope, command: 
         history = (*known, ZoneData(command.zone, command.offsets, context.now_ms))[-MAX_ZONE_DATA_KEPT:]
         others = {zone: each for zone, each in tables.zone_data.items() if zone in zones}
         tables.zone_data = others | {command.zone: history}
+        there = [
+            each for each in tables.assignments.zones if tables.spaces.by_id[each].timezone == command.zone
+        ]
+        assignments.follow_zone(tables, context, there, command.offsets)
     return Outcome("ok", context.index, len(context.events))

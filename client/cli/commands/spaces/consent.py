@@ -64,7 +64,7 @@ def carry_out(
             return await change(premises, {**how, "dry_run": dry_run})
         seen = await change(premises, {**how, "dry_run": True})
         if not context.wants_json():
-            _list_bookings(seen.bookings, seen.affected)
+            list_bookings(seen.bookings, seen.affected)
         return await change(premises, {**how, "agreed": Agreed(seen.token, fate)})
 
     made = context.run(work, explainer or explain)
@@ -72,7 +72,7 @@ def carry_out(
         table_reading.report(made.table)
     if dry_run:
         summary = f"{made.affected} bookings would be affected; nothing was done."
-        context.show(made, lambda: _list_bookings(made.bookings, made.affected), summary)
+        context.show(made, lambda: list_bookings(made.bookings, made.affected), summary)
     else:
         show_change(made, done)
 
@@ -89,12 +89,12 @@ def explain(refused: Refused) -> None:
     """The bookings that are in the way, and what to do next."""
     affected = refused.problem.affected
     if affected is not None:
-        _list_bookings(affected.bookings, affected.count)
+        list_bookings(affected.bookings, affected.count)
     if refused.code in _NEXT:
         terminal.echo(_NEXT[refused.code], err=True)
 
 
-def _list_bookings(bookings: list[Booking], count: int) -> None:
+def list_bookings(bookings: list[Booking], count: int) -> None:
     for booking in bookings[:SHOWN_BOOKINGS]:
         when = render.span(booking.starts_at, booking.ends_at, None)
         terminal.echo(f"  {booking.seat_id}  {when}  {booking.id}", err=True)

@@ -1,0 +1,266 @@
+"""Fixed desk endpoints: staff assigns and ends them, and the holder gives days away and takes them back."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Annotated, Literal
+
+from aiohttp import web
+from msgspec import Meta, field
+
+from deskraft.api.auth.handlers import execute_resolved, path_id_or_empty, refusal_of, submit
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
+from deskraft.api.booking.assignments.views import assignment_view, weekday_bits
+from deskraft.api.booking.bookings.routes import OF_PERSON
+from deskraft.api.core.bodies import Body, EmptyBody, Name
+from deskraft.api.core.endpoint import WHEN
+from deskraft.api.core.json_encoding import pre_encoded
+from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date, zone_of
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import Refusal
+from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.api.spaces.spaces.admin import affected_refusal, consent_of
+from deskraft.api.spaces.spaces.lookup import known_seat_id
+from deskraft.api.spaces.spaces.schemas import ConsentBody
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.assignments.days import weekdays_between
+from deskraft.statemachine.booking.assignments.model import (
+    EVERY_WEEKDAY,
+    NO_END,
+    Assignment,
+    AssignSeat,
+    EndAssignment,
+    NewAssignment,
+    ReclaimDays,
+    ReleaseDays,
+)
+from deskraft.statemachine.booking.assignments.rules import bookings_in_the_way
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.limits import MAX_RELEASED_DAYS
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.state import State
+from deskraft.wire.assignments import AssignmentsView, AssignmentView
+from deskraft.wire.spaces import Date
+
+_ALL = "/api/v1/spaces/{space_id}/assignments"
+_ONE = _ALL + "/{assignment_id}"
+_DAYS_PROBLEMS = ("assignment-not-found", "past", "not-assigned", "too-many-releases")
+_DAYS_EXAMPLE = {"first": "2026-12-14", "last": "2026-12-18"}
+
+Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
+
+
+class AssignBody(ConsentBody, frozen=True, omit_defaults=True, kw_only=True):
+    """A fixed desk. It holds no time before the request, even if `from` is earlier."""
+
+    seat_id: Name
+    user_id: Name
+    first: Date = field(name="from")
+    until: Annotated[Date | None, Meta(description="The last date. Left out: no end.")] = None
+    weekdays: Annotated[
+        Annotated[list[Weekday], Meta(min_length=1, max_length=7)] | None, Meta(description="Left out: all.")
+    ] = None
+
+
+class ShortenBody(Body, frozen=True):
+    """An earlier last date."""
+
+    until: Date
+
+
+class DateRangeBody(Body, frozen=True, omit_defaults=True):
+    """Local dates, both included."""
+
+    first: Date
+    last: Annotated[Date | None, Meta(description="Left out: only `first`.")] = None
+
+
+CALLS = Routes()
+
+
+@CALLS.post(
+    _ALL,
+    "Assign a fixed desk",
+    {201: AssignmentView},
+    body=AssignBody,
+    problems=(
+        "not-found", "forbidden", "unknown-seat", "user-not-found", "person-blocked", "past", "seat-assigned",
+        "not-a-desk", "affected-changed", "too-many-affected", "too-many-assignments", "no-room", "rules-changed",
+    ),
+    example={"seat_id": "A1", "user_id": "0193a5c0-7b1e-7c3a-9f10-5d2e8b6a4c01", "from": "2026-12-01", "weekdays": ["mon", "tue"]},
+)  # fmt: skip
+async def assign(context: RequestContext, body: AssignBody) -> web.Response:
+    """For staff. Bookings in the way are listed in the refusal `affected-changed`: repeat the request with its token."""
+    first = _day_of(body.first, "/from")
+    last = NO_END if body.until is None else _day_of(body.until, "/until")
+    weekdays = EVERY_WEEKDAY if body.weekdays is None else weekday_bits(body.weekdays)
+    if last < first:
+        raise Refusal("invalid-body", errors=[("/until", "must not be before `from`")])
+    if not weekdays & weekdays_between(first, last):
+        raise Refusal("invalid-body", errors=[("/weekdays", "none of them lies between `from` and `until`")])
+    replica = context.services.replica
+
+    def make(state: State) -> AssignSeat | None:
+        space = state.spaces.by_id.get(context.request.match_info["space_id"])
+        if space is None:
+            return None
+        seat_id = known_seat_id(state, space, body.seat_id) or body.seat_id
+        new = NewAssignment(uuid7(replica.now_ms()), space.id, seat_id, body.user_id, first, last, weekdays)
+        return AssignSeat(new, space.revision, offsets_of(zone_of(space.timezone)), consent_of(body))
+
+    outcome = await execute_resolved(context, body, make, "not-found")
+    if outcome.code == "affected-changed" and (command := make(state := replica.state)) is not None:
+        now = ApplyContext(0, state.now_ms)
+        raise affected_refusal(state, bookings_in_the_way(state, now, command.new, command.offsets))
+    if not outcome.ok:
+        raise _refusal(context, outcome)
+    view = _view(context, outcome)
+    location = "Location", _ONE.format(space_id=view.space_id, assignment_id=view.id)
+    return json_answer(view, outcome.index, status=201, extra=(location,))
+
+
+@CALLS.get(
+    _ALL, "The fixed desks of a space", {200: AssignmentsView}, query=(WHEN,), problems=("not-found",), compressed=True
+)  # fmt: skip
+async def of_space(context: RequestContext, _: None) -> web.Response:
+    """Staff sees all, others their own and those of people whose deputy they are. Ended ones are listed with `when=past`."""
+    state, user = await _reader(context)
+    space_id = context.request.match_info["space_id"]
+    if space_id not in state.spaces.by_id:
+        raise Refusal("not-found", "There is no such space.")
+    return await _listed(context, state, user, state.assignments.of_space(space_id))
+
+
+@CALLS.get(
+    "/api/v1/assignments", "My fixed desks", {200: AssignmentsView}, query=(WHEN, OF_PERSON), problems=("forbidden",)
+)  # fmt: skip
+async def mine(context: RequestContext, _: None) -> web.Response:
+    """In all spaces. Ended ones are listed with `when=past`."""
+    state, user = await _reader(context)
+    owner_id = listed_owner(state, user, context.query.get("user_id"))
+    return await _listed(context, state, user, state.assignments.of_user(owner_id))
+
+
+@CALLS.get(_ONE, "A fixed desk", {200: AssignmentView}, problems=("assignment-not-found",))
+async def get(context: RequestContext, _: None) -> web.Response:
+    """For its holder, their deputies and staff."""
+    state, user = await _reader(context)
+    space_id, assignment_id = _ids(context)
+    found = state.assignments.by_id.get(assignment_id)
+    if found is None or found.space_id != space_id or not _may_see(state, user, found):
+        raise Refusal("assignment-not-found")
+    return json_answer(assignment_view(state, found, context.services.replica.now_ms()), context.index)
+
+
+@CALLS.delete(_ONE, "End a fixed desk now", {204: None}, problems=("forbidden", "assignment-not-found"))
+async def end(context: RequestContext, _: None) -> web.Response:
+    """For staff. Past days stay in the reports."""
+    outcome = await submit(context, EndAssignment(*_ids(context)), EmptyBody())
+    return empty_answer(outcome.index)
+
+
+@CALLS.patch(
+    _ONE,
+    "Give a fixed desk an earlier last date",
+    {200: AssignmentView},
+    body=ShortenBody,
+    problems=("forbidden", "assignment-not-found", "past", "not-assigned"),
+    example={"until": "2026-12-31"},
+)
+async def shorten(context: RequestContext, body: ShortenBody) -> web.Response:
+    """For staff. To prolong a fixed desk, assign it again from the next date."""
+    return await _changed(context, EndAssignment(*_ids(context), _day_of(body.until, "/until")), body)
+
+
+@CALLS.post(
+    _ONE + "/release",
+    "Give away days of a fixed desk",
+    {200: AssignmentView},
+    body=DateRangeBody,
+    problems=_DAYS_PROBLEMS,
+    example=_DAYS_EXAMPLE,
+)
+async def release(context: RequestContext, body: DateRangeBody) -> web.Response:
+    """For its holder, their deputies and staff. The waitlist is served first; then anybody can book those days."""
+    return await _changed(context, ReleaseDays(*_ids(context), *_days_of(body)), body)
+
+
+@CALLS.post(
+    _ONE + "/reclaim",
+    "Take back days that were given away",
+    {200: AssignmentView},
+    body=DateRangeBody,
+    problems=(*_DAYS_PROBLEMS, "day-booked", "no-room"),
+    example=_DAYS_EXAMPLE,
+)
+async def reclaim(context: RequestContext, body: DateRangeBody) -> web.Response:
+    """All of them, or none if one is booked."""
+    return await _changed(context, ReclaimDays(*_ids(context), *_days_of(body)), body)
+
+
+async def _reader(context: RequestContext) -> tuple[State, User]:
+    identity = context.identity()
+    state = await context.read_state()
+    return state, context.user_of(state, identity)
+
+
+def _may_see(state: State, user: User, assignment: Assignment) -> bool:
+    return acts_for(state, user, assignment.user_id) or acts_as_staff(state, user, assignment.space_id)
+
+
+async def _listed(
+    context: RequestContext, state: State, user: User, found: Iterable[Assignment]
+) -> web.Response:
+    now_ms, past = context.services.replica.now_ms(), context.query.get("when") == "past"
+    items = [
+        pre_encoded(assignment_view(state, each, now_ms))
+        async for each in paced(list(found), 4)
+        if state.assignments.is_over(each, now_ms) == past and _may_see(state, user, each)
+    ]
+    return json_answer(AssignmentsView(items), context.index)
+
+
+async def _changed(
+    context: RequestContext, command: EndAssignment | ReleaseDays | ReclaimDays, body: Body
+) -> web.Response:
+    outcome = await submit(context, command, body, translate=_refusal)
+    return json_answer(_view(context, outcome), outcome.index)
+
+
+def _view(context: RequestContext, outcome: Outcome) -> AssignmentView:
+    assert isinstance(outcome.result, Assignment)
+    replica = context.services.replica
+    return assignment_view(replica.state, outcome.result, replica.now_ms())
+
+
+def _refusal(context: RequestContext, outcome: Outcome) -> Refusal:
+    if outcome.code == "past":
+        return Refusal("past", "Those dates have passed, or the fixed desk has ended.")
+    if outcome.code == "unknown-space":
+        return Refusal("not-found", "There is no such space.")
+    return refusal_of(context, outcome)
+
+
+def _ids(context: RequestContext) -> tuple[str, str]:
+    return path_id_or_empty(context, "space_id"), path_id_or_empty(context, "assignment_id")
+
+
+def _day_of(text: str, pointer: str) -> int:
+    day = parse_date(text)
+    if day is None:
+        reason = f"must be a date such as 2026-12-01, from {FIRST_YEAR} to {LAST_YEAR}"
+        raise Refusal("invalid-body", errors=[(pointer, reason)])
+    return day.toordinal()
+
+
+def _days_of(body: DateRangeBody) -> tuple[int, int]:
+    first = _day_of(body.first, "/first")
+    last = first if body.last is None else _day_of(body.last, "/last")
+    if not 0 <= last - first < MAX_RELEASED_DAYS:
+        reason = f"must be `first` or a later date, {MAX_RELEASED_DAYS} days in all at most"
+        raise Refusal("invalid-body", errors=[("/last", reason)])
+    return first, last

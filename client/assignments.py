@@ -1,0 +1,124 @@
+"""Fixed desks: `Client.assignments` of both clients.
+
+    desk = await client.assignments.assign("hq", "A1", await client.people.find("ada"), "2026-12-01")
+    await client.assignments.release("hq", desk.id, "2026-12-14", "2026-12-18")
+
+Dates are local to the space, and both ends of a range are included.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+from urllib.parse import quote, urlencode
+
+from deskraft.client._blocking import Blocking, call
+from deskraft.client.admin.admin_spaces import NOTHING_AGREED, Agreed
+from deskraft.wire.assignments import AssignmentsView, AssignmentView
+
+if TYPE_CHECKING:
+    from deskraft.client._session import BaseClient
+
+Assignment = AssignmentView
+
+
+class Assignments:
+    """The calls of the asynchronous client. One that is not there, or is not the caller's to see, raises Refused: "assignment-not-found"."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
+
+    async def assign(
+        self,
+        space_id: str,
+        seat_id: str,
+        user_id: str,
+        first: str,
+        until: str | None = None,
+        *,
+        weekdays: Sequence[str] = (),
+        agreed: Agreed = NOTHING_AGREED,
+        reason: str = "",
+        key: str | None = None,
+    ) -> Assignment:
+        """Give a person a fixed desk, as staff. `weekdays` are "mon" to "sun"; none: all.
+
+        Raises Refused: "seat-assigned"; "affected-changed", with the bookings in the way in `problem.affected`, until `agreed` has its token.
+        """
+        body = {
+            "seat_id": seat_id, "user_id": user_id, "from": first, "until": until, "weekdays": list(weekdays) or None,
+            "affected_token": agreed.token, "if_affected": agreed.if_affected, "reason": reason,
+        }  # fmt: skip
+        return await self._client.send("POST", _path(space_id), body, Assignment, key=key)
+
+    async def of_space(self, space_id: str, *, past: bool = False) -> list[Assignment]:
+        """All of a space for its staff, else the caller's own. `past`: the ended ones instead."""
+        path = _path(space_id) + ("?when=past" if past else "")
+        return (await self._client.send("GET", path, None, AssignmentsView)).items
+
+    async def mine(self, *, user_id: str | None = None, past: bool = False) -> list[Assignment]:
+        """The caller's in all spaces, or those of somebody whom the caller acts for. `past`: the ended ones instead."""
+        query = urlencode(
+            {"when": "past" if past else "upcoming"} | ({"user_id": user_id} if user_id else {})
+        )
+        return (await self._client.send("GET", f"/api/v1/assignments?{query}", None, AssignmentsView)).items
+
+    async def get(self, space_id: str, assignment_id: str) -> Assignment:
+        """One fixed desk, with the days that are given away."""
+        return await self._client.send("GET", _path(space_id, assignment_id), None, Assignment)
+
+    async def end(self, space_id: str, assignment_id: str, *, key: str | None = None) -> None:
+        """End a fixed desk now, as staff."""
+        await self._client.send_no_content("DELETE", _path(space_id, assignment_id), None, key=key)
+
+    async def shorten(
+        self, space_id: str, assignment_id: str, until: str, *, key: str | None = None
+    ) -> Assignment:
+        """Give a fixed desk an earlier last date, as staff."""
+        path = _path(space_id, assignment_id)
+        return await self._client.send("PATCH", path, {"until": until}, Assignment, key=key)
+
+    async def release(
+        self,
+        space_id: str,
+        assignment_id: str,
+        first: str,
+        last: str | None = None,
+        *,
+        key: str | None = None,
+    ) -> Assignment:
+        """Give days away: to the waitlist, then to anybody."""
+        path = _path(space_id, assignment_id, "release")
+        return await self._client.send("POST", path, {"first": first, "last": last}, Assignment, key=key)
+
+    async def reclaim(
+        self,
+        space_id: str,
+        assignment_id: str,
+        first: str,
+        last: str | None = None,
+        *,
+        key: str | None = None,
+    ) -> Assignment:
+        """Take days back: all of them, or none. Raises Refused: "day-booked"."""
+        path = _path(space_id, assignment_id, "reclaim")
+        return await self._client.send("POST", path, {"first": first, "last": last}, Assignment, key=key)
+
+
+class BlockingAssignments(Blocking):
+    """The same calls, without an event loop: each waits for its answer. See `Assignments`."""
+
+    assign = call(Assignments.assign)
+    of_space = call(Assignments.of_space)
+    mine = call(Assignments.mine)
+    get = call(Assignments.get)
+    end = call(Assignments.end)
+    shorten = call(Assignments.shorten)
+    release = call(Assignments.release)
+    reclaim = call(Assignments.reclaim)
+
+
+def _path(space_id: str, *more: str) -> str:
+    return "/".join(
+        quote(each, safe="") for each in ("", "api", "v1", "spaces", space_id, "assignments", *more)
+    )

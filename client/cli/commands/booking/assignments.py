@@ -1,0 +1,237 @@
+"""`deskraft assignment …`: fixed desks."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Literal
+
+import click
+
+from deskraft.client.admin.admin_spaces import Agreed
+from deskraft.client.cli import completion, context, render, terminal
+from deskraft.client.cli.commands.booking.bookings import user_id_of
+from deskraft.client.cli.commands.spaces import consent
+from deskraft.client.errors import Refused
+from deskraft.wire.spaces import WEEKDAYS
+
+if TYPE_CHECKING:
+    from rich.table import Table
+
+    from deskraft.client._async_client import Client
+    from deskraft.client.assignments import Assignment
+
+_SPACE = click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+_ID = click.argument("assignment_id", metavar="ID")
+_FIRST = click.argument("first", type=completion.DATE)
+_LAST = click.argument("last", type=completion.DATE, required=False)
+_WHICH = click.option(
+    "--id", "assignment_id", metavar="ID", help="Which one, if you have several or act for another."
+)
+_WHERE = click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="Its space.")
+
+
+@click.group()
+@context.everywhere
+def assignment() -> None:
+    """Assign fixed desks, and give their days away.
+
+    \b
+    Examples:
+      deskraft assignment add hq A1 ada 2026-12-01 --weekdays mon,tue
+      deskraft assignment release 2026-12-14 2026-12-18
+    """
+
+
+def _weekdays(_context: click.Context, _parameter: click.Parameter, text: str) -> list[str]:
+    names = text.lower().replace(",", " ").split()
+    if not set(names) <= set(WEEKDAYS):
+        raise click.BadParameter(f"must be some of {','.join(WEEKDAYS)}")
+    return names
+
+
+@assignment.command("add")
+@_SPACE
+@click.argument("seat", type=completion.SEAT_AS_TYPED)
+@click.argument("login")
+@_FIRST
+@_LAST
+@click.option(
+    "--weekdays", default="", metavar="mon,tue", callback=_weekdays, help="Only these; else every day."
+)
+@click.option(
+    "--if-affected", type=click.Choice(["keep", "cancel"]), help="What to do with bookings in the way."
+)
+@click.option("--reason", default="", help="Why; everybody affected sees it.")
+@context.writing
+def add(
+    space_id: str,
+    seat: str,
+    login: str,
+    first: str,
+    last: str | None,
+    weekdays: list[str],
+    if_affected: Literal["keep", "cancel"] | None,
+    reason: str,
+) -> None:
+    """Give LOGIN a fixed desk, as staff.
+
+    From the date FIRST until LAST, or without an end. Bookings in the way are listed first.
+
+    \b
+    Examples:
+      deskraft assignment add hq A1 ada 2026-12-01
+      deskraft assignment add hq A1 ada 2026-12-01 2027-03-31 --if-affected cancel
+    """
+
+    async def work(client: Client) -> Assignment:
+        terms = space_id, seat, await user_id_of(client, login), first, last
+        try:
+            return await client.assignments.assign(*terms, weekdays=weekdays, reason=reason)
+        except Refused as refused:
+            affected = refused.problem.affected
+            if affected is None or if_affected is None:
+                raise
+            if not context.wants_json():
+                consent.list_bookings(affected.bookings, affected.count)
+        agreed = Agreed(affected.token, if_affected)
+        return await client.assignments.assign(*terms, weekdays=weekdays, reason=reason, agreed=agreed)
+
+    made = context.run(work, _explain)
+    context.show(made, f"{made.seat_id} is the fixed desk of {login} from {made.first}: {made.id}")
+
+
+@assignment.command("list")
+@click.argument("space_id", metavar="[SPACE]", type=completion.SPACE, required=False)
+@click.option("--past", is_flag=True, help="Those that have ended.")
+@context.everywhere
+def list_(space_id: str | None, past: bool) -> None:
+    """List your fixed desks, or those of SPACE.
+
+    \b
+    Examples:
+      deskraft assignment list
+      deskraft assignment list hq
+    """
+    found = context.run(
+        lambda client: (
+            client.assignments.of_space(space_id, past=past)
+            if space_id
+            else client.assignments.mine(past=past)
+        )
+    )
+    context.show(found, _table(found) if found else "No fixed desks.")
+
+
+@assignment.command("show")
+@_SPACE
+@_ID
+@context.everywhere
+def show(space_id: str, assignment_id: str) -> None:
+    """Show a fixed desk and the days given away.
+
+    \b
+    Examples:
+      deskraft assignment show hq 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    found = context.run(lambda client: client.assignments.get(space_id, assignment_id), _explain)
+    context.show(found, _table([found]), *_released(found))
+
+
+@assignment.command("end")
+@_SPACE
+@_ID
+@click.option("--after", type=completion.DATE, metavar="DATE", help="Its last day; else it ends now.")
+@context.writing
+def end(space_id: str, assignment_id: str, after: str | None) -> None:
+    """End a fixed desk, as staff.
+
+    \b
+    Examples:
+      deskraft assignment end hq 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --after 2026-12-31
+    """
+    if after is None:
+        context.run(lambda client: client.assignments.end(space_id, assignment_id), _explain)
+        context.show({"id": assignment_id, "status": "ended"}, "The fixed desk has ended.")
+    else:
+        left = context.run(
+            lambda client: client.assignments.shorten(space_id, assignment_id, after), _explain
+        )
+        context.show(left, f"The fixed desk ends after {left.until}.")
+
+
+@assignment.command("release")
+@_FIRST
+@_LAST
+@_WHERE
+@_WHICH
+@context.writing
+def release(first: str, last: str | None, space_id: str | None, assignment_id: str | None) -> None:
+    """Give away days of your fixed desk.
+
+    The waitlist gets them first; then anybody can book them.
+
+    \b
+    Examples:
+      deskraft assignment release 2026-12-14 2026-12-18
+    """
+
+    async def work(client: Client) -> Assignment:
+        return await client.assignments.release(*await _chosen(client, space_id, assignment_id), first, last)
+
+    changed = context.run(work, _explain)
+    context.show(changed, *_released(changed))
+
+
+@assignment.command("reclaim")
+@_FIRST
+@_LAST
+@_WHERE
+@_WHICH
+@context.writing
+def reclaim(first: str, last: str | None, space_id: str | None, assignment_id: str | None) -> None:
+    """Take back days that are still free.
+
+    \b
+    Examples:
+      deskraft assignment reclaim 2026-12-14
+    """
+
+    async def work(client: Client) -> Assignment:
+        return await client.assignments.reclaim(*await _chosen(client, space_id, assignment_id), first, last)
+
+    changed = context.run(work, _explain)
+    context.show(changed, *_released(changed))
+
+
+async def _chosen(client: Client, space_id: str | None, assignment_id: str | None) -> tuple[str, str]:
+    if space_id and assignment_id:
+        return space_id, assignment_id
+    mine = await client.assignments.mine()
+    found = [each for each in mine if space_id in (None, each.space_id) and assignment_id in (None, each.id)]
+    if len(found) != 1:
+        have = "several fixed desks" if found else "no such fixed desk"
+        raise click.UsageError(f"you have {have}: choose with --space and --id (deskraft assignment list)")
+    return found[0].space_id, found[0].id
+
+
+def _table(found: list[Assignment]) -> Table:
+    table = render.table("Space", "Seat", "Holder", "From", "Until", "Weekdays", "ID", whole="ID")
+    for each in found:
+        holder = "" if each.user is None else render.person(each.user)
+        weekdays = "all" if len(each.weekdays) == len(WEEKDAYS) else " ".join(each.weekdays)
+        table.add_row(each.space_id, each.seat_id, holder, each.first, each.until or "", weekdays, each.id)
+    return table
+
+
+def _released(found: Assignment) -> list[str]:
+    lines = []
+    for each in found.released:
+        dates = each.first if each.first == each.last else f"{each.first} to {each.last}"
+        lines.append(f"Given away: {dates}" + (f" (booked: {', '.join(each.booked)})" if each.booked else ""))
+    return lines or ["No days are given away."]
+
+
+def _explain(refused: Refused) -> None:
+    if refused.code == "affected-changed":
+        consent.explain(refused)
+    elif refused.code in ("assignment-not-found", "seat-assigned"):
+        terminal.echo("The fixed desks: deskraft assignment list SPACE", err=True)

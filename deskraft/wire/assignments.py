@@ -1,0 +1,41 @@
+"""Fixed desks."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Meta, Struct, field
+
+from deskraft.wire.bookings import PersonView
+from deskraft.wire.fields import known
+from deskraft.wire.spaces import WEEKDAYS, Date
+
+
+class ReleasedView(Struct, frozen=True):
+    """Dates that the holder has given away, both included. Those in `booked` cannot be taken back."""
+
+    first: Date
+    last: Date
+    booked: list[Date]
+
+
+class AssignmentView(Struct, frozen=True):
+    """A fixed desk. `until` is its last date, or null. `user_id` and `user` are null for an erased person."""
+
+    id: str
+    space_id: str
+    seat_id: str
+    user_id: str | None
+    user: PersonView | None
+    first: Date = field(name="from")
+    until: Date | None
+    weekdays: list[Annotated[str, known(*WEEKDAYS)]]
+    status: Annotated[str, known("active", "ended")]
+    released: Annotated[list[ReleasedView], Meta(description="From today on.")]
+    revision: str
+
+
+class AssignmentsView(Struct, frozen=True):
+    """Fixed desks, oldest first."""
+
+    items: list[AssignmentView]

@@ -1,0 +1,1 @@
+"""Fixed desks: a seat that is assigned to one person."""

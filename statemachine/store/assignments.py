@@ -1,0 +1,132 @@
+"""Fixed desks, and the cells that they hold. No rules here. Ended ones stay, for the front desk and the reports of past days."""
+
+from __future__ import annotations
+
+from bisect import insort
+from collections.abc import Iterator, Sequence
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.assignments.days import Period, day_at, reach_of
+from deskraft.statemachine.booking.assignments.model import Assignment, AssignmentZone
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MS
+
+
+def _latest_first(assignment: Assignment) -> tuple[int, str]:
+    return -reach_of(assignment), assignment.id
+
+
+class AssignmentStore:
+    """A space has a zone from its first assignment on. `changes` counts the modifications, for caches."""
+
+    def __init__(self) -> None:
+        self.by_id: dict[str, Assignment] = {}  # oldest first
+        self.zones: dict[str, AssignmentZone] = {}  # by space
+        # Derived. The ids are oldest first.
+        self.by_space: dict[str, dict[str, None]] = {}
+        self.by_user: dict[str, dict[str, None]] = {}
+        self._by_seat: dict[tuple[str, str], list[Assignment]] = {}
+        self.changes = 0
+        self.changed: dict[str, int] = {}  # by space: `changes` at its last one
+        self._period: Period | None = None  # many seats are asked about the same time
+
+    def put_zone(self, zone: AssignmentZone) -> None:
+        """Set how the dates of a space are read."""
+        self.zones[zone.space_id] = zone
+        self._note_change(zone.space_id)
+
+    def put(self, assignment: Assignment) -> None:
+        """Add one, or replace the record under the same id."""
+        of_seat = self._by_seat.setdefault((assignment.space_id, assignment.seat_id), [])
+        before = self.by_id.get(assignment.id)
+        if before is not None:
+            of_seat.remove(before)
+            if before.user_id != assignment.user_id:
+                _unlist(self.by_user, before.user_id, before.id)
+        insort(of_seat, assignment, key=_latest_first)
+        self.by_id[assignment.id] = assignment
+        self.by_space.setdefault(assignment.space_id, {})[assignment.id] = None
+        if assignment.user_id != ERASED:
+            self.by_user.setdefault(assignment.user_id, {})[assignment.id] = None
+        self._note_change(assignment.space_id)
+
+    def drop(self, assignment: Assignment) -> None:
+        """Forget one."""
+        del self.by_id[assignment.id]
+        seat = assignment.space_id, assignment.seat_id
+        self._by_seat[seat].remove(assignment)
+        if not self._by_seat[seat]:
+            del self._by_seat[seat]
+        _unlist(self.by_space, assignment.space_id, assignment.id)
+        _unlist(self.by_user, assignment.user_id, assignment.id)
+        self._note_change(assignment.space_id)
+
+    def forget_holders_before(self, space_id: str, cell: int) -> None:
+        """Make the assignments of a space anonymous that ended before a cell."""
+        for each in self.of_space(space_id):
+            if each.user_id != ERASED and reach_of(each) < cell:
+                self.put(replace(each, user_id=ERASED))
+
+    def _note_change(self, space_id: str) -> None:
+        self.changes += 1
+        self.changed[space_id] = self.changes
+
+    def of_space(self, space_id: str) -> list[Assignment]:
+        """Ended ones too, oldest first."""
+        return [self.by_id[each] for each in self.by_space.get(space_id, ())]
+
+    def of_user(self, user_id: str) -> list[Assignment]:
+        """Ended ones too, oldest first."""
+        return [self.by_id[each] for each in self.by_user.get(user_id, ())]
+
+    def of_seat(self, space_id: str, seat_id: str) -> Sequence[Assignment]:
+        """Ended ones too; those that last longest come first."""
+        return self._by_seat.get((space_id, seat_id), ())
+
+    def reaching(self, space_id: str, seat_id: str, cell: int) -> Iterator[Assignment]:
+        """Those of a seat that may hold this cell or a later one."""
+        for each in self.of_seat(space_id, seat_id):
+            if reach_of(each) <= cell:
+                return
+            yield each
+
+    def today(self, space_id: str, now_ms: int) -> int:
+        """The local date in a space that has had assignments."""
+        return day_at(self.zones[space_id].offsets, now_ms // CELL_MS)
+
+    def is_over(self, assignment: Assignment, now_ms: int) -> bool:
+        """Whether it was ended, or its last date has passed."""
+        if assignment.until_cell < MAX_CELL:
+            return True
+        return assignment.last_day < self.today(assignment.space_id, now_ms)
+
+    def period(self, space_id: str, start_cell: int, end_cell: int) -> Period:
+        """These cells by the local dates of a space that has had assignments."""
+        offsets, known = self.zones[space_id].offsets, self._period
+        if (
+            known is None
+            or known.offsets is not offsets
+            or known.start_cell != start_cell
+            or known.end_cell != end_cell
+        ):
+            known = self._period = Period(offsets, start_cell, end_cell)
+        return known
+
+    def held_cells(self, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> int:
+        """The cells of `[start_cell, end_cell)` at which a seat is somebody's fixed desk; bit 0 is `start_cell`."""
+        bits = 0
+        if self.by_id and (space_id, seat_id) in self._by_seat:
+            period = self.period(space_id, start_cell, end_cell)
+            for each in self.reaching(space_id, seat_id, start_cell):
+                bits |= period.held_by(each)
+        return bits
+
+
+def _unlist(index: dict[str, dict[str, None]], key: str, assignment_id: str) -> None:
+    ids = index.get(key)
+    if ids is not None:
+        del ids[assignment_id]
+        if not ids:
+            del index[key]

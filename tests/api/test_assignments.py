@@ -1,0 +1,209 @@
+"""Fixed desks over HTTP."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+import pytest
+
+from scripts.tools.model.derived import differences
+from tests.api.conftest import Node, expect_problem
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+
+ASSIGNMENTS = "/api/v1/spaces/hq/assignments"
+TUESDAY, WEDNESDAY = "2026-12-01", "2026-12-02"
+
+
+class Office(NamedTuple):
+    node: Node
+    clerk: str
+    alice: str
+    bob: str
+    body: dict[str, Any]
+
+    async def assign(self, **more: Any) -> str:
+        made = await good(await self.node.post(ASSIGNMENTS, self.body | more, self.clerk), 201)
+        return f"{ASSIGNMENTS}/{made['id']}"
+
+    async def read(self, path: str, token: str | None = None) -> Any:
+        return await good(await self.node.get(path, token))
+
+    async def states(self, day: str = TUESDAY, token: str | None = None) -> set[str]:
+        seats = (await self.read(f"/api/v1/spaces/hq/availability?date={day}", token))["seats"]
+        return set(seats[0]["slots"])
+
+    async def present(self, day: str = TUESDAY) -> list[str | None]:
+        items = (await self.read(f"/api/v1/spaces/hq/day?date={day}", await self.node.admin()))["items"]
+        return [each["user"] and each["user"]["login"] for each in items]
+
+    async def minutes(self, by: str = "day") -> int:
+        path = f"/api/v1/admin/reports/occupancy?space_id=hq&from={TUESDAY}&to=2026-12-07&by={by}"
+        return sum(row["taken_minutes"] for row in (await self.read(path, await self.node.admin()))["rows"])
+
+
+@pytest.fixture
+async def office(node: Node):
+    alice, bob = await node.user(), await node.user("bob")
+    body = {"seat_id": "A1", "user_id": await id_of(node, alice), "from": TUESDAY}
+    yield Office(node, await a_clerk(node), alice, bob, body)
+    assert differences(node.replica.state) == []
+
+
+async def test_nobody_books_a_fixed_desk_by_any_way(office: Office) -> None:
+    node, bob = office.node, office.bob
+    assert await office.states() == {"free"}
+    await office.assign(weekdays=["tue"])
+    assert await office.states() == await office.states(token=bob) == {"taken"}
+    assert (
+        await office.states(token=office.alice) == await office.states("2031-12-02", office.alice) == {"mine"}
+    )
+    assert await office.states(WEDNESDAY) == {"free"}
+    for token in (bob, await node.admin()):
+        refused = await expect_problem(await node.post(BOOKINGS, PLACE, token), 409, "seat-taken")
+        assert not [e for e in refused["alternatives"] if e["seat_id"] == "A1" and TUESDAY in e["starts_at"]]
+    await expect_problem(await node.post(BOOKINGS + "/basket", {"items": [PLACE]}, bob), 409, "seat-taken")
+    series = PLACE | {"rrule": "FREQ=DAILY;COUNT=2", "mode": "free"}
+    made = await good(await node.post("/api/v1/series", series, bob), 201)
+    assert [each["code"] for each in made["items"]] == ["seat-taken", "ok"]
+    other = await booked(node, bob, seat_id="B1")
+    moved = await node.post(f"{BOOKINGS}/{other['id']}/move", {"seat_id": "A1"}, bob)
+    await expect_problem(moved, 409, "seat-taken")
+    refused = await expect_problem(
+        await node.post(BOOKINGS, PLACE | {"seat_id": "B1"}, bob), 409, "seat-taken"
+    )
+    assert "A1" not in {each["seat_id"] for each in refused["alternatives"]}
+    found = await office.read(f"/api/v1/suggestions?space_id=hq&date={TUESDAY}&time=10:00", bob)
+    assert {each["seat_id"] for each in found["items"]} == {"A2", "A3"}
+    anywhere = {"space_id": "hq", "starts_at": f"{TUESDAY}T15:00:00+03:00"}
+    assert (await good(await node.post("/api/v1/waitlist", anywhere, bob), 201))["seat_id"] == "A2"
+
+
+@pytest.mark.parametrize(("day", "hours"), [("2027-03-28", 23), ("2027-10-31", 25)])
+async def test_dates_are_local_when_the_clocks_change(office: Office, day: str, hours: int) -> None:
+    node, admin = office.node, await office.node.admin()
+    body = office.body | {"seat_id": "D1", "weekdays": ["sun"]}
+    await good(await node.post("/api/v1/spaces/berlin/assignments", body, admin), 201)
+    seen = await office.read(f"/api/v1/spaces/berlin/availability?date={day}")
+    assert seen["seats"][0]["slots"] == ["taken"] * hours
+    await booked(node, office.bob, space_id="berlin", seat_id="D1", starts_at=seen["slots"][-1]["ends_at"])
+    eve = f"{day[:-2]}{int(day[-2:]) - 1}T23:00:00{seen['slots'][0]['starts_at'][-6:]}"
+    late = await booked(node, office.bob, space_id="berlin", seat_id="D1", starts_at=eve)
+    longer = await node.post(f"{BOOKINGS}/{late['id']}/move", {"slots": 2}, office.bob)
+    await expect_problem(longer, 409, "seat-taken")
+
+
+@pytest.mark.parametrize(("fate", "status"), [("keep", "confirmed"), ("cancel", "cancelled")])
+async def test_bookings_in_the_way_are_listed_first(office: Office, fate: str, status: str) -> None:
+    node = office.node
+    booking = await booked(node, office.bob)
+    await booked(node, office.bob, starts_at=f"{WEDNESDAY}T10:00:00+03:00")
+    waiting = await good(await node.post("/api/v1/waitlist", PLACE, office.clerk), 201)
+    answer = await node.post(ASSIGNMENTS, office.body | {"weekdays": ["tue"]}, office.clerk)
+    affected = (await expect_problem(answer, 409, "affected-changed"))["affected"]
+    assert [each["id"] for each in affected["bookings"]] == [booking["id"]]
+    await office.assign(weekdays=["tue"], affected_token=affected["token"], if_affected=fate)
+    assert (await office.read(f"{BOOKINGS}/{booking['id']}", office.bob))["status"] == status
+    await good(await node.post(f"{BOOKINGS}/{booking['id']}/cancel", None, office.bob))
+    assert (await office.read(f"/api/v1/waitlist/{waiting['id']}", office.clerk))["status"] == "waiting"
+    assert await office.states(token=office.alice) == {"mine"}
+
+
+async def test_released_days_go_to_the_waitlist_and_come_back_while_free(office: Office) -> None:
+    node, alice, path = office.node, office.alice, await office.assign()
+    waiting = await good(await node.post("/api/v1/waitlist", PLACE, office.bob), 201)
+    both = {"first": TUESDAY, "last": WEDNESDAY}
+    await expect_problem(await node.post(path + "/release", both, office.bob), 404, "assignment-not-found")
+    released = (await good(await node.post(path + "/release", both, alice)))["released"]
+    assert released == [both | {"booked": [TUESDAY]}]
+    assert (await office.read(f"/api/v1/waitlist/{waiting['id']}", office.bob))["status"] == "promoted"
+    assert (await office.present(), await office.states(WEDNESDAY)) == (["bob"], {"free"})
+    await expect_problem(await node.post(path + "/reclaim", both, alice), 409, "day-booked")
+    await good(await node.post(path + "/reclaim", {"first": WEDNESDAY}, alice))
+    assert await office.states(WEDNESDAY, alice) == {"mine"}
+    await expect_problem(await node.post(path + "/release", {"first": "2020-01-01"}, alice), 422, "past")
+
+
+async def test_ending_serves_the_waitlist_and_leaves_the_past_alone(office: Office) -> None:
+    node, path = office.node, await office.assign()
+    assert await office.minutes() == await office.minutes("group") == 7 * 14 * 60
+    later = PLACE | {"starts_at": "2026-12-05T10:00:00+03:00"}
+    await good(await node.post("/api/v1/waitlist", later, office.bob), 201)
+    await expect_problem(await node.delete(path, office.alice), 403, "forbidden")
+    assert (await good(await node.patch(path, {"until": "2026-12-04"}, office.clerk)))[
+        "until"
+    ] == "2026-12-04"
+    assert await office.present("2026-12-05") == ["bob"]
+    node.replica.set_clock("2026-12-03T09:00:00+03:00")
+    clerk = (await node.tokens("clerk"))["access_token"]
+    for _ in range(2):
+        assert (await node.delete(path, clerk)).status == 204
+    assert await office.minutes() == (2 * 14 + 1 + 1) * 60
+    assert (await office.present(), await office.present("2026-12-04")) == (["alice"], [])
+    assert (await office.read(ASSIGNMENTS, clerk))["items"] == []
+    assert [each["status"] for each in (await office.read(ASSIGNMENTS + "?when=past", clerk))["items"]] == [
+        "ended"
+    ]
+
+
+async def test_holders_share_a_desk_by_weekday_and_see_only_their_own(office: Office) -> None:
+    node, bob_id = office.node, await id_of(office.node, office.bob)
+    await office.assign(weekdays=["mon", "tue"])
+    clash = office.body | {"user_id": bob_id, "weekdays": ["tue", "wed"]}
+    await expect_problem(await node.post(ASSIGNMENTS, clash, office.clerk), 409, "seat-assigned")
+    await expect_problem(await node.post(ASSIGNMENTS, clash, office.bob), 403, "forbidden")
+    await office.assign(user_id=bob_id, weekdays=["wed"])
+    for path in (ASSIGNMENTS, "/api/v1/assignments"):
+        assert [each["user_id"] for each in (await office.read(path, office.bob))["items"]] == [bob_id]
+    assert len((await office.read("/api/v1/me/export", office.bob))["assignments"]) == 1
+    people = f"/api/v1/spaces/hq/people?date={TUESDAY}"
+    assert (await office.read(people, office.bob))["items"] == []
+    await node.put("/api/v1/me/visibility", {"shown_to": "everybody"}, office.alice)
+    assert [each["login"] for each in (await office.read(people, office.bob))["items"]] == ["alice"]
+
+
+@pytest.mark.parametrize(
+    ("change", "status", "code"),
+    [
+        ({"until": "2026-11-30"}, 422, "invalid-body"),
+        ({"from": "1 Dec"}, 422, "invalid-body"),
+        ({"weekdays": []}, 422, "invalid-body"),
+        ({"until": TUESDAY, "weekdays": ["fri"]}, 422, "invalid-body"),
+        ({"from": "2020-01-01", "until": "2020-02-01"}, 422, "past"),
+        ({"seat_id": "Z9"}, 422, "unknown-seat"),
+        ({"user_id": "nobody"}, 404, "user-not-found"),
+    ],
+)
+async def test_bad_assignments(office: Office, change: dict[str, Any], status: int, code: str) -> None:
+    await expect_problem(
+        await office.node.post(ASSIGNMENTS, office.body | change, office.clerk), status, code
+    )
+
+
+async def test_erasure_frees_the_desk_and_keeps_past_days_without_the_name(office: Office) -> None:
+    node, user_id = office.node, office.body["user_id"]
+    await office.assign()
+    node.replica.set_clock("2026-12-02T07:00:00+03:00")
+    admin = await node.admin()
+    assert (await node.delete(f"/api/v1/admin/users/{user_id}", admin)).status == 204
+    assert (await office.present(), await office.states(WEDNESDAY)) == ([None], {"free"})
+    assert await office.minutes() == 14 * 60
+    events = (await office.read("/api/v1/events?after=0&limit=200", admin))["items"]
+    assert [e["data"]["user_id"] for e in events if ".assignment." in e["type"]] == [None, None]
+
+
+async def test_a_fixed_desk_follows_its_seat_and_time_zone(office: Office) -> None:
+    node, admin = office.node, await office.node.admin()
+    await good(
+        await node.post(HQ + "/seats", {"id": "R1", "label": "Room", "kind": "room", "capacity": 4}, admin),
+        201,
+    )
+    await expect_problem(
+        await node.post(ASSIGNMENTS, office.body | {"seat_id": "R1"}, admin), 422, "not-a-desk"
+    )
+    await office.assign(weekdays=["tue"])
+    await expect_problem(await node.delete(HQ + "/seats/A1", admin), 409, "in-use")
+    await good(await node.patch(HQ, {"timezone": "America/Los_Angeles"}, admin))
+    assert (await office.states(), await office.states(WEDNESDAY)) == ({"taken"}, {"free"})
+    await good(await node.patch(HQ + "/seats/A1", {"retired": True}, admin))
+    assert (await office.read(ASSIGNMENTS, admin))["items"] == []
