@@ -111,3 +111,23 @@ async def test_a_large_plan_has_labels_where_it_is_zoomed_in(node: Node, open_pa
     await page.locator(".book-search").fill("D1000")
     await tile(page, "D1000").click()  # the plan pans to it
     await expect(page.locator(".book-desk.chosen")).to_contain_text("D1000")
+
+
+async def test_a_typed_request_selects_what_it_names(node: Node, open_page: OpenPage) -> None:
+    await add_office(node, 40, plan=False)
+    await node.register("alice")
+    page = await own_screen(node, open_page, "book?space=HUB", language="en")
+    search = page.locator(".book-search")
+    for typed, place, day in (
+        ("d7 tomorrow 9-17", "D7 · 09:00–17:00", "Monday 23 November"),
+        ("в пятницу 10.00 D12", "D12 · 10:00–10:30", "Friday 27 November"),
+        ("HUB d3 02.12.2026 19:00 - 21:00", "D3 · 19:00–21:00", "Wednesday 2 December"),
+    ):
+        await search.fill(typed)
+        await search.press("Enter")
+        await expect(bar(page)).to_contain_text(place)
+        await expect(bar(page)).to_contain_text(day)
+    for typed, error in (("d7 02/12/2026", "“02/12/2026” isn’t a desk"), ("d7 9:10-11", "can’t be booked")):
+        await search.fill(typed)
+        await search.press("Enter")
+        await expect(page.locator(".toast").last).to_contain_text(error)

@@ -93,13 +93,18 @@ export function clockInput(value, label, more = {}) {
     "aria-label": label,
     required: true,
     inputmode: "numeric",
-    maxlength: 8,
+    maxlength: 17,
     placeholder: "08:00",
     pattern: "([01][0-9]|2[0-3]):[0-5][05]|24:00",
     ...more,
   });
   input.addEventListener("change", () => {
-    input.value = clockOf(input.value);
+    // A range fills the next time field too.
+    const [first, last] = input.value.split(/[-–—]/);
+    const fields = [...(input.form?.querySelectorAll("input.clock") ?? [])];
+    const next = last && fields[fields.indexOf(input) + 1];
+    if (next) next.value = clockOf(last);
+    input.value = clockOf(next ? first : input.value);
   });
   // The browser would say it in its own language.
   input.addEventListener("input", () => input.setCustomValidity(""));

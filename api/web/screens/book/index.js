@@ -49,6 +49,9 @@ class Screen {
     this.datePicker = new DatePicker((spaceId, date) => this.visit(spaceId, date));
     this.timePicker = new TimePicker((first, last) => this.selection.setHours(first, last));
     this.filters = new Filters(() => this.stage.filter());
+    this.filters.search.addEventListener("keydown", ({ key }) => {
+      if (key === "Enter") busy(null, async () => (await memberParts()).applyTyped(this));
+    });
     this.stage = new Stage(this);
     this.bar = new ActionBar(this);
     this.tools = el(
@@ -71,7 +74,7 @@ class Screen {
     }
     const before = requests.chosen();
     const wanted = parameters.space || before?.place.space_id || localStorage.getItem(SPACE);
-    this.space = this.spaces.find(({ id }) => id === wanted) || this.spaces[0];
+    this.space = this.spaces.find(({ id }) => id === wanted?.toLowerCase()) || this.spaces[0];
     await this.datePicker.prepare(this.space);
     if (!this.container.isConnected) return () => {}; // another view is shown by now
     this.date = /^\d{4}-\d\d-\d\d$/.test(parameters.date)
