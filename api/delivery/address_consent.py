@@ -1,4 +1,4 @@
-"""The "That was not me" page, linked from confirmation mails, for recipients who have no account and did not request a code.
+"""The "This was not me" page, linked from confirmation mails, for recipients who have no account and did not request a code.
 
 Programs that look through mails follow every link, so a GET shows a button and changes nothing; the POST behind the button does it. Mail
 programs that offer to be rid of such mails send the same POST by themselves (RFC 8058): no cookie, no log-in, and a body that says nothing
@@ -41,11 +41,11 @@ _WORDS: dict[Literal["ru", "en"], _Words] = {
         "Готово. Полгода коды сюда приходить не будут. Страницу можно закрыть.",
     ),
     "en": _Words(
-        "Wasn’t it you?",
-        "Somebody has entered your address to get emails about desk bookings. "
-        "If that was not you, press the button, and we will not send codes here for half a year.",
-        "That was not me",
-        "Done. We will not send codes here for half a year. You can close this page.",
+        "Didn’t request this?",
+        "Someone entered your address to get emails about desk bookings. "
+        "If it wasn’t you, press the button and we will stop sending codes here for six months.",
+        "This was not me",
+        "Done. We will not send codes here for six months. You can close this page.",
     ),
 }
 _STYLE = (

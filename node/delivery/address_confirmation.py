@@ -1,4 +1,4 @@
-"""Email address validation, confirmation codes and "That was not me" links.
+"""Email address validation, confirmation codes and "This was not me" links.
 
 An address is plain ASCII, as RFC 5321 has it, without quotes or comments: what is taken here goes into headers and SMTP commands, and everything
 that would need an escape there is refused instead. People whose address is written in another alphabet need SMTPUTF8 (RFC 6531), which

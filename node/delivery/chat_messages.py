@@ -29,12 +29,12 @@ from deskraft.statemachine.state import State
 
 _WORDS: dict[type, dict[Language, str]] = {
     SeatBooked: {"en": "Booked", "ru": "Забронировано"},
-    BookingRequested: {"en": "Waits for approval", "ru": "Ждёт подтверждения"},
+    BookingRequested: {"en": "Waiting for approval", "ru": "Ждёт подтверждения"},
     BookingApproved: {"en": "Approved", "ru": "Подтверждено"},
     BookingDeclined: {"en": "Declined", "ru": "Отклонено"},
     BookingMoved: {"en": "Moved", "ru": "Перенесено"},
     BookingCancelled: {"en": "Cancelled", "ru": "Отменено"},
-    BookingReleased: {"en": "Nobody came, the seat is free", "ru": "Никто не пришёл, место свободно"},
+    BookingReleased: {"en": "No-show, desk released", "ru": "Неявка, место освобождено"},
     BookingAffected: {
         "en": "Booked, but closed or out of service",
         "ru": "Забронировано, но закрыто или недоступно",

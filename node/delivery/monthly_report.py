@@ -23,7 +23,7 @@ from deskraft.statemachine.state import State
 HALF_DAY_MS = 12 * 3_600_000
 _WORDS: dict[Language, tuple[str, str, str]] = {
     "en": (
-        "{month} in numbers",
+        "Monthly report: {month}",
         "How your spaces were used:",
         "{bookings} bookings, {people} people, {time}; no-shows: {no_shows}, cancelled: {cancelled}",
     ),

@@ -55,8 +55,8 @@ async def test_a_colleague_is_followed_who_can_be_seen(node: Node) -> None:
     told = next(each for _, _, each in state.feed.after((0, 0), 1_000) if isinstance(each, ColleagueBooked))
     letter = about(told, state, "en")
     assert letter is not None
-    assert letter.subject.startswith("alice has booked: Desk A1, ")
-    assert [name for name, _ in letter.facts] == ["Where", "When", "How long", "More new bookings"]
+    assert letter.subject.startswith("alice booked a desk: Desk A1, ")
+    assert [name for name, _ in letter.facts] == ["Where", "When", "Duration", "More new bookings"]
 
 
 async def test_staff_hears_of_requests_when_they_want_to(node: Node) -> None:

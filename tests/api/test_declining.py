@@ -1,4 +1,4 @@
-"""The page behind "That was not me", and what people are told who ask for codes that are not mailed."""
+"""The page behind "This was not me", and what people are told who ask for codes that are not mailed."""
 
 from __future__ import annotations
 

@@ -35,11 +35,11 @@ async def test_words_for_all_spaces_and_for_one(node: Node) -> None:
     await expect_problem(await node.put(PATH, own, admin), 422, "invalid-body")
     own["subject"] = "See you at {space}"
     assert (await node.put(PATH, own, admin)).status == 204
-    assert await opening_of(node, "hq", "A1") == ("See you at Коворкинг", "Your seat is booked.")
+    assert await opening_of(node, "hq", "A1") == ("See you at Коворкинг", "Your desk is booked.")
     subject, opening = await opening_of(node, "york", "Y1")
     assert (
         subject.startswith("Booked: Desk Y1, New York")
-        and opening == "Your seat is booked. The door code is 4711."
+        and opening == "Your desk is booked. The door code is 4711."
     )
 
     items = (await (await node.get(f"{PATH}?space_id=hq", admin)).json())["items"]

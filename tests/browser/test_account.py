@@ -31,7 +31,7 @@ async def test_another_password_ends_the_other_sessions(
 ) -> None:
     """It can be pasted; what the server finds too weak is told in words; this session goes on."""
     names = {
-        "en": ("Current password", "New password", "Change password", "easy to guess", "Wrong password"),
+        "en": ("Current password", "New password", "Change password", "easy to guess", "Incorrect password"),
         "ru": ("Текущий пароль", "Новый пароль", "Сменить пароль", "легко угадать", "Неверный пароль"),
     }  # fmt: skip
     old_name, new_name, change, common, wrong = names[language]
@@ -65,7 +65,7 @@ async def test_another_password_ends_the_other_sessions(
 async def test_a_session_elsewhere_is_ended_and_then_all(node: Node, open_page: OpenPage, alice: str) -> None:
     page = await own_screen(node, open_page, "account")
     elsewhere = page.locator("[data-session]", has_text="Another device")
-    await expect(page.locator("[data-session]", has_text="this one")).to_have_count(1)
+    await expect(page.locator("[data-session]", has_text="current")).to_have_count(1)
     await elsewhere.get_by_role("button", name="End").click()
     await expect(elsewhere).to_have_count(0)
     await expect_problem(await node.get(ME, alice), 401, "unauthenticated")

@@ -43,11 +43,13 @@ async def test_dead_letters_are_sent_again_and_forgotten(node: Node, page: Page)
     await assert_accessible(page)
     await page.get_by_role("checkbox").first.check()
     await page.get_by_role("button", name="Send again").click()
-    await expect(dialog(page)).to_contain_text("Send the selected ones: 1.")
+    await expect(dialog(page)).to_contain_text("will be sent again: 1.")
     await send(page, "Send again")
     await expect(page.locator(".admin-list > li")).to_have_count(2)
     await page.get_by_role("button", name="Delete").click()
-    await expect(dialog(page)).to_contain_text("Delete all: 2. This can’t be undone.")
+    await expect(dialog(page)).to_contain_text(
+        "All undelivered events will be deleted: 2. This can’t be undone."
+    )
     await send(page, "Delete")
     await expect(page.locator("main")).to_contain_text("Everything has been delivered.")
     assert (
@@ -111,7 +113,7 @@ async def test_seats_and_spaces_are_retired_and_brought_back_by_keyboard(node: N
     await dialog(page).get_by_role("button", name="Apply").press("Enter")
     await expect(page.locator("tr[data-seat=A3]")).to_have_count(0)
     await page.get_by_text("Retired desks (1)").press("Enter")
-    await page.get_by_role("button", name="Bring back: Desk A3").press("Enter")
+    await page.get_by_role("button", name="Restore: Desk A3").press("Enter")
     await expect(page.locator("tr[data-seat=A3]")).to_be_visible()
     await show(page, "space?id=kolkata&tab=general")
     await page.get_by_role("button", name="Save").press("Enter")
@@ -125,7 +127,7 @@ async def test_seats_and_spaces_are_retired_and_brought_back_by_keyboard(node: N
     await expect(page.locator("h1")).to_contain_text("retired")
     spaces = (await (await node.get("/api/v1/spaces")).json())["items"]
     assert "kolkata" not in [each["id"] for each in spaces]
-    await page.get_by_role("button", name="Bring back").press("Enter")
+    await page.get_by_role("button", name="Restore").press("Enter")
     await expect(page.locator("h1")).not_to_contain_text("retired")
 
 
@@ -147,14 +149,14 @@ async def test_staff_is_named(node: Node, page: Page) -> None:
     """By ticks, and shown beside the login; the audit tells of it."""
     user_id = await node.register("annie")
     await show(page, f"people?id={user_id}")
-    await page.get_by_role("button", name="Front desk").click()
+    await page.get_by_role("button", name="Make staff").click()
     await dialog(page).get_by_label("Berlin").check()
     await dialog(page).get_by_label("Коворкинг").check()
     await send(page, "Save")
-    await expect(page.locator("h1")).to_contain_text("Front desk: berlin, hq")
+    await expect(page.locator("h1")).to_contain_text("staff: Berlin")
     assert node.replica.state.accounts.standings[user_id].staff_of == ("berlin", "hq")
     await show(page, "audit")
-    await expect(page.locator(".admin-audit")).to_contain_text("root changed the front desks of annie")
+    await expect(page.locator(".admin-audit")).to_contain_text("root changed the staff role of annie")
 
 
 async def test_a_group_gets_a_zone_and_limits(node: Node, page: Page, open_page: OpenPage) -> None:
@@ -201,7 +203,7 @@ async def test_a_group_gets_a_zone_and_limits(node: Node, page: Page, open_page:
     await dialog(page).get_by_label("From").fill("2026-12-01")
     await dialog(page).get_by_label("To", exact=True).fill("2026-12-14")
     await send(page, "Suspend booking")
-    await expect(page.locator("main")).to_contain_text("Can’t have a seat from")
+    await expect(page.locator("main")).to_contain_text("Booking is suspended from")
     own = node.replica.state.accounts.own_limits[annie]
     assert [(each.space_id, each.policy.weekly_minutes) for each in own.policies] == [("berlin", 600)]
     assert (own.barred[1] - own.barred[0]) == 14 * 288, "both days are included"

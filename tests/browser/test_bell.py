@@ -65,7 +65,7 @@ async def test_colleagues_and_what_waits_for_approval(node: Node, open_page: Ope
     page = await own_screen(node, open_page, "account")
     card = page.locator("section.messages")
     await expect(card.locator("[name=address]")).to_have_count(0)  # no mails are sent here
-    await card.get_by_label("bookings that wait for approval").check()
+    await card.get_by_label("bookings awaiting approval").check()
     await card.get_by_role("button", name="Save").click()
     await expect(page.locator(".toast")).to_be_visible()
     await booked(node, bob, "A1", MONDAY, 10)

@@ -71,7 +71,7 @@ async def test_it_is_accessible_before_the_members_have_answered(
 
     await page.route("**/metrics", swallow)
     await page.evaluate("location.hash = '#/cluster'")
-    await expect(page.locator(".ring")).to_have_attribute("aria-label", "Asking the nodes…")
+    await expect(page.locator(".ring")).to_have_attribute("aria-label", "Checking the nodes…")
     await assert_accessible(page)
 
 
@@ -82,11 +82,11 @@ async def test_the_death_of_a_leader_is_seen(cluster: ProcessCluster, open_page:
     await expect(page.locator("[data-health=well]")).to_be_visible()
     leader.kill()
     try:
-        await expect(page.locator("[data-health=worn]")).to_contain_text(f"No answer: {leader.id}")
+        await expect(page.locator("[data-health=worn]")).to_contain_text(f"Not responding: {leader.id}")
         await expect(member(page, leader.id)).to_have_attribute("data-role", "silent")
         successor = await cluster.wait_for_leader(not_=leader)
         await expect(page.locator(".ring .node[data-role=leader]")).to_contain_text(successor.id)
-        await expect(page.locator(".sightings")).to_contain_text(f"{leader.id} stopped answering")
+        await expect(page.locator(".sightings")).to_contain_text(f"{leader.id} stopped responding")
         await expect(page.locator(".sightings")).to_contain_text(f"{successor.id} became the leader")
     finally:
         leader.start()
@@ -108,7 +108,7 @@ async def test_administrators_hand_leadership_over_and_have_snapshots_written(
     dialog = page.get_by_role("dialog", name=f"Make {heir.id} the leader?")
     await assert_accessible(page)
     await dialog.get_by_role("button", name="Make leader").click()
-    await expect(page.locator("#toasts")).to_contain_text(f"{heir.id} is the leader now")
+    await expect(page.locator("#toasts")).to_contain_text(f"{heir.id} is now the leader")
     assert await cluster.wait_for_leader(not_=leader) is heir
     await expect(member(page, heir.id)).to_have_attribute("data-role", "leader")
     await page.get_by_role("button", name=f"Snapshot: {heir.id}").click()

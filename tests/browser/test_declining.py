@@ -21,10 +21,10 @@ VICTIM = "victim@example.com"
         (
             "en",
             "desktop",
-            "That was not me",
+            "This was not me",
             "Done",
             "Save",
-            "doesn’t want codes from us. Use another address until",
+            "has opted out of our emails until",
         ),
     ],
 )

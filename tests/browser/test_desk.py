@@ -17,19 +17,19 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, lo
 NOW = f"{MONDAY}T10:20:00+03:00"
 WORDS: dict[str, Any] = {
     "en": {
-        "desk": "Front desk", "book": "New booking", "send": "Book", "late": "not here yet", "here": "here", "move": "Move",
+        "desk": "Front desk", "book": "New booking", "send": "Book", "late": "late", "here": "checked in", "move": "Move",
         "back": "Undo", "ended": "ended early",
     },
     "ru": {
-        "desk": "Ресепшен", "book": "Новая бронь", "send": "Забронировать", "late": "ещё нет", "here": "на месте", "move": "Перенести",
-        "back": "Вернуть", "ended": "закончилась раньше",
+        "desk": "Ресепшен", "book": "Новая бронь", "send": "Забронировать", "late": "опаздывает", "here": "на месте", "move": "Перенести",
+        "back": "Вернуть", "ended": "завершена досрочно",
     },
 }  # fmt: skip
 
 
 ASKED = {
-    "en": ("needs staff approval", "Waiting for approval", "not approved"),
-    "ru": ("должен подтвердить", "Ждёт подтверждения", "не подтверждена"),
+    "en": ("needs staff approval", "Waiting for approval", "declined"),
+    "ru": ("должен подтвердить", "Ждёт подтверждения", "отклонена"),
 }
 
 

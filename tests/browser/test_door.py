@@ -16,7 +16,7 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, lo
 
 NOW = f"{MONDAY}T10:20:00+03:00"
 WORDS: dict[str, Any] = {
-    "en": {"free": "Free", "taken": "Taken until 12:00", "off": "switched off"},
+    "en": {"free": "Free", "taken": "Taken until 12:00", "off": "disconnected"},
     "ru": {"free": "Свободно", "taken": "Занято до 12:00", "off": "выключен"},
 }
 
@@ -146,7 +146,7 @@ async def test_staff_sets_up_screens_and_prints_codes(node: Node, open_page: Ope
     await row.get_by_role("button", name="Remove: Phone booth").click()
     await page.get_by_role("dialog").get_by_role("button", name="Remove").click()
     await expect(row).to_have_count(0)
-    await expect(screen.locator(".kiosk")).to_contain_text("switched off")
+    await expect(screen.locator(".kiosk")).to_contain_text("disconnected")
 
 
 async def test_a_booking_is_saved_for_ones_calendar(node: Node, open_page: OpenPage) -> None:

@@ -27,7 +27,7 @@ async def press(page: Page, name: str) -> None:
 
 async def begin(page: Page, button: str) -> None:
     await press(page, button)
-    await page.get_by_label("Name of the device").fill("Mine")
+    await page.get_by_label("Device name").fill("Mine")
     await page.locator("dialog [type=password]").fill(PASSWORD)
     await press(page, "Continue")
 
@@ -47,7 +47,7 @@ async def test_a_passkey_is_added_logs_in_and_steps_up(node: Node, open_page: Op
     await devtools.send("WebAuthn.addVirtualAuthenticator", {"options": AUTHENTICATOR})
     await begin(page, "Add a passkey")
     await expect(page.locator("dialog li")).to_have_count(10)
-    await press(page, "I have saved them")
+    await press(page, "I’ve saved them")
     await expect(page.get_by_role("button", name="Add a passkey")).to_be_focused()
     await expect(page.get_by_text("Recovery codes left: 10")).to_be_visible()
 
@@ -80,7 +80,7 @@ async def test_the_policy_leads_to_an_app_whose_code_logs_in(node: Node, open_pa
     await set_clock(page, node)
     await page.goto(str(node.client.make_url("/")))
     await give_password(page, "bob")
-    await expect(page.get_by_text("A second factor is required here")).to_be_visible()
+    await expect(page.get_by_text("Two-factor authentication is required")).to_be_visible()
     await expect(page.get_by_text("Passkeys work only at localhost")).to_be_visible()
     await begin(page, "Add an app")
     secret = (await page.locator("dialog code").inner_text()).replace(" ", "")
@@ -88,14 +88,14 @@ async def test_the_policy_leads_to_an_app_whose_code_logs_in(node: Node, open_pa
     await assert_no_sideways_scroll(page)
     await page.get_by_label("Code from the app").fill(next_code(node, secret))
     await press(page, "Confirm")
-    await press(page, "I have saved them")
+    await press(page, "I’ve saved them")
     await expect(page.locator(".view-book")).to_be_visible()
 
     await log_out(page)
     await give_password(page, "bob")
     await page.get_by_label("Code from your app").fill("wrong")
     await press(page, "Confirm")
-    await expect(page.get_by_text("That wasn’t accepted")).to_be_visible()
+    await expect(page.get_by_text("Verification failed")).to_be_visible()
     await assert_accessible(page)
     await page.get_by_label("Code from your app").fill(next_code(node, secret))
     await press(page, "Confirm")
@@ -120,7 +120,7 @@ async def test_after_single_sign_on_and_an_administrators_reset(node: Node, open
         await expect(page.locator("#who")).to_have_text("ada")
         await expect(page.locator(".view-history")).to_be_visible()
     page = await own_screen(node, open_page, f"admin/people?id={me['id']}")
-    await press(page, "Remove second factors")
-    await page.get_by_role("dialog").get_by_role("button", name="Remove second factors").click()
-    await expect(page.get_by_role("button", name="Remove second factors")).to_have_count(0)
+    await press(page, "Reset two-factor authentication")
+    await page.get_by_role("dialog").get_by_role("button", name="Reset two-factor authentication").click()
+    await expect(page.get_by_role("button", name="Reset two-factor authentication")).to_have_count(0)
     assert not node.replica.state.accounts.factors

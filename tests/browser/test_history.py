@@ -89,7 +89,7 @@ async def test_filters_stay_and_pages_go_on(node: Node, open_page: OpenPage, ali
     await booked(node, alice, "A2", TUESDAY, 12)
     await expect(page.get_by_role("main")).to_contain_text("Показано 15 броней")
     await page.get_by_label("По", exact=True).fill(SUNDAY)
-    await expect(page.get_by_role("main")).to_contain_text("Таких броней нет")
+    await expect(page.get_by_role("main")).to_contain_text("ничего не найдено")
 
 
 async def test_the_file_has_what_the_filters_leave(node: Node, open_page: OpenPage, alice: str) -> None:
@@ -124,7 +124,7 @@ async def test_the_calendars_address_is_served_until_it_is_revoked(
     booking = await booked(node, alice, "A1", MONDAY, 10)
     page = await own_screen(node, open_page, "history")
     await page.context.grant_permissions(["clipboard-read", "clipboard-write"])
-    make = page.get_by_role("button", name="Create address")
+    make = page.get_by_role("button", name="Create link")
     await make.click()
     field = page.get_by_label("My bookings", exact=True)
     first = await field.input_value()
@@ -133,12 +133,12 @@ async def test_the_calendars_address_is_served_until_it_is_revoked(
     assert await page.evaluate("navigator.clipboard.readText()") == first
     assert booking["id"] in await (await node.get(urlsplit(first).path)).text()
     await make.click()
-    await page.get_by_role("dialog").get_by_role("button", name="Create address").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Create link").click()
     await expect(field).not_to_have_value(first)
     second = await field.input_value()
     assert [(await node.get(urlsplit(each).path)).status for each in (first, second)] == [404, 200]
 
-    await page.locator("#calendar, .card").get_by_label("What it shows").select_option("hq")
+    await page.locator("#calendar, .card").get_by_label("Bookings to show").select_option("hq")
     await expect(page.get_by_label("With names")).to_be_hidden()
     await page.locator("[name=seat]").select_option("A1")
     await make.click()
@@ -147,7 +147,7 @@ async def test_the_calendars_address_is_served_until_it_is_revoked(
     assert "Desk A1" in text and booking["id"] not in text
     await assert_accessible(page)
     await page.get_by_role("button", name="Delete address: My bookings").click()
-    await page.get_by_role("dialog").get_by_role("button", name="Delete address").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Delete link").click()
     await expect(page.locator("[data-calendar]")).to_have_count(1)
     assert [(await node.get(urlsplit(each).path)).status for each in (second, of_seat)] == [404, 200]
 

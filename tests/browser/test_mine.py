@@ -122,7 +122,7 @@ async def test_a_booking_that_changed_elsewhere_is_not_moved(
     await page.get_by_role("dialog").get_by_role("radio", name="Desk A2").check(force=True)
     await called(node, alice, f"/api/v1/bookings/{booking['id']}/move", {"seat_id": "B1"})
     await page.get_by_role("dialog").get_by_role("button", name="Move", exact=True).click()
-    await expect(page.get_by_role("alert")).to_contain_text("has changed in the meantime")
+    await expect(page.get_by_role("alert")).to_contain_text("has just been changed")
     await expect(row(page, booking)).to_contain_text("Desk B1")
 
 
@@ -169,11 +169,11 @@ async def test_a_line_is_left_after_a_question(node: Node, open_page: OpenPage, 
     await booked(node, bob, "A2", TUESDAY, 15)
     waiting = await called(node, alice, "/api/v1/waitlist", place("A2", TUESDAY, 15))
     page = await own_screen(node, open_page, "mine", language="ru")
-    await row(page, waiting).get_by_role("button", name="Выйти из очереди").click()
+    await row(page, waiting).get_by_role("button", name="Выйти из листа ожидания").click()
     await page.get_by_role("dialog").get_by_role("button", name="Нет").click()
     await expect(row(page, waiting)).to_be_visible()
-    await row(page, waiting).get_by_role("button", name="Выйти из очереди").click()
-    await page.get_by_role("dialog").get_by_role("button", name="Выйти из очереди").click()
+    await row(page, waiting).get_by_role("button", name="Выйти из листа ожидания").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Выйти из листа ожидания").click()
     await expect(row(page, waiting)).to_have_count(0)
 
 

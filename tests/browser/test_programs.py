@@ -21,7 +21,7 @@ async def test_a_program_gets_a_token_and_the_key_is_rotated(node: Node, open_pa
     await box.get_by_role("button", name="Save").click()
     await page.get_by_role("button", name="New token").click()
     await box.locator("[name=name]").fill("Display")
-    await box.get_by_label("see bookings and seats").check()
+    await box.get_by_label("view bookings and desks").check()
     await box.get_by_label("Berlin").check()
     await box.get_by_role("button", name="Create").click()
     token = await box.locator("[name=token]").input_value()
@@ -47,8 +47,8 @@ async def test_everybody_is_logged_out_and_programs_only_if_asked(node: Node, op
     page = await own_screen(node, open_page, "admin/people")
     box = page.get_by_role("dialog")
     for tokens in (False, True):
-        await page.get_by_role("button", name="Log everybody out").click()
+        await page.get_by_role("button", name="End all sessions").click()
         await box.get_by_label("Also revoke all access tokens").set_checked(tokens)
-        await box.get_by_role("button", name="Log everybody out").click()
+        await box.get_by_role("button", name="End all sessions").click()
         await expect(box).to_have_count(0)
         assert [(await node.get(ME, each)).ok for each in (other, program)] == [False, not tokens]

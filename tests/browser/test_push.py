@@ -62,4 +62,4 @@ async def test_they_are_turned_on_and_off(public: Node, open_page: OpenPage) -> 
 async def test_where_there_are_none_the_page_says_why(node: Node, open_page: OpenPage) -> None:
     await node.register("alice")
     page = await own_screen(node, open_page, "account", service_workers="allow")
-    await expect(page.locator("section.push")).to_contain_text("the page needs one address")
+    await expect(page.locator("section.push")).to_contain_text("sets the site’s HTTPS address")

@@ -41,7 +41,7 @@ async def test_a_browser_proves_work_and_its_account_is_deleted(
 ) -> None:
     await show(page, "registration")
     await page.get_by_text("Spam protection").click()
-    await page.get_by_label("Proof of work").fill("12")
+    await page.get_by_label("Bot protection").fill("12")
     await page.get_by_role("button", name="Save").click()
     await expect(page.locator(".toast")).to_be_visible()
     assert node.replica.state.registration.rule.proof_bits == 12
@@ -55,6 +55,6 @@ async def test_a_browser_proves_work_and_its_account_is_deleted(
     await guest.close()
     await show(page, f"people?id={node.replica.state.accounts.users_by_login['bobby']}")
     await page.get_by_role("button", name="Delete account").click()
-    await page.get_by_role("button", name="Delete for good").click()
+    await page.get_by_role("button", name="Delete permanently").click()
     await page.wait_for_url("**/admin/people")
     assert node.replica.state.user_by_login_key("bobby") is None

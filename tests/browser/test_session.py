@@ -88,7 +88,7 @@ async def test_the_dialog_helps_people_and_their_password_managers(
     await name.fill("grace")
     await password.fill("not hers at all")
     await password.press("Enter")
-    await expect(form.get_by_role("alert")).to_have_text("Wrong login or password.")
+    await expect(form.get_by_role("alert")).to_have_text("Incorrect username or password.")
     await form.get_by_role("button", name="Create an account").click()
     await expect(password).to_have_attribute("autocomplete", "new-password")
     await password.evaluate(
@@ -192,7 +192,7 @@ async def log_in_refused(page: Page) -> None:
     await form.locator("[name=username]").fill("mallory")
     await form.locator("[name=password]").fill(PASSWORD)
     await form.locator("button[type=submit]").click()
-    await expect(form.get_by_role("alert")).to_have_text("This account is blocked. Ask an administrator.")
+    await expect(form.get_by_role("alert")).to_have_text("This account is blocked. Contact an administrator.")
 
 
 async def test_the_page_outlives_its_node(cluster: ProcessCluster, open_page: OpenPage) -> None:

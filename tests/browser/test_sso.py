@@ -42,9 +42,9 @@ async def test_a_provider_is_added_and_somebody_is_let_in(node: Node, open_page:
         await guest.locator("#login").click()
         idp.trouble = "down"
         await guest.get_by_role("link", name="Continue with Corp").click()
-        await expect(guest.get_by_text("provider isn’t answering")).to_be_visible()
+        await expect(guest.get_by_text("provider isn’t responding")).to_be_visible()
         idp.trouble = ""  # and the page tries again by itself
-        await expect(guest.get_by_text("Ask an administrator to let you in")).to_be_visible()
+        await expect(guest.get_by_text("needs to approve your access")).to_be_visible()
         await assert_no_sideways_scroll(guest)
 
         await page.reload()
@@ -87,13 +87,13 @@ async def test_another_site_asks_first_and_an_old_sign_on_is_renewed(node: Node,
         start = node.client.make_url("/api/v1/auth/oidc/corp/start?next=%23/account")
         await page.set_content(f'<a href="{start}">Prize</a>')
         await page.get_by_role("link").click()
-        await expect(page.get_by_text("Do you want to log in?")).to_be_visible()
+        await expect(page.get_by_text("You followed a login link")).to_be_visible()
         assert not idp.asked
         await page.get_by_role("link", name="Log in").click()
         await page.get_by_role("button", name="Add an app").click()
-        await page.get_by_label("Name of the device").fill("Mine")
+        await page.get_by_label("Device name").fill("Mine")
         await page.get_by_role("button", name="Continue").click()
-        await expect(page.get_by_text("Log out and in again")).to_be_visible()
+        await expect(page.get_by_text("log out and back in")).to_be_visible()
         await page.keyboard.press("Escape")
         for button in ("#account", "#logout", "#login"):
             await page.locator(button).click()

@@ -89,7 +89,7 @@ async def test_a_large_file_with_history_is_a_job_with_progress(node, page, monk
     await expect(form.locator("[name=file]")).to_be_disabled()
     await assert_accessible(page)
     await form.get_by_role("button", name="Stop").click()
-    await expect(form).to_contain_text("The import is stopped.")
+    await expect(form).to_contain_text("Import stopped.")
 
     monkeypatch.undo()
     await form.get_by_role("button", name="Check the file").click()

@@ -12,7 +12,7 @@ TEXTS = "/api/v1/admin/mail-texts"
 OPENING = "{usual} The door code is 4711."
 TEXT = {
     "language": "en", "kind": "confirmed", "subject": "", "opening": OPENING,
-    "usual_subject": "Booked: {seat}", "usual_opening": "Your seat is booked.",
+    "usual_subject": "Booked: {seat}", "usual_opening": "Your desk is booked.",
 }  # fmt: skip
 
 
@@ -34,10 +34,10 @@ def test_mails_in_own_words(shell: Shell, node: FakeNode) -> None:
     }
 
     node.on(
-        f"POST {TEXTS}/preview", ok({"subject": "Booked: A1", "text": "Your seat is booked.", "html": "<p>"})
+        f"POST {TEXTS}/preview", ok({"subject": "Booked: A1", "text": "Your desk is booked.", "html": "<p>"})
     )
     preview = shell("mail-text", "preview", "en", "confirmed", "--space", "hq")
-    assert preview.stdout.splitlines() == ["Booked: A1", "", "Your seat is booked."]
+    assert preview.stdout.splitlines() == ["Booked: A1", "", "Your desk is booked."]
     assert node.asked(f"POST {TEXTS}/preview")[0].body["space_id"] == "hq"
     assert shell("mail-text", "set", "en", "wedding").exit_code == 2
 

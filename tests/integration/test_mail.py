@@ -154,7 +154,7 @@ async def _waiting_and_an_administrator(
         await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
         await admin.cancel(his.id, reason="Санитарный день")
     told = await mail(server, "bob@example.com", "Отменено", his.id)
-    assert "Администратор отменил вашу бронь." in told.body("plain")
+    assert "Сотрудник отменил вашу бронь." in told.body("plain")
     assert "Причина: Санитарный день" in told.body("plain")
     assert [each.recipient for each in server.received if his.id in each.body("plain")] == [
         "bob@example.com"

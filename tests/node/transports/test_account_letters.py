@@ -46,7 +46,7 @@ async def test_an_invitation_has_a_link_that_opens_it() -> None:
             "ada@example.com",
             "Your invitation to Deskraft (demo)",
         )
-        assert "works once, for 2 days" in mail.body("plain")
+        assert "once and expires in 2 days" in mail.body("plain")
         found = re.search(rf"{PAGE}/#/join\?invitation=([\w-]+)", mail.body("plain"))
         assert found is not None and hash_of(found[1]) == secret
         assert "not-me" not in mail.body("plain")
@@ -99,11 +99,11 @@ async def test_a_forgotten_password_and_what_its_owner_should_know() -> None:
         )
         (link,) = await post.do(AskReset("r1", hash_of(secrets.new("r1")), "ann", "c1"), "bob")
         assert f"{PAGE}/#/reset?code={secrets.new('r1')}" in link.body("plain")
-        assert "works once, for 30 minutes" in link.body("plain")
+        assert "once and expires in 30 minutes" in link.body("plain")
         (token,) = await post.do(MakeToken("t1", "Lights", hash_of("t1"), ("bookings:read",), HOUR_MS))
         assert token.message["Subject"] == "New access token"
         (added,) = await post.do(AddFactor(Factor("f1", "Phone", b"seed", None), (b"hash",) * 10))
-        assert added.message["Subject"] == "Your second factors have changed"
+        assert added.message["Subject"] == "Your two-factor authentication settings changed"
         (changed,) = await post.do(ChangePassword("hash-ann", "hash-2"))
         assert changed.message["Subject"] == "Your password was changed"
         code, replaced = sorted(
@@ -112,5 +112,5 @@ async def test_a_forgotten_password_and_what_its_owner_should_know() -> None:
             reverse=True,
         )
         assert (code.recipient, replaced.recipient) == ("new@example.com", "ann@example.com")
-        assert replaced.message["Subject"] == "Your address was changed"
+        assert replaced.message["Subject"] == "Your email address was changed"
         assert "http" not in replaced.body("plain"), "a warning has no link"

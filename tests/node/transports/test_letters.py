@@ -93,13 +93,13 @@ TABLE_EN = (
 )
 END_RU = (
     "Мои брони: https://desk.example.org\n\n-- \n"
-    "Это письмо от Deskraft (demo) пришло, потому что вы включили уведомления на почту. "
-    "Настроить или отключить их можно в аккаунте или командой deskraft notifications --help\n"
+    "Вы получили это письмо, потому что включили уведомления в Deskraft (demo). "
+    "Настроить или отключить их можно в аккаунте.\n"
 )
 END_EN = (
     "My bookings: https://desk.example.org\n\n-- \n"
-    "You get this email from Deskraft (demo) because you turned on email notifications. "
-    "Change them in your account, or run: deskraft notifications --help\n"
+    "You received this email because you turned on notifications in Deskraft (demo). "
+    "You can manage them or unsubscribe in your account.\n"
 )
 WHAT_RU = "Стол 1, Коворкинг на Мясницкой · 2 декабря 2030 г., 10:00 (UTC+3)"
 WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 2030, 10:00 (UTC+3)"
@@ -110,37 +110,37 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
     [
         (
             SeatBooked(BOOKING, 5),
-            (f"Забронировано: {WHAT_RU}", "Место забронировано за вами.", TABLE_RU),
-            (f"Booked: {WHAT_EN}", "Your seat is booked.", TABLE_EN),
+            (f"Забронировано: {WHAT_RU}", "Место забронировано.", TABLE_RU),
+            (f"Booked: {WHAT_EN}", "Your desk is booked.", TABLE_EN),
         ),
         (
             BookingRequested(REQUESTED, 5),
             (
                 f"Ждёт подтверждения: {WHAT_RU}",
-                "Место держим за вами, пока администратор не подтвердит или не отклонит бронь.",
+                "Вашу бронь должен подтвердить сотрудник. До его ответа место остаётся за вами.",
                 TABLE_RU,
             ),
             (
                 f"Waiting for approval: {WHAT_EN}",
-                "The seat is held for you until a member of staff approves or declines your booking.",
+                "Your booking needs staff approval. We will hold the desk in the meantime.",
                 TABLE_EN,
             ),
         ),
         (
             BookingApproved(BOOKING, "clerk", 5),
-            (f"Подтверждено: {WHAT_RU}", "Администратор подтвердил вашу бронь.", TABLE_RU),
-            (f"Approved: {WHAT_EN}", "A member of staff has approved your booking.", TABLE_EN),
+            (f"Подтверждено: {WHAT_RU}", "Ваша бронь подтверждена.", TABLE_RU),
+            (f"Approved: {WHAT_EN}", "Your booking has been approved.", TABLE_EN),
         ),
         (
             BookingDeclined(DECLINED, "clerk", 5, "a workshop"),
             (
                 f"Отклонено: {WHAT_RU}",
-                "Администратор отклонил вашу бронь.",
+                "Сотрудник отклонил вашу бронь.",
                 f"{TABLE_RU}\nПричина: a workshop",
             ),
             (
                 f"Declined: {WHAT_EN}",
-                "A member of staff has declined your booking.",
+                "A staff member declined your booking.",
                 f"{TABLE_EN}\nReason: a workshop",
             ),
         ),
@@ -148,19 +148,19 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             BookingDeclined(DECLINED, "", 5),
             (
                 f"Отклонено: {WHAT_RU}",
-                "Бронь никто не подтвердил вовремя, поэтому место за вами больше не держим.",
+                "Заявку не подтвердили вовремя, поэтому бронь снята.",
                 TABLE_RU,
             ),
             (
                 f"Declined: {WHAT_EN}",
-                "Nobody approved your booking in time, so the seat is not held for you any more.",
+                "Your request expired before it was approved, so the desk was released.",
                 TABLE_EN,
             ),
         ),
         (
             SeatBooked(BOOKING, 5, "clerk"),
-            (f"Забронировано: {WHAT_RU}", "Администратор забронировал для вас место.", TABLE_RU),
-            (f"Booked: {WHAT_EN}", "A member of staff has booked this seat for you.", TABLE_EN),
+            (f"Забронировано: {WHAT_RU}", "Сотрудник забронировал для вас место.", TABLE_RU),
+            (f"Booked: {WHAT_EN}", "A staff member booked this desk for you.", TABLE_EN),
         ),
         (
             BookingCancelled(CANCELLED, "ann", 5),
@@ -171,12 +171,12 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             BookingCancelled(CANCELLED, "root", 5, "Ремонт\r\nBcc: eve@example.com"),
             (
                 f"Отменено: {WHAT_RU}",
-                "Администратор отменил вашу бронь.",
+                "Сотрудник отменил вашу бронь.",
                 f"{TABLE_RU}\nПричина: Ремонт Bcc: eve@example.com",
             ),
             (
                 f"Cancelled: {WHAT_EN}",
-                "A member of staff has cancelled your booking.",
+                "A staff member cancelled your booking.",
                 f"{TABLE_EN}\nReason: Ремонт Bcc: eve@example.com",
             ),
         ),
@@ -184,12 +184,12 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             BookingReleased(RELEASED, 5),
             (
                 f"Бронь снята: {WHAT_RU}",
-                "Никто не отметился вовремя, поэтому бронь снята и место могут занять другие.",
+                "Вы не отметились вовремя, поэтому бронь снята.",
                 TABLE_RU,
             ),
             (
                 f"Released: {WHAT_EN}",
-                "Nobody checked in on time, so your booking was released and others can take the seat.",
+                "You did not check in on time, so your desk was released.",
                 TABLE_EN,
             ),
         ),
@@ -197,15 +197,15 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             BookingAffected(BOOKING, "Санитарный день", 5),
             (
                 f"Проверьте бронь: {WHAT_RU}",
-                "В коворкинге изменения: на время вашей брони он закрыт или ваше место недоступно.",
+                "Во время вашей брони коворкинг будет закрыт или место будет недоступно.",
                 f"{TABLE_RU}\nПричина: Санитарный день",
-                "Бронь остаётся в силе. В разделе «Мои брони» можно взять другое место, перенести её или отменить.",
+                "Бронь остаётся в силе. В разделе «Мои брони» можно сменить место, перенести или отменить бронь.",
             ),
             (
                 f"Please check: {WHAT_EN}",
-                "Something has changed in the space: at the time of your booking it is closed, or your seat is out of service.",
+                "The space will be closed, or your desk out of service, during your booking.",
                 f"{TABLE_EN}\nReason: Санитарный день",
-                "Your booking still stands. In “My bookings” you can take another seat, move it or cancel it.",
+                "Your booking still stands. You can switch desks, move it or cancel it in “My bookings”.",
             ),
         ),
         (
@@ -218,7 +218,7 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             ),
             (
                 f"Ended early: {WHAT_EN}",
-                "Your booking was ended early. The rest of its time is free for others.",
+                "Your booking was ended early. The desk is now available to others.",
                 TABLE_EN,
                 "Before:\nWhere: Коворкинг на Мясницкой, Стол 1\nWhen: Monday, 2 December 2030, 12:00–13:00 (Moscow, UTC+3)",
             ),
@@ -227,12 +227,12 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             BookingMoved(BOOKING, MOVED, "", 5, "declined"),
             (
                 f"Изменение отклонено: {WHAT_RU}",
-                "Изменение никто не подтвердил вовремя. Прежняя бронь остаётся в силе.",
+                "Изменение не подтвердили вовремя. Прежняя бронь остаётся в силе.",
                 TABLE_RU,
             ),
             (
                 f"Change declined: {WHAT_EN}",
-                "Nobody approved the change in time. Your booking stays as it was approved.",
+                "The change was not approved in time. Your original booking still stands.",
                 TABLE_EN,
             ),
         ),
@@ -240,13 +240,13 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
             BookingMoved(BOOKING, MOVED, "root", 5),
             (
                 f"Перенесено: {WHAT_RU}",
-                "Администратор перенёс вашу бронь.",
+                "Сотрудник перенёс вашу бронь.",
                 TABLE_RU,
                 "Было:\nГде: Коворкинг на Мясницкой, Стол 1\nКогда: понедельник, 2 декабря 2030 г., 12:00–13:00 (Москва, UTC+3)",
             ),
             (
                 f"Moved: {WHAT_EN}",
-                "A member of staff has moved your booking.",
+                "A staff member moved your booking.",
                 TABLE_EN,
                 "Before:\nWhere: Коворкинг на Мясницкой, Стол 1\nWhen: Monday, 2 December 2030, 12:00–13:00 (Moscow, UTC+3)",
             ),
@@ -278,11 +278,13 @@ def test_own_moves_and_promotions_say_so() -> None:
         "You moved your booking.",
     ]
     promoted = WaiterPromoted(None, BOOKING, 5)  # type: ignore[arg-type]  # what was waited for is not told
-    assert told(promoted, "en").subject == f"The seat is yours: {WHAT_EN}"
-    assert told(promoted, "ru").opening == "Ваша очередь подошла: место забронировано за вами."
+    assert told(promoted, "en").subject == f"The desk is yours: {WHAT_EN}"
+    assert told(promoted, "ru").opening == "Место, которое вы ждали, освободилось и забронировано для вас."
     asked = WaiterPromoted(None, REQUESTED, 5)  # type: ignore[arg-type]  # the same
     assert told(asked, "en").subject == f"Waiting for approval: {WHAT_EN}"
-    assert told(asked, "en").opening.startswith("Your turn on the waitlist has come. It has to be approved")
+    assert told(asked, "en").opening.startswith(
+        "A desk you were waiting for opened up. It has to be approved"
+    )
 
 
 def test_what_a_deputy_did_is_not_told_as_of_staff() -> None:
@@ -296,8 +298,8 @@ def test_what_a_deputy_did_is_not_told_as_of_staff() -> None:
     for event in events:
         letters = mail_content.about(event, state, "en"), mail_content.about(event, state, "ru")
         english, russian = (letter.opening for letter in letters if letter is not None)
-        assert english.startswith("Somebody you let book for you has ")
-        assert russian.endswith("тот, кому вы это разрешили.")
+        assert english.endswith(" by someone you authorised.")
+        assert russian.endswith("человек, которому вы доверили бронирование.")
 
 
 def test_other_events_are_no_mails() -> None:
@@ -343,10 +345,9 @@ def test_the_mail_with_the_code_has_nothing_that_its_sender_chose() -> None:
         mail_content.with_code("en", "7K2M9-QX4TD"), "demo", "https://desk.example.org"
     )
     assert plain_of(letter) == (
-        "Somebody, probably you, has entered this address to get emails about desk bookings. "
-        "To confirm it, use this code:\n\n    7K2M9-QX4TD\n\n"
+        "Use this code to confirm your address and get emails about your desk bookings:\n\n    7K2M9-QX4TD\n\n"
         "Enter it in your account under “Email notifications”, or run: deskraft notifications confirm 7K2M9-QX4TD\n\n"
-        "If that was not you, do nothing: without the code, no more emails will come.\n"
+        "If you did not request this, ignore this email. You will not be subscribed.\n"
     )
     assert "<strong>7K2M9-QX4TD</strong>" in html_of(letter)
     assert mail_content.with_code("ru", "7K2M9-QX4TD").subject == "Ваш код: 7K2M9-QX4TD"

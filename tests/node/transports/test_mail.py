@@ -97,7 +97,7 @@ async def test_a_booking_from_beginning_to_end(post: Post) -> None:
     sequences = [event["SEQUENCE"] for event in events]
     assert sequences == sorted(set(sequences))
     assert "Reason: it is dark" in cancelled.body("plain")
-    assert "A member of staff has cancelled your booking." in cancelled.body("html")
+    assert "A staff member cancelled your booking." in cancelled.body("html")
     assert len({each.message["Message-ID"] for each in (booked, moved, cancelled)}) == 3
     assert len({each.message["References"] for each in (booked, moved, cancelled)}) == 1
     assert {each.sender for each in post.server.received} == {"desk@example.org"}
@@ -117,7 +117,7 @@ async def test_the_month_in_numbers_for_whoever_tends_the_desk(post: Post) -> No
     await post.do(ConfirmAddress("root@example.com"), "root")
     assert world.do(AnnounceReports(12 * 2027 + 1)).ok
     (mail,) = await post.carry()
-    assert (mail.recipient, mail.message["Subject"]) == ("root@example.com", "January 2027 in numbers")
+    assert (mail.recipient, mail.message["Subject"]) == ("root@example.com", "Monthly report: January 2027")
     assert "HQ: 2 bookings, 2 people, 3 hours; no-shows: 0, cancelled: 1" in mail.body("plain")
 
 

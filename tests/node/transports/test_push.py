@@ -126,7 +126,7 @@ async def test_a_browser_is_told_what_others_did() -> None:
         (sent,) = told.receiver.received
         message = json.loads(decrypted(sent.body))
         assert message["title"].startswith("Booked: ")
-        assert message["body"] == "Somebody you let book for you has booked this seat."
+        assert message["body"] == "This desk was booked on your behalf by someone you authorised."
         scheme, token, key = sent.headers["authorization"].replace(",", "").split(" ")
         public = to_bytes(key.removeprefix("k="))
         assert (scheme, public) == ("vapid", KEYS.public(SECRET.active_kid))

@@ -53,12 +53,12 @@ function presetField(presets) {
   let before = { id: "", name: "", issuer: "" };
   select.addEventListener("change", () => {
     const preset = presets.find(({ id }) => id === select.value) ?? { ...NEW, id: "", name: "", issuer: "" };
-    const fields = select.form.elements;
-    for (const name of CLAIMS) fields.namedItem(name).value = preset[name];
-    fields.namedItem("scopes").value = preset.scopes.join(" ");
+    const named = (name) => /** @type {HTMLInputElement} */ (select.form?.elements.namedItem(name));
+    for (const name of CLAIMS) named(name).value = preset[name];
+    named("scopes").value = preset.scopes.join(" ");
     // What the administrator has typed here stays.
     for (const name of ["id", "name", "issuer"]) {
-      const each = fields.namedItem(name);
+      const each = named(name);
       if (!each.value || each.value === before[name]) each.value = preset[name];
     }
     before = preset;

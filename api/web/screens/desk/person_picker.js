@@ -36,6 +36,7 @@ export function personPicker({ guests }) {
   });
   const list = el("div", { class: "desk-people", role: "radiogroup", "aria-label": say("desk.matches") });
   const status = el("p", { class: "quiet", role: "status" });
+  /** @type {{text: string, members: {id: string}[]}} */
   let shown = { text: "", members: [] };
   let timer = 0;
 
