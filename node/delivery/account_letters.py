@@ -48,8 +48,14 @@ _WORDS: dict[Language, _Words] = {
         reset_command="Run: deskraft forgot --code {code}",
         reset_ignore="If you did not request this, ignore this email. Your password will not change.",
         changed={
-            FactorsChanged: ("Your two-factor authentication settings changed", "A verification method for {login} was changed, or a recovery code was used."),
-            CodesThrottled: ("Failed attempts to log in to your account", "Someone passed the first login step for {login}, then entered several incorrect verification codes."),
+            FactorsChanged: (
+                "Your two-factor authentication settings changed",
+                "A verification method for {login} was changed, or a recovery code was used.",
+            ),
+            CodesThrottled: (
+                "Failed attempts to log in to your account",
+                "Someone passed the first login step for {login}, then entered several incorrect verification codes.",
+            ),
             PasswordChanged: ("Your password was changed", "The password for {login} was changed."),
             PasswordReset: ("Your password was reset", "An administrator reset the password for {login}."),
             TokenMade: ("New access token", "An access token was created for {login}. It lets an app act on your behalf."),
@@ -72,8 +78,14 @@ _WORDS: dict[Language, _Words] = {
         reset_command="Выполните команду: deskraft forgot --code {code}",
         reset_ignore="Если вы не запрашивали сброс, проигнорируйте это письмо: пароль останется прежним.",
         changed={
-            FactorsChanged: ("Настройки двухфакторной аутентификации изменены", "В аккаунте {login} изменён способ подтверждения входа или использован резервный код."),
-            CodesThrottled: ("Неудачные попытки входа в аккаунт", "Кто-то прошёл первый шаг входа в аккаунт {login} и ввёл несколько неверных кодов."),
+            FactorsChanged: (
+                "Настройки двухфакторной аутентификации изменены",
+                "В аккаунте {login} изменён способ подтверждения входа или использован резервный код.",
+            ),
+            CodesThrottled: (
+                "Неудачные попытки входа в аккаунт",
+                "Кто-то прошёл первый шаг входа в аккаунт {login} и ввёл несколько неверных кодов.",
+            ),
             PasswordChanged: ("Пароль изменён", "Пароль от аккаунта {login} изменён."),
             PasswordReset: ("Пароль сброшен", "Администратор сбросил пароль от аккаунта {login}."),
             TokenMade: ("Новый токен доступа", "Для аккаунта {login} создан токен доступа. С ним приложение может действовать от вашего имени."),

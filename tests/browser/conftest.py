@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import AsyncIterator, Awaitable, Callable
+import socket
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -83,16 +84,27 @@ async def cluster(
 
 
 @pytest.fixture
+def closed_port() -> Iterator[int]:
+    """A port of 127.0.0.1 and 127.0.0.2 that the test holds without listening, so a connection to it is refused."""
+    with socket.socket() as first, socket.socket() as second:
+        first.bind(("127.0.0.1", 0))
+        port = first.getsockname()[1]
+        second.bind(("127.0.0.2", port))
+        yield port
+
+
+@pytest.fixture
 def replica() -> FakeReplica:
     """The state behind `node`; its clock is the test's."""
     return FakeReplica()
 
 
 @pytest_asyncio.fixture(loop_scope="module")
-async def node(replica: FakeReplica) -> AsyncIterator[Node]:
-    """A node in memory: not a cluster, but any day one likes."""
+async def node(request: pytest.FixtureRequest, replica: FakeReplica) -> AsyncIterator[Node]:
+    """A node in memory: not a cluster, but any day one likes. `NODE_CONFIG` in the module replaces its configuration."""
     await give_birth(replica)
-    app = build_app(replica, SECRET, CONFIG, "n1", password_cost=CHEAP)
+    config = getattr(request.module, "NODE_CONFIG", CONFIG)
+    app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:
         yield Node(client, replica)
 

@@ -373,19 +373,22 @@ async def test_every_view_is_usable_on_a_phone_in_the_dark_and_in_russian(
         await assert_no_sideways_scroll(page)
 
 
-async def test_webhooks_are_made_paused_and_removed(cluster: ProcessCluster, open_page: OpenPage) -> None:
+async def test_webhooks_are_made_paused_and_removed(
+    cluster: ProcessCluster, open_page: OpenPage, closed_port: int
+) -> None:
+    url = f"http://127.0.0.1:{closed_port}/hook"
     page = await as_admin(open_page, cluster)
     await show(page, "webhooks")
     await page.get_by_role("button", name="New webhook").click()
-    await dialog(page).locator("[name=url]").fill("http://10.0.0.1/hook")  # private, and not allowed
+    await dialog(page).locator("[name=url]").fill(f"http://127.0.0.2:{closed_port}/hook")  # not allowed
     await dialog(page).get_by_role("checkbox", name="bookings").check()
     await send(page, "Create")
     await expect(dialog(page).get_by_role("alert")).to_contain_text("url")
-    await dialog(page).locator("[name=url]").fill("http://127.0.0.1:9/hook")
+    await dialog(page).locator("[name=url]").fill(url)
     await send(page, "Create")
     assert (await dialog(page).locator(".secret").input_value()).startswith("whsec_")
     await send(page, "I’ve saved it")
-    await page.get_by_role("button", name="Test: http://127.0.0.1:9/hook").click()
+    await page.get_by_role("button", name=f"Test: {url}").click()
     await expect(page.get_by_role("alert")).to_contain_text("Not delivered")
     await page.get_by_role("button", name="Pause").click()
     await expect(page.locator("[data-sink]")).to_contain_text("paused")

@@ -9,10 +9,13 @@ from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_calendars import book
 from tests.api.test_outbox import newest_place, settled
+from tests.api.test_webhooks import ALLOWING
 from tests.browser.booking import bar, cell
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible, log_in
 from tests.browser.test_admin import dialog, send, show
+
+NODE_CONFIG = ALLOWING
 
 
 @pytest_asyncio.fixture(loop_scope="module")
@@ -26,9 +29,9 @@ async def page(node: Node, open_page: OpenPage) -> Page:
     return opened
 
 
-async def test_dead_letters_are_sent_again_and_forgotten(node: Node, page: Page) -> None:
+async def test_dead_letters_are_sent_again_and_forgotten(node: Node, page: Page, closed_port: int) -> None:
     token = await node.admin()
-    hook = {"url": "https://93.184.216.34/in", "types": ["deskraft.booking"]}
+    hook = {"url": f"http://127.0.0.1:{closed_port}/in", "types": ["deskraft.booking"]}
     sink_id = (await (await node.post("/api/v1/admin/webhooks", hook, token)).json())["id"]
     places = []
     for seat in ("A1", "A2", "A3"):
