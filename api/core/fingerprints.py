@@ -53,7 +53,21 @@ def text_to_store(body: Body, version: int) -> bytes:
     """The body as a cluster of that version fingerprints it."""
     if version < CANONICAL_SINCE:
         return _encode_sorted(body.sent)
-    return _encode_sorted(_written(body, body.sent, lambda _: False))
+    return _encode_sorted(_canonical(body, body.sent))
+
+
+def _canonical(body: Body, sent: Any) -> Any:
+    """`_written` without defaults. Every write pays for this, so it looks only at what was sent, and at texts and numbers no further."""
+    if not isinstance(sent, dict):
+        return sent
+    members = {}
+    for name, json_name, default in _fields(type(body)):
+        if json_name in sent and (member := getattr(body, name)) != default and member is not UNSET:
+            plain = type(member) is str or type(member) is int
+            members[json_name] = (
+                sent[json_name] if plain else _written(member, sent[json_name], lambda _: False)
+            )
+    return members
 
 
 def matches(stored: bytes, keys: Collection[bytes], method: str, path: str, route: str, body: Body) -> bool:
