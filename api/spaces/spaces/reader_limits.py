@@ -25,7 +25,7 @@ from deskraft.wire.spaces import SlotRefusalView
 MAX_WORK = (
     10_000  # about microseconds; the slots beyond it, of somebody with thousands of bookings, are not judged
 )
-SHORTEST_RUN = 3  # slots; fewer are judged sooner one by one
+SHORTEST_RUN = 2  # slots; fewer are judged sooner one by one
 _TRIAL_ID = "?"  # no booking has it
 
 
@@ -84,12 +84,17 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
 
     refusals: list[SlotRefusalView | None] = [None] * count
     context.allow(MAX_WORK)
-    number = 0
+    # Who may book a run may book each slot of it. Only the horizon looks at the start alone, so a day that it cuts is judged slot by slot.
+    last = decide(count - 1, 1)
+    if last is not None and last[0] == "beyond-horizon":
+        longest = 0
+    number, denial = 0, None
     while number < count and not context.exhausted:
+        if denial is None and (allowed := _allowed_run(decide, number, min(count - number, longest))):
+            number += allowed
+            continue
         denial = decide(number, 1)
-        if denial is None:
-            number += _allowed_run(decide, number + 1, min(count - number - 1, longest))
-        elif (limit := denial[1]) is not None:  # else it is past
+        if denial is not None and (limit := denial[1]) is not None:  # else it is allowed, or past
             until = instant_of_ms(limit.until_ms, zone) if limit.until_ms else None
             next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
             refusals[number] = SlotRefusalView(denial[0], limit.value or None, limit.left, until, next_start)
@@ -100,12 +105,9 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
 
 
 def _allowed_run(decide: Callable[[int, int], decision.Denial | None], first: int, slots: int) -> int:
-    """How many of these slots, from the first on, are known to be allowed one by one.
-
-    Who may book a run may book each slot of it. Only the horizon looks at the start alone, so the last slot is asked about too.
-    """
+    """How many of these slots, from the first on, can be booked in one run; at least half of the most, or 0 for a few."""
     while slots >= SHORTEST_RUN:
-        if decide(first, slots) is None and decide(first + slots - 1, 1) is None:
+        if decide(first, slots) is None:
             return slots
         slots //= 2
     return 0
