@@ -6,6 +6,7 @@ Nothing here writes to the log of a cluster at rest: the age of a signing key is
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import logging
 import secrets
 
@@ -13,6 +14,7 @@ from deskraft.api.auth.services import Services
 from deskraft.api.auth.signing_keys import ID_BYTES, SECRET_BYTES, label_of
 from deskraft.node.config import data_keys
 from deskraft.node.config.sealing import is_current, seal, unseal
+from deskraft.node.delivery import chat_urls
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.statemachine.cluster.keys.model import (
     AddDataKey,
@@ -22,6 +24,7 @@ from deskraft.statemachine.cluster.keys.model import (
     RewrapDataKey,
     SigningKey,
 )
+from deskraft.statemachine.delivery.sinks.model import SealChatUrl
 from deskraft.statemachine.versions import SINCE
 
 PROPOSAL_SECONDS = 1.0
@@ -55,6 +58,17 @@ async def store_webhook_key(services: Services, key_name: str, timeout_seconds: 
         await store_key(services, "webhook", key_name.partition(".")[0], timeout_seconds)
 
 
+async def stored_url(
+    services: Services, sink_id: str, url: str, chat: str, timeout_seconds: float
+) -> tuple[str, bytes]:
+    """`url` and `sealed_url` of a webhook. Raises what `Replica.execute` does."""
+    if not chat or services.replica.state.version < SINCE["SealChatUrl"]:
+        return url, b""
+    return chat_urls.masked_url(url), await encrypted(
+        services, url.encode(), chat_urls.label_of(sink_id), timeout_seconds
+    )
+
+
 async def new_signing_key(
     services: Services, algorithm: Algorithm, max_age_ms: int, timeout_seconds: float
 ) -> SigningKey:
@@ -76,6 +90,7 @@ async def maintain_keys(services: Services) -> None:
                 await store_webhook_key(services, name, PROPOSAL_SECONDS)
         await _rewrap(services)
         await _renew(services)
+        await _seal_chat_urls(services)
     except (UnavailableError, OverloadedError) as error:
         log.debug("event=key-upkeep-postponed: %r", error)  # the next turn tries again
 
@@ -92,6 +107,16 @@ async def _rewrap(services: Services) -> None:
         log.info("event=data-keys-rewrapped count=%d", len(commands))
 
 
+async def _seal_chat_urls(services: Services) -> None:
+    """Those of earlier versions."""
+    for sink in tuple(services.replica.state.outbox.sinks.values()):
+        if (webhook := sink.webhook) is not None and not webhook.sealed_url:
+            url, sealed = await stored_url(services, sink.id, webhook.url, webhook.chat, PROPOSAL_SECONDS)
+            if sealed:
+                url_hash = hashlib.sha256(webhook.url.encode()).digest()
+                await _propose(services, SealChatUrl(sink.id, url_hash, url, sealed), PROPOSAL_SECONDS)
+
+
 async def _renew(services: Services) -> None:
     if not services.replica.state.signing_keys:
         return
@@ -106,7 +131,7 @@ async def _renew(services: Services) -> None:
         await _propose(services, RenewSigningKey(key, newest.id, lost), PROPOSAL_SECONDS)
 
 
-async def _propose(services: Services, command: KeyCommand, timeout_seconds: float) -> None:
+async def _propose(services: Services, command: KeyCommand | SealChatUrl, timeout_seconds: float) -> None:
     try:
         outcome = await services.replica.execute(
             command, scope="keys:", key=None, fingerprint=b"", session_id="", timeout_seconds=timeout_seconds

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from urllib.parse import urlsplit
-
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.scopes import covers
+from deskraft.node.delivery.chat_urls import masked_url, unsealed
 from deskraft.statemachine.accounts.factors.checks import must_step_up
 from deskraft.statemachine.delivery.sinks.model import Webhook
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
@@ -31,14 +30,10 @@ def may_read_kiosk_key(context: RequestContext, kiosk: Kiosk) -> bool:
     return session is not None and acting_user(replica.state, session).role == "admin"
 
 
-def webhook_url(context: RequestContext, webhook: Webhook) -> str:
+def webhook_url(context: RequestContext, sink_id: str, webhook: Webhook) -> str:
     """The URL as the caller may read it. That of a chat is the credential for posting there, so no token reads it."""
     if is_stepped_up(context) or (context.identity().scopes and not webhook.chat):
-        return webhook.url
+        return (
+            unsealed(context.services.secret, context.services.replica.state, sink_id, webhook) or webhook
+        ).url
     return masked_url(webhook.url)
-
-
-def masked_url(url: str) -> str:
-    """Scheme and host, with an ellipsis in place of the path and query."""
-    parts = urlsplit(url)
-    return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}/…"

@@ -10,9 +10,11 @@ from typing import Any
 
 import pytest
 from aiohttp.test_utils import TestClient
+from msgspec import structs
 from standardwebhooks.webhooks import Webhook
 
-from deskraft.api.app import build_app
+from deskraft.api.app import SERVICES, build_app
+from deskraft.api.auth.key_upkeep import maintain_keys
 from deskraft.node.config.delivery import OutboxConfig
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.servers.receiver import Received, answering, hang, receiving
@@ -201,3 +203,24 @@ async def test_a_webhook_for_a_chat(allowing: Node) -> None:
         assert (await changed.json())["chat"] == "slack"
         assert (await (await allowing.post(f"{HOOKS}/{made['id']}/test", {}, admin)).json())["delivered"]
         assert json.loads(receiver.received[0].body) == {"text": "Deskraft: это проверка."}
+
+
+async def test_the_url_of_a_chat_is_stored_encrypted(allowing: Node) -> None:
+    admin, services, state = await allowing.admin(), allowing.client.app[SERVICES], allowing.replica.state
+    async with receiving() as receiver:
+        url = f"{receiver.url}/T0/token"
+        made = await create(allowing, admin, f"{receiver.url}/old-token", chat="slack")
+        path = f"{HOOKS}/{made['id']}"
+        assert "token" not in repr(state.outbox.sinks)
+        for change in ({"url": url}, {"description": "Front desk"}):
+            assert (await (await allowing.patch(path, change, admin)).json())["url"] == url
+            assert "token" not in repr(state.outbox.sinks)
+
+        sink = state.outbox.sinks[made["id"]]  # as version 2 of the rules stored it
+        state.outbox.put_sink(
+            structs.replace(sink, webhook=structs.replace(sink.webhook, url=url, sealed_url=b""))
+        )
+        await maintain_keys(services)
+        assert "token" not in repr(state.outbox.sinks)
+        assert (await allowing.post(f"{path}/test", {}, admin)).ok
+        assert receiver.received[-1].path.endswith("/T0/token")

@@ -203,7 +203,7 @@ def sink_view(context: RequestContext, sink: Sink) -> SinkView:
         why=sink.why,
         next_attempt_at=instant_of_ms(min(row.due_ms for row in held.values())) if held else None,
         revision=sink.revision,
-        url=webhook_url(context, sink.webhook) if sink.webhook is not None else None,
+        url=webhook_url(context, sink.id, sink.webhook) if sink.webhook is not None else None,
     )
 
 

@@ -15,8 +15,8 @@ from aiohttp import web
 from msgspec import UNSET
 
 from deskraft.api.auth.handlers import path_id, require_admin, submit
-from deskraft.api.auth.key_upkeep import store_webhook_key
-from deskraft.api.auth.read_back import masked_url, webhook_url
+from deskraft.api.auth.key_upkeep import store_webhook_key, stored_url
+from deskraft.api.auth.read_back import webhook_url
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
@@ -27,6 +27,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.sinks.schemas import NewWebhookBody, RotateBody, WebhookChangeBody
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.node.delivery.chat_messages import test_line
+from deskraft.node.delivery.chat_urls import LOST, masked_url, unsealed
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.delivery.security_stream import SECURITY_TYPE
 from deskraft.node.delivery.transports import Delivered
@@ -101,15 +102,19 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     tools = context.services.features[WebhookTools]
     await tools.check(body.url)
     sink_id = uuid7(context.services.replica.now_ms())
+    url, sealed = await stored_url(
+        context.services, sink_id, body.url, body.chat or "", context.remaining_seconds()
+    )
     command = CreateWebhook(
         sink_id,
-        body.url,
+        url,
         body.description,
         body.types,
         body.space_ids,
         await _new_key_name(context),
         body.chat or "",
         body.language if body.chat else "",
+        sealed,
     )
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Sink)
@@ -144,9 +149,13 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
         types = webhook.types if body.types is UNSET else body.types
         _check_spaces(state, space_ids)
         _check_security(types, is_narrowed=bool(space_ids or webhook.chat))
+        sealed = webhook.sealed_url
         if url != webhook.url:
             await context.services.features[WebhookTools].check(url)
-        command = ReviseWebhook(sink.id, url, description, types, space_ids)
+            url, sealed = await stored_url(
+                context.services, sink.id, url, webhook.chat, context.remaining_seconds()
+            )
+        command = ReviseWebhook(sink.id, url, description, types, space_ids, sealed)
     outcome = await submit(context, command, body)
     return _answer(context, outcome)
 
@@ -197,8 +206,11 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     """Send a test event, whatever the state of the webhook, and return the result."""
     state, _user = await require_admin(context)
-    sink, webhook = _found(state, context)
+    sink, stored = _found(state, context)
     services = context.services
+    webhook = unsealed(services.secret, state, sink.id, stored)
+    if webhook is None:
+        return json_answer(WebhookTestView(False, None, LOST, 0), context.index)
     now_ms = services.replica.now_ms()
     names = webhook.keys_at(now_ms)
     keys = [
@@ -304,7 +316,7 @@ def _view(context: RequestContext, sink: Sink, webhook: Webhook) -> WebhookView:
     until_ms = webhook.keys[1].until_ms if len(webhook.keys) > 1 else 0
     return WebhookView(
         id=sink.id,
-        url=webhook_url(context, webhook),
+        url=webhook_url(context, sink.id, webhook),
         description=webhook.description,
         types=webhook.types,
         space_ids=webhook.space_ids,

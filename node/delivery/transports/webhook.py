@@ -28,6 +28,7 @@ import msgspec
 from aiohttp.abc import AbstractResolver
 from standardwebhooks.webhooks import Webhook as Signer
 
+from deskraft.node.delivery import chat_urls
 from deskraft.node.delivery.chat_errors import chat_error
 from deskraft.node.delivery.chat_messages import has_message, line_about, payload_of
 from deskraft.node.delivery.cloudevents import story_of
@@ -206,16 +207,19 @@ class WebhookTransport:
                 "its key came from a line that is no longer in the secret file: rotate it", away=True
             )
         message = WebhookMessage(delivery.event_id, delivery.now_ms, msgspec.json.encode(delivery.cloud))
-        if sink.webhook.chat:
-            line = line_about(delivery.event, delivery.state, sink.webhook.language or "en")
+        webhook = chat_urls.unsealed(self._keys.secret, delivery.state, sink.id, sink.webhook)
+        if webhook is None:
+            return Retry(chat_urls.LOST, away=True)
+        if webhook.chat:
+            line = line_about(delivery.event, delivery.state, webhook.language or "en")
             if line is None:  # a dead letter of before
                 return Delivered()
-            message = chat_message(sink.webhook, delivery.event_id, delivery.now_ms, line)
+            message = chat_message(webhook, delivery.event_id, delivery.now_ms, line)
         try:
-            answer = await self._poster.post(sink.webhook.url, message, keys)
+            answer = await self._poster.post(webhook.url, message, keys)
         except PostFailedError as error:
             return Retry(str(error), away=not error.reached)
-        return result_of(answer, sink.webhook)
+        return result_of(answer, webhook)
 
     async def close(self) -> None:
         """Let connections go."""

@@ -28,16 +28,16 @@ class SigningKeys:
     """Makes the secrets of endpoints from their key names."""
 
     def __init__(self, secret: Keyring) -> None:
-        self._secret = secret
+        self.secret = secret
 
     def new_name(self) -> str:
         """The name of a key that is to be, under the line that is active now."""
-        return f"{self._secret.active_kid}.{secrets.token_hex(SALT_BYTES)}"
+        return f"{self.secret.active_kid}.{secrets.token_hex(SALT_BYTES)}"
 
     def raw(self, endpoint_id: str, key_name: str, state: State | None = None) -> bytes | None:
         """The 32 bytes that sign; None when neither the secret file has their line nor `state` its data key."""
         match = _KEY_NAME.fullmatch(key_name)
-        key = unwrap(self._secret, state, "webhook", match[1]) if match else None
+        key = unwrap(self.secret, state, "webhook", match[1]) if match else None
         return None if key is None else hmac.digest(key, f"{endpoint_id} {key_name}".encode(), "sha256")
 
     def shown(self, endpoint_id: str, key_name: str, state: State | None = None) -> str | None:

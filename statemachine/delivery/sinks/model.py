@@ -56,7 +56,7 @@ class Webhook(Record, frozen=True):
 
     `types` are types of CloudEvents that it wants, each whole or with all that begin with it and a dot (as
     `deskraft.booking`); none: all. `keys`: the newest first. `space_ids`: what happens in these spaces alone; none: everything.
-    A `chat` receives text lines in its language instead of events.
+    A `chat` receives text lines in its language instead of events. With `sealed_url`, the encrypted URL, `url` has only its host.
     """
 
     url: str
@@ -66,6 +66,7 @@ class Webhook(Record, frozen=True):
     space_ids: tuple[str, ...] = ()
     chat: Chat = ""
     language: Literal["", "ru", "en"] = ""
+    sealed_url: bytes = b""
 
     def keys_at(self, now_ms: int) -> tuple[str, ...]:
         """The names of the keys that sign at a moment, the newest first."""
@@ -144,6 +145,7 @@ class CreateWebhook(Record, frozen=True, tag=62):
     key_name: str
     chat: Chat = ""
     language: Literal["", "ru", "en"] = ""
+    sealed_url: bytes = b""
 
 
 class ReviseWebhook(Record, frozen=True, tag=63):
@@ -154,6 +156,16 @@ class ReviseWebhook(Record, frozen=True, tag=63):
     description: str
     types: tuple[str, ...]
     space_ids: tuple[str, ...]
+    sealed_url: bytes = b""
+
+
+class SealChatUrl(Record, frozen=True, tag=271):
+    """The leader replaces a URL that an earlier version stored in clear, if its SHA-256 is still `url_hash`."""
+
+    sink_id: str
+    url_hash: bytes
+    url: str
+    sealed_url: bytes
 
 
 class RotateWebhook(Record, frozen=True, tag=64):
@@ -205,6 +217,7 @@ SinkCommand = (
     | Settle
     | CreateWebhook
     | ReviseWebhook
+    | SealChatUrl
     | RotateWebhook
     | SetSink
     | RemoveSink

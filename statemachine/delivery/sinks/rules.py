@@ -20,6 +20,7 @@ The runner schedules deliveries and retries (`node/delivery/outbox.py`): the bac
 from __future__ import annotations
 
 from collections.abc import Iterable
+from hashlib import sha256
 
 from msgspec import structs
 
@@ -36,6 +37,7 @@ from deskraft.statemachine.delivery.sinks.model import (
     ReplayLetters,
     ReviseWebhook,
     RotateWebhook,
+    SealChatUrl,
     SetSink,
     Settle,
     Sink,
@@ -220,6 +222,7 @@ def create_webhook(
         command.space_ids,
         command.chat,
         command.language,
+        command.sealed_url,
     )
     cursor = tables.feed.last or tables.feed.lost_through
     sink = Sink(command.sink_id, "webhook", "active", webhook, cursor, 0, context.now_ms, "")
@@ -241,11 +244,30 @@ def revise_webhook(
     webhook = structs.replace(
         sink.webhook,
         url=command.url,
+        sealed_url=command.sealed_url,
         description=command.description,
         types=command.types,
         space_ids=command.space_ids,
     )
     return _change(tables, context, envelope, structs.replace(sink, webhook=webhook), "revised")
+
+
+@rule(SealChatUrl, session=False, grows=False)
+def seal_chat_url(tables: Tables, context: ApplyContext, _: Envelope, command: SealChatUrl) -> Outcome:
+    """Store a chat's URL encrypted. Emits no event: the URL is the same."""
+    if not _is_url(command) or not command.sealed_url:
+        return context.refuse("malformed")
+    sink = tables.outbox.sinks.get(command.sink_id)
+    webhook = None if sink is None else sink.webhook
+    if (
+        sink
+        and webhook
+        and not webhook.sealed_url
+        and sha256(webhook.url.encode()).digest() == command.url_hash
+    ):
+        webhook = structs.replace(webhook, url=command.url, sealed_url=command.sealed_url)
+        tables.outbox.put_sink(structs.replace(sink, webhook=webhook))
+    return Outcome("ok", context.index, len(context.events))
 
 
 @rule(RotateWebhook, step_up=True)
@@ -370,12 +392,16 @@ def _emit(
 
 def _is_webhook(command: CreateWebhook | ReviseWebhook) -> bool:
     return (
-        0 < len(command.url) <= MAX_URL_CHARS
+        _is_url(command)
         and len(command.description) <= MAX_TEXT_CHARS
         and len(command.types) <= MAX_WEBHOOK_TYPES
         and len(command.space_ids) <= MAX_WEBHOOK_TYPES
         and all(0 < len(each) <= MAX_ID_CHARS for each in (*command.types, *command.space_ids))
     )
+
+
+def _is_url(command: CreateWebhook | ReviseWebhook | SealChatUrl) -> bool:
+    return 0 < len(command.url) <= MAX_URL_CHARS and len(command.sealed_url) <= 5 * MAX_URL_CHARS
 
 
 def _is_key(name: str) -> bool:

@@ -21,8 +21,10 @@ from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
 from standardwebhooks.webhooks import WebhookVerificationError
 
+from deskraft.node.config import data_keys
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.chat_messages import payload_of
+from deskraft.node.delivery.chat_urls import LOST, label_of, masked_url
 from deskraft.node.delivery.cloudevents import cloud_event, story_of
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Retry
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
@@ -553,3 +555,22 @@ async def test_a_certificate_has_to_be_trusted_and_of_that_name() -> None:
             with pytest.raises(PostFailedError, match=r"(?i)certificate"):
                 await poster.post(f"https://hook.test:{receiver.port}/", message("1.0"), [RAW])
     assert len(receiver.received) == 1
+
+
+async def test_a_sealed_chat_url_is_opened_for_delivery() -> None:
+    transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
+    key = data_keys.make(KEYS.secret, "storage", KEYS.secret.active_kid)
+    async with receiving() as receiver:
+        sink = sink_of(masked_url(receiver.url), chat="telegram")
+        state = delivery_to(sink, 0).state
+        state.data_keys[key.id] = key
+        box = data_keys.encrypt(KEYS.secret, state, f"{receiver.url}?chat_id=7".encode(), label_of(sink.id))
+        delivery = delivery_to(
+            sink_of(sink.webhook.url, chat="telegram", sealed_url=box), int(time.time() * 1000)
+        )
+        delivery.state.data_keys.pop(key.id, None)
+        assert await transport.deliver(delivery) == Retry(LOST, away=True)
+        delivery.state.data_keys[key.id] = key
+        assert await transport.deliver(delivery) == Delivered()
+        assert msgspec.json.decode(receiver.received[0].body)["chat_id"] == "7"
+        await transport.close()

@@ -28,6 +28,7 @@ from deskraft.statemachine.delivery.sinks.model import (
     ReplayLetters,
     ReviseWebhook,
     RotateWebhook,
+    SealChatUrl,
     SetSink,
     Settle,
 )
@@ -44,6 +45,7 @@ SIGNING_KEY = key_ring.SigningKey("new", "HS256", b"secret", 0)
 
 fixed(OpenSink("mail", "mail", from_beginning=True))
 fixed(CreateWebhook("new", "https://hooks.example/", "", TYPES, (SPACE,), "key"))
+fixed(SealChatUrl(SINK, bytes(32), "https://hooks.example/…", bytes(1024)))
 fixed(ReviseWebhook(SINK, "https://hooks.example/", "", TYPES, (SPACE,)))
 fixed(RotateWebhook(SINK, "new", 1_000))
 fixed(SetSink(SINK, "paused"))

@@ -1,0 +1,36 @@
+"""The URL of a chat is the credential for posting there, so from version 3 of the rules it is stored encrypted.
+
+`Webhook.url` then holds only the scheme and host, and `sealed_url` the whole URL under a data key (`node.config.data_keys`).
+"""
+
+from __future__ import annotations
+
+from urllib.parse import urlsplit
+
+from msgspec import structs
+
+from deskraft.node.config import data_keys
+from deskraft.node.config.keyring import Keyring
+from deskraft.statemachine.delivery.sinks.model import Webhook
+from deskraft.statemachine.state import State
+
+LOST = "its address was encrypted under a line that is no longer in the secret file: set its URL again"
+
+
+def masked_url(url: str) -> str:
+    """Scheme and host, with an ellipsis in place of the path and query."""
+    parts = urlsplit(url)
+    return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}/…"
+
+
+def label_of(sink_id: str) -> str:
+    """What binds a ciphertext to its webhook."""
+    return f"chat url {sink_id}"
+
+
+def unsealed(secret: Keyring, state: State, sink_id: str, webhook: Webhook) -> Webhook | None:
+    """The webhook with its whole URL; None when its data key is lost."""
+    if not webhook.sealed_url:
+        return webhook
+    url = data_keys.decrypt(secret, state, webhook.sealed_url, label_of(sink_id))
+    return None if url is None else structs.replace(webhook, url=url.decode(), sealed_url=b"")
