@@ -88,7 +88,7 @@ TABLE_RU = (
 TABLE_EN = (
     "Where: Коворкинг на Мясницкой, Стол 1\n"
     "When: Monday, 2 December 2030, 10:00–12:00 (Moscow, UTC+3)\n"
-    "How long: 2 hours\n"
+    "Duration: 2 hours\n"
     "Booking ID: b-1"
 )
 END_RU = (
@@ -283,7 +283,7 @@ def test_own_moves_and_promotions_say_so() -> None:
     asked = WaiterPromoted(None, REQUESTED, 5)  # type: ignore[arg-type]  # the same
     assert told(asked, "en").subject == f"Waiting for approval: {WHAT_EN}"
     assert told(asked, "en").opening.startswith(
-        "A desk you were waiting for opened up. It has to be approved"
+        "A desk you were waiting for opened up. The booking needs staff approval"
     )
 
 
