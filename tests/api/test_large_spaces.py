@@ -3,10 +3,12 @@
 import gzip
 import random
 import zlib
+from types import SimpleNamespace
 
 import pytest
 
 from deskraft.api.booking import suggestions
+from deskraft.api.booking.reports import utilisation_tally
 from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.core.content import Content, JoinedContent, KeptAnswers
 from deskraft.api.spaces.spaces import availability, reader_limits
@@ -146,3 +148,19 @@ async def test_suggestions_equal_those_of_ranking_every_seat(
 
 def every_seat(order, _liked, is_bookable):
     return sorted((each for each in order.values() if is_bookable(each.seat.id)), key=lambda each: each.place)
+
+
+@pytest.mark.parametrize(("others_ms", "most_pauses"), [(0, 1_000), (20, 30)])
+async def test_a_report_gets_its_share_of_a_busy_node(monkeypatch, others_ms: int, most_pauses: int) -> None:
+    """200 ms of work, by a clock of the test's own."""
+    now, pauses = 0.0, 0
+
+    async def others_run(_seconds: float) -> None:
+        nonlocal now, pauses
+        now, pauses = now + others_ms / 1000, pauses + 1
+
+    monkeypatch.setattr(utilisation_tally, "perf_counter", lambda: now)
+    monkeypatch.setattr(utilisation_tally, "asyncio", SimpleNamespace(sleep=others_run))
+    async for _ in utilisation_tally._sliced(range(2_000)):
+        now += 0.0001
+    assert most_pauses / 3 < pauses <= most_pauses

@@ -6,8 +6,8 @@ A local day is cut into the hours that its wall clock shows: one that the clock 
 two. *Open* are the cells within the opening hours by the current rules, times the seats that are listed today, without those out of
 service. So taken may exceed open where hours or seats have been removed since.
 
-The work is done in slices of SLICE_SECONDS between other requests. Each seat is read at one moment; seats that are read later may
-show later bookings. Days that are over do not change.
+The work is done in slices between other requests; on a busy node they are longer, so that a report still ends in time. Each seat is read
+at one moment; seats that are read later may show later bookings. Days that are over do not change.
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.store.occupancy import SeatDays
 
 SLICE_SECONDS = 0.0003  # a timer may wait for several
+MAX_SLICE_SECONDS = 0.01
 HOURS = 24
 MAX_REMEMBERED_DAYS = 2048
 
@@ -107,9 +108,11 @@ async def _sliced(items: Iterable[T]) -> AsyncIterator[T]:
     slice_ends = perf_counter() + SLICE_SECONDS
     for item in items:
         yield item
-        if perf_counter() >= slice_ends:
+        if (paused := perf_counter()) >= slice_ends:
             await asyncio.sleep(0)
-            slice_ends = perf_counter() + SLICE_SECONDS
+            resumed = perf_counter()
+            # Half as long as the others took: a third of the node.
+            slice_ends = resumed + min(max((resumed - paused) / 2, SLICE_SECONDS), MAX_SLICE_SECONDS)
 
 
 async def tally_of(
