@@ -56,6 +56,8 @@ from deskraft.api.booking.bookings import short_routes
 from deskraft.api.booking.passes import imports as pass_imports
 from deskraft.api.booking.passes import routes as passes
 from deskraft.api.booking.reports import booking_report, utilisation
+from deskraft.api.booking.rooms import routes as rooms
+from deskraft.api.booking.rooms import search as room_search
 from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.booking.series import routes as series
 from deskraft.api.cluster import (
@@ -82,7 +84,7 @@ from deskraft.api.core.metrics import RequestMetrics
 from deskraft.api.core.openapi import document
 from deskraft.api.core.serializers import BookingTexts
 from deskraft.api.core.services import FeatureServices
-from deskraft.api.delivery import address_consent, mail_check
+from deskraft.api.delivery import address_consent, guest_replies, mail_check
 from deskraft.api.delivery.calendars import deprecated
 from deskraft.api.delivery.calendars import routes as calendar_feed
 from deskraft.api.delivery.events import routes as events
@@ -156,6 +158,9 @@ API_CALLS = (
     *moves.CALLS,
     *checkin.CALLS,
     *front_desk.CALLS,
+    *room_search.CALLS,
+    *rooms.CALLS,
+    *guest_replies.CALLS,
     *approval.CALLS,
     *people_search.CALLS,
     *who_is_in.CALLS,

@@ -39,6 +39,7 @@ from deskraft.client.events import Events
 from deskraft.client.factors import SecondFactors
 from deskraft.client.models import AuthOptions, Me, Session, User
 from deskraft.client.passes import Passes
+from deskraft.client.rooms import Rooms
 from deskraft.client.spaces import Browsing
 from deskraft.client.sso import SingleSignOn
 
@@ -145,6 +146,11 @@ class Client(
     def people(self) -> People:
         """One's own account beyond logging in, and, for administrators, other people's."""
         return People(self)
+
+    @property
+    def rooms(self) -> Rooms:
+        """Meeting rooms: search, attendees and invitations."""
+        return Rooms(self)
 
     @property
     def groups(self) -> Groups:

@@ -31,6 +31,7 @@ from deskraft.client.admin.webhooks import BlockingWebhooks
 from deskraft.client.assignments import BlockingAssignments
 from deskraft.client.models import Session
 from deskraft.client.passes import BlockingPasses
+from deskraft.client.rooms import BlockingRooms
 
 T = TypeVar("T")
 
@@ -112,6 +113,11 @@ class Client(Blocking):
     def people(self) -> BlockingPeople:
         """One's own account beyond logging in, and, for administrators, other people's."""
         return BlockingPeople(self._client.people, self._run)
+
+    @property
+    def rooms(self) -> BlockingRooms:
+        """Meeting rooms: search, attendees and invitations."""
+        return BlockingRooms(self._client.rooms, self._run)
 
     @property
     def groups(self) -> BlockingGroups:

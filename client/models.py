@@ -47,6 +47,8 @@ Booking = bookings.BookingView
 BookingPage = bookings.BookingsView
 Basket = bookings.BasketView
 Guest = bookings.GuestView
+Attendee = bookings.AttendeeView
+RoomOffer = bookings.RoomOfferView
 Person = bookings.PersonView
 Alternative = bookings.AlternativeView
 Step = bookings.StepView
@@ -129,6 +131,14 @@ class Wish(Struct, frozen=True, omit_defaults=True):
     date: str | None = None
     time: str | None = None
     slots: int = 1
+
+
+class Invitee(Struct, frozen=True, omit_defaults=True):
+    """Somebody to invite to a room booking: a member by `user_id`, or a guest by `name`, with an optional `email`."""
+
+    user_id: str | None = None
+    name: str | None = None
+    email: str | None = None
 
 
 class Session(Struct, frozen=True):

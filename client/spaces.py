@@ -144,33 +144,41 @@ class Browsing(BaseClient):
         """Up to ten members whose login or name matches; for staff and administrators. Raises Refused: "forbidden"."""
         return (await self._read("/api/v1/people", PeopleView, {"search": search}, signed=True)).items
 
-    async def occupancy(self, space_id: str | None, first: str, last: str, by: str = "day") -> Occupancy:
-        """Seat utilisation over an inclusive range of local days; for administrators.
+    async def occupancy(
+        self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
+    ) -> Occupancy:
+        """Utilisation of desks, or of `rooms`, over an inclusive range of local days; for administrators.
 
         `by` is "day", "hour", "seat", "zone", "group", "weekday-hour", or "space", which needs no `space_id`.
         Raises Refused: "report-too-large", "forbidden".
         """
-        return await self._read(_REPORT, Occupancy, _report_query(space_id, first, last, by), signed=True)
+        return await self._read(
+            _REPORT, Occupancy, _report_query(space_id, first, last, by, rooms), signed=True
+        )
 
-    async def occupancy_csv(self, space_id: str | None, first: str, last: str, by: str = "day") -> bytes:
+    async def occupancy_csv(
+        self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
+    ) -> bytes:
         """The same as CSV (RFC 4180) in UTF-8."""
-        query = {**_report_query(space_id, first, last, by), "format": "csv"}
+        query = {**_report_query(space_id, first, last, by, rooms), "format": "csv"}
         return (await self._decided(Call("GET", _REPORT, query), signed=True)).body
 
     async def booking_report(
-        self, space_id: str | None, first: str, last: str, by: str = "day"
+        self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
     ) -> BookingReport:
         """Bookings, attendance and lead times over an inclusive range of local days; for administrators.
 
         `by` is "day", "seat", "zone", "group", "space", or "lead": how long before. Only seats and zones need a `space_id`.
         """
         return await self._read(
-            _BOOKINGS, BookingReport, _report_query(space_id, first, last, by), signed=True
+            _BOOKINGS, BookingReport, _report_query(space_id, first, last, by, rooms), signed=True
         )
 
-    async def booking_report_csv(self, space_id: str | None, first: str, last: str, by: str = "day") -> bytes:
+    async def booking_report_csv(
+        self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
+    ) -> bytes:
         """The same as CSV (RFC 4180) in UTF-8."""
-        query = {**_report_query(space_id, first, last, by), "format": "csv"}
+        query = {**_report_query(space_id, first, last, by, rooms), "format": "csv"}
         return (await self._decided(Call("GET", _BOOKINGS, query), signed=True)).body
 
 
@@ -182,6 +190,6 @@ def _day_path(space_id: str) -> str:
     return f"/api/v1/spaces/{quote(space_id, safe='')}/day"
 
 
-def _report_query(space_id: str | None, first: str, last: str, by: str) -> dict[str, str]:
-    query = {"from": first, "to": last, "by": by}
+def _report_query(space_id: str | None, first: str, last: str, by: str, rooms: bool) -> dict[str, str]:
+    query = {"from": first, "to": last, "by": by} | ({"kind": "room"} if rooms else {})
     return query if space_id is None else {**query, "space_id": space_id}

@@ -18,6 +18,7 @@ from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Iterator, Sequence
 from datetime import datetime
 from functools import cache, partial
+from itertools import compress
 from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo
 
@@ -42,6 +43,7 @@ class Span(NamedTuple):
     space: Space
     start_cell: int
     end_cell: int
+    rooms: bool = False  # of its rooms, instead of its desks
 
 
 class Figures(NamedTuple):
@@ -182,6 +184,20 @@ async def _groups_by_person(state: State) -> dict[int, tuple[str, ...]]:
 
 
 async def _batches(
+    state: State, archive: ArchiveReader | None, spans: Sequence[Span]
+) -> AsyncIterator[Batch]:
+    """The bookings of the spans, each of its kind of seat."""
+    wants_rooms = {span.space.id: span.rooms for span in spans}
+    async for batch in _all_batches(state, archive, spans):
+        rooms = state.spaces.rooms.get(batch.space_id, ())
+        wanted = [(each in rooms) == wants_rooms[batch.space_id] for each in batch.seat_ids]
+        if all(wanted):
+            yield batch
+        elif any(kept := [wanted[seat] for seat in batch.seats]):
+            yield Batch(*batch[:3], *(array(each.typecode, compress(each, kept)) for each in batch[3:]))
+
+
+async def _all_batches(
     state: State, archive: ArchiveReader | None, spans: Sequence[Span]
 ) -> AsyncIterator[Batch]:
     ranges = {span.space.id: (span.start_cell, span.end_cell) for span in spans}

@@ -147,6 +147,11 @@ Code = Literal[
     "too-many-that-day",
     "seated-elsewhere",  # the user has another seat of the space at that time
     "seated-in-another-space",
+    "not-a-room",  # attendees on a desk
+    "other-kind",  # a move between a desk and a room
+    "over-capacity",
+    "room-gap",
+    "too-many-meetings",
     "too-close",  # to another booking of the user
     "too-much-that-day",  # minutes of the user; also the next two
     "too-much-that-week",

@@ -47,6 +47,7 @@ from deskraft.statemachine.booking.checkin.model import CheckinCommand, CheckinE
 from deskraft.statemachine.booking.front_desk.model import FrontDeskCommand, FrontDeskEvent
 from deskraft.statemachine.booking.moves.model import MoveCommand, MoveEvent
 from deskraft.statemachine.booking.passes.model import PassCommand, PassEvent
+from deskraft.statemachine.booking.rooms.model import RoomCommand, RoomEvent
 from deskraft.statemachine.booking.series.model import SeriesCommand
 from deskraft.statemachine.booking.waitlist.model import WaitlistCommand, WaitlistEvent
 from deskraft.statemachine.cluster.backups.model import BackupCommand
@@ -101,6 +102,7 @@ Command = (
     | MoveCommand
     | PassCommand
     | SeriesCommand
+    | RoomCommand
     | WaitlistCommand
     | BackupCommand
     | BootstrapCommand
@@ -142,6 +144,7 @@ Event = (
     | MoveEvent
     | PassEvent
     | WaitlistEvent
+    | RoomEvent
     | BootstrapEvent
     | CalendarEvent
     | MailTextEvent

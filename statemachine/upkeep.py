@@ -18,6 +18,7 @@ from deskraft.statemachine.booking.approval.rules import lapse
 from deskraft.statemachine.booking.checkin.rules import nobody_came
 from deskraft.statemachine.booking.front_desk.rules import forget_guest
 from deskraft.statemachine.booking.passes import rules as passes
+from deskraft.statemachine.booking.rooms import notices as meetings
 from deskraft.statemachine.booking.waitlist import rechecks
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded
 from deskraft.statemachine.booking.waitlist.rules import serve_postponed
@@ -41,6 +42,7 @@ from deskraft.statemachine.store.timers import (
     GUEST_DUE,
     LAPSE_DUE,
     LOT_DUE,
+    MEETING_DUE,
     POSTPONED_DUE,
     RECHECK_DUE,
     REMINDER_DUE,
@@ -123,6 +125,8 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
                 context.record(WaitingEnded(waiter, "expired", context.now_ms))
         elif due.startswith(REMINDER_DUE):
             remind(tables, context, subject_id)
+        elif due.startswith(MEETING_DUE):
+            meetings.on_timer(tables, context, subject_id)
         elif due.startswith(GUEST_DUE):
             forget_guest(tables, context, subject_id)
         elif due.startswith(SECURITY_DUE):

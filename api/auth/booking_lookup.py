@@ -18,6 +18,7 @@ from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.front_desk.model import WriteNote
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
+from deskraft.statemachine.booking.rooms.model import SetAttendees
 from deskraft.statemachine.booking.series.model import CancelSeries, Series
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
@@ -35,9 +36,13 @@ async def find_bookings(replica: Replica, ids: Sequence[str]) -> list[Booking]:
     return [booking for each in ids if (booking := found.get(each))]
 
 
-async def visible_booking(replica: Replica, user: User, booking_id: str) -> Booking:
-    """A booking that the caller may see. Raises `Refusal`."""
+async def visible_booking(
+    replica: Replica, user: User, booking_id: str, *, attended: bool = False
+) -> Booking:
+    """A booking that the caller may see; with `attended` also one that they are invited to. Raises `Refusal`."""
     state = replica.state
+    if attended and (meeting := state.meetings.by_booking.get(booking_id)) and meeting.member(user.id):
+        return state.bookings.by_id[booking_id]
     booking = state.bookings.by_id.get(booking_id) or next(
         iter(await find_bookings(replica, [booking_id])), None
     )
@@ -89,6 +94,9 @@ async def _resolved(replica: Replica, user: User, command: Command, outcome: Out
         if command.from_booking_id not in ("", *series.booking_ids):
             raise Refusal("booking-not-found")
         return replace(outcome, code="ok", result=BasketResult(()))
+    if isinstance(command, SetAttendees):
+        await visible_booking(replica, user, command.booking_id)
+        return replace(outcome, code="booking-completed")
     if not isinstance(
         command, CancelBooking | CheckIn | WriteNote | AnswerRequest | MoveBooking | EndBooking
     ):

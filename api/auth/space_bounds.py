@@ -22,6 +22,7 @@ _FILTERED_BY_QUERY = frozenset(
         "/api/v1/bookings",
         "/history",
         "/api/v1/suggestions",
+        "/api/v1/rooms",
         "/api/v1/admin/reports/occupancy",
         "/api/v1/admin/reports/bookings",
     }

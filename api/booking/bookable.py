@@ -77,10 +77,21 @@ def purpose_of(state: State, query: Mapping[str, Any], reader_id: str, space: Sp
 def seat_filter(
     state: State, space: Space, start_cell: int, slots: int, purpose: Purpose, wanted: Wanted, now_ms: int
 ) -> tuple[decision.Denial | None, Callable[[str], bool] | None]:
-    """Why no seat can be had at a time, or else a test of whether a listed seat is free and can be had."""
+    """Why no seat can be had at a time, or else a test of whether a listed desk is free and can be had; a room, for a room's booking."""
     actor_id, user_id, begun, leaving = purpose
     left_id = "" if leaving is None else leaving.seat_id
-    some_seat = next((seat for seat in space.seats if seat.id != left_id), None)
+    if state.spaces.is_room(space.id, left_id):
+        return (
+            None,
+            lambda seat_id: (
+                seat_id != left_id
+                and wanted.has(state, space.id, seat_id)
+                and state.spaces.is_room(space.id, seat_id)
+                and why_no_room(state, space, seat_id, start_cell, slots, purpose, now_ms) is None
+            ),
+        )
+    rooms = state.spaces.rooms.get(space.id, ())
+    some_seat = next((seat for seat in space.seats if seat.id != left_id and seat.id not in rooms), None)
     if some_seat is None:
         return None, None
     context = ApplyContext(0, now_ms)
@@ -102,6 +113,7 @@ def seat_filter(
         return (
             not state.seat_cells(space.id, seat_id, day) & mask  # the usual reason, and the cheapest to see
             and seat_id != left_id
+            and seat_id not in rooms
             and wanted.has(state, space.id, seat_id)
             and decision.seat_breach(state, context, closed, want, seat_id, leaving) is None
             and (payer is None or payer.breach(seat_id) is None)
@@ -109,3 +121,16 @@ def seat_filter(
         )
 
     return None, is_bookable
+
+
+def why_no_room(
+    state: State, space: Space, seat_id: str, start_cell: int, slots: int, purpose: Purpose, now_ms: int
+) -> decision.Denial | None:
+    """Why one room cannot be had. Each has its own gap and capacity, so each is decided in full."""
+    actor_id, user_id, begun, leaving = purpose
+    want = with_seat(trial_place(state, space, start_cell, slots), seat_id)
+    if not is_free(state, want):
+        return "seat-taken", None
+    return decision.decide(
+        state, ApplyContext(0, now_ms), actor_id, want, user_id, begun=begun, leaving=leaving
+    )

@@ -47,6 +47,8 @@ MOVE_PROBLEMS = (
     "booking-completed",
     "booking-cancelled",
     "booking-begun",
+    "other-kind",
+    "over-capacity",
     "booking-changed",
     "too-late-to-cancel",
     "too-many-changes",

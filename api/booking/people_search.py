@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from aiohttp import web
 
 from deskraft.api.auth.login_names import canonical_login
@@ -50,23 +52,33 @@ async def search(context: RequestContext, _: None) -> web.Response:
 
     Blocked users and service accounts are left out. Without a search the list is empty.
     """
-    state = await _state_for_staff(context)
+    found = await matching_people(context, await _state_for_staff(context), lambda *_: True)
+    return json_answer(found, context.index)
+
+
+async def matching_people(
+    context: RequestContext, state: State, may_find: Callable[[User, bool], bool]
+) -> PeopleView:
+    """The best matches of the query's search. `may_find` is asked about each, and whether it is the exact login."""
     words = context.query.get("search", "").split()
     exact = _by_login(state, context.request.query.get("search", "").strip())
-    first = [exact] if exact is not None and _can_be_offered(state, exact) else []
+    first = [exact] if exact is not None and _can_be_offered(state, exact) and may_find(exact, True) else []
     others: list[User] = []
     user_ids = state.accounts.user_ids
     async for start in paced(range(0, len(user_ids) if words else 0, _USERS_PER_TURN), per_turn=1):
         for user_id in user_ids.slice(start, _USERS_PER_TURN):
             user = state.accounts.users[user_id]
             text = searched_text(user)
-            if all(word in text for word in words) and user is not exact and _can_be_offered(state, user):
+            if (
+                all(word in text for word in words)
+                and user is not exact
+                and _can_be_offered(state, user)
+                and may_find(user, False)
+            ):
                 (first if all(f" {word}" in text for word in words) else others).append(user)
         if len(first) >= MAX_MATCHES:
             break
-    return json_answer(
-        PeopleView([person_view(each) for each in (first + others)[:MAX_MATCHES]]), context.index
-    )
+    return PeopleView([person_view(each) for each in (first + others)[:MAX_MATCHES]])
 
 
 async def _state_for_staff(context: RequestContext) -> State:

@@ -296,6 +296,21 @@ KINDS: dict[str, Kind] = {
         "You have a seat in another space then",
         "One of the two spaces wants people to sit nowhere else.",
     ),
+    "not-a-room": Kind(422, "Only a room can have attendees", "Book a room, or leave out `attendees`."),
+    "other-kind": Kind(
+        422, "A booking cannot move between a desk and a room", "Cancel it and make a new booking."
+    ),
+    "over-capacity": Kind(
+        422, "The room is too small", "It holds `limit` people, including the organiser. Choose a larger one."
+    ),
+    "room-gap": Kind(
+        409,
+        "That is too close to another booking of the room",
+        "It stays empty for `limit` minutes in between.",
+    ),
+    "too-many-meetings": Kind(
+        409, "No more people can be invited", "An attendee, or the cluster, has too many meetings."
+    ),
     "too-close": Kind(
         409, "That is too close to another booking of yours", "This space wants `limit` minutes between two."
     ),

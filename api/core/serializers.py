@@ -7,20 +7,24 @@ from collections.abc import Iterable, Sequence
 from datetime import date
 from typing import Literal
 
+from msgspec.structs import replace
+
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
+from deskraft.api.core.people import person_view
 from deskraft.statemachine.accounts.users.model import GUEST, User
 from deskraft.statemachine.booking.approval.held_places import approved_place
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import is_retired as is_seat_retired
 from deskraft.statemachine.booking.deadlines import check_in_due_ms
-from deskraft.statemachine.booking.policies import closed_zones
+from deskraft.statemachine.booking.policies import closed_zones, may_act_for
+from deskraft.statemachine.booking.rooms.model import Meeting
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Hours, Policy, Seat, Space, SpecialDays
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import MeView, UserView
-from deskraft.wire.bookings import AlternativeView, BookingView, GuestView
+from deskraft.wire.bookings import AlternativeView, AttendeeView, BookingView, GuestView
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.spaces import (
     DayPartView,
@@ -135,6 +139,8 @@ def space_view(space: Space, state: State, reader_id: str) -> SpaceView:
         ],
         anonymous=rules.anonymous,
         keep_history_months=rules.keep_history_months,
+        room_policy=None if rules.room_policy is None else policy_view(rules.room_policy),
+        room_gap_minutes=rules.room_gap_minutes,
         seat_fields=[
             SeatFieldView(each.id, each.name, each.kind, each.unit or None, list(each.options))
             for each in rules.seat_fields
@@ -211,6 +217,8 @@ class BookingTexts:
 
     def text(self, booking: Booking, state: State, status: Status, reader_id: str) -> bytes:
         """`booking_view`, encoded."""
+        if booking.id in state.meetings.by_booking:  # differs by reader, and names people
+            return encode(booking_view(booking, state, status, reader_id))
         space = state.spaces.by_id.get(booking.space_id)
         # Bookings that were erased together share a revision.
         key = (
@@ -244,7 +252,7 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
     zone = zone_of(space.timezone if space else "UTC")
     details = state.bookings.details_of(booking)
     due_ms = check_in_due_ms(state, booking)
-    return BookingView(
+    view = BookingView(
         id=booking.id,
         space_id=booking.space_id,
         seat_id=booking.seat_id,
@@ -263,6 +271,32 @@ def booking_view(booking: Booking, state: State, status: Status, reader_id: str)
         subject=subject_of(booking, state) or None if reader_id == booking.user_id else None,
         check_in_by=instant_of_ms(due_ms, zone) if due_ms else None,
         approved_place=approved_place_view(booking, state) if status == "requested" else None,
+    )
+    meeting = state.meetings.by_booking.get(booking.id)
+    return view if meeting is None else _with_attendees(view, booking, meeting, state, reader_id)
+
+
+def _with_attendees(
+    view: BookingView, booking: Booking, meeting: Meeting, state: State, reader_id: str
+) -> BookingView:
+    """An attendee sees the title and the organiser; the note and the guests' addresses only if they may change the booking."""
+    attends = meeting.member(reader_id) is not None
+    manages = not attends or may_act_for(state, reader_id, booking.user_id, booking.space_id)
+    attendees = []
+    for each in meeting.attendees:
+        user = state.accounts.users.get(each.user_id)
+        if name := each.name if user is None else user.display_name or user.login:  # else removed or erased
+            email, withheld = (each.email or None, each.withheld) if manages else (None, False)
+            attendees.append(AttendeeView(each.user_id or None, name, each.status, email, withheld))
+    if not attends:
+        return replace(view, attendees=attendees)
+    organiser = state.accounts.users.get(booking.user_id)
+    return replace(
+        view,
+        attendees=attendees,
+        organiser=None if organiser is None else person_view(organiser),
+        subject=subject_of(booking, state) or None,
+        note=view.note if manages else None,
     )
 
 
@@ -324,6 +358,8 @@ def booking_etag(booking: Booking, state: State, status: Status, reader_id: str)
     derived = "" if status == booking.status else status
     withheld = reader_id != booking.user_id and bool(subject_of(booking, state))
     rules_revision = space.revision if space is not None and changed_since else ""
+    if booking.id in state.meetings.by_booking:
+        return etag(booking.revision, encode(booking_view(booking, state, status, reader_id)))
     return etag(booking.revision, derived, rules_revision, withheld, check_in_due_ms(state, booking))
 
 

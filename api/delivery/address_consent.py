@@ -80,10 +80,9 @@ async def ask(context: RequestContext, _: None) -> web.Response:
 
     Changes nothing, because mail scanners follow links.
     """
-    _read(context)
+    read_link(context)
     words = _words(context)
-    button = f'<form method="post"><button>{html.escape(words.button)}</button></form>'
-    return _page(context, words.question, button)
+    return plain_page(context, words.title, words.question, words.button)
 
 
 @CALLS.post(
@@ -100,7 +99,7 @@ async def decline(context: RequestContext, _: None) -> web.Response:
 
     Blocks codes for 180 days, and removes the address from the account unless it was confirmed. Also serves RFC 8058.
     """
-    user_id, mailbox = _read(context)
+    user_id, mailbox = read_link(context)
     state = context.services.replica.state
     if mailbox not in state.notifications.declined or names_unconfirmed(state, user_id, mailbox):
         outcome = await context.execute(
@@ -108,28 +107,32 @@ async def decline(context: RequestContext, _: None) -> web.Response:
         )
         if not outcome.ok:
             raise Refusal(outcome.code)
-    return _page(context, _words(context).done)
+    words = _words(context)
+    return plain_page(context, words.title, words.done)
 
 
-def _read(context: RequestContext) -> tuple[str, str]:
+def read_link(context: RequestContext) -> tuple[str, str]:
+    """Whom the signed link in the path names, and its mailbox. Raises `Refusal`."""
     found = context.services.refusal_links.read(context.request.match_info["link"])
     if found is None:
         raise Refusal("not-found", "This link is not whole. Copy all of it from the email.")
     return found
 
 
-def _language(context: RequestContext) -> Literal["ru", "en"]:
+def language_of(context: RequestContext) -> Literal["ru", "en"]:
+    """The language of the reader's browser."""
     accepted = context.request.headers.get("Accept-Language", "").lower().split(",")
     return "ru" if any(each.strip().startswith("ru") for each in accepted) else "en"
 
 
 def _words(context: RequestContext) -> _Words:
-    return _WORDS[_language(context)]
+    return _WORDS[language_of(context)]
 
 
-def _page(context: RequestContext, text: str, more: str = "") -> web.Response:
-    language = _language(context)
-    title = html.escape(_WORDS[language].title)
+def plain_page(context: RequestContext, title: str, text: str, button: str = "") -> web.Response:
+    """A page without scripts; its button posts to the same address."""
+    language, title = language_of(context), html.escape(title)
+    more = f'<form method="post"><button>{html.escape(button)}</button></form>' if button else ""
     body = (
         f'<!DOCTYPE html>\n<html lang="{language}"><head><meta charset="utf-8">'
         f'<meta name="viewport" content="width=device-width"><title>{title}</title><style>{_STYLE}</style></head>\n'

@@ -101,6 +101,8 @@ class Premises:
         seat_fields: Sequence[SeatField] | None = None,
         anonymous: bool | None = None,
         keep_history_months: int | None = None,
+        room_policy: Mapping[str, int | bool] | None = None,
+        room_gap_minutes: int | None = None,
         retired: bool | None = None,
         reason: str = "",
         agreed: Agreed = NOTHING_AGREED,
@@ -113,7 +115,8 @@ class Premises:
         """
         body = _given(
             name=name, timezone=timezone, slot_minutes=slot_minutes, hours=hours, policy=policy, retired=retired,
-            day_parts=day_parts, anonymous=anonymous, keep_history_months=keep_history_months,
+            day_parts=day_parts, anonymous=anonymous, keep_history_months=keep_history_months, room_policy=room_policy,
+            room_gap_minutes=room_gap_minutes,
         )  # fmt: skip
         if zone_rules is not None:
             body["zone_rules"] = [
@@ -196,10 +199,12 @@ class Premises:
         turn: int | None = None,
         size: tuple[int, int] | None = None,
         offset: tuple[int, int] | None = None,
+        kind: str | None = None,
+        capacity: int | None = None,
         key: str | None = None,
     ) -> SpaceChange:
         """Add a seat; `turn` is its rotation on the plan of its `floor`: clockwise, in degrees. `size` and `offset` (from `place`) are
-        in hundredths of the plan's unit. Without `label`, `seat_id` may be a name in any script.
+        in hundredths of the plan's unit. Without `label`, `seat_id` may be a name in any script. The `kind` "room" needs a `capacity`.
 
         Raises Refused: "seat-exists", "too-many-seats".
         """
@@ -209,7 +214,7 @@ class Premises:
             "attributes": list(attributes),
             **_given(label=label, fields=fields, floor=floor, turn=turn),
         }
-        body |= _geometry(place, size, offset)
+        body |= _geometry(place, size, offset) | _given(kind=kind, capacity=capacity)
         return await self._client.send("POST", _path(space_id) + "/seats", body, SpaceChange, key=key)
 
     async def revise_seat(
@@ -226,6 +231,8 @@ class Premises:
         turn: int | None = None,
         size: tuple[int, int] | None = None,
         offset: tuple[int, int] | None = None,
+        kind: str | None = None,
+        capacity: int | None = None,
         retired: bool | None = None,
         outages: Sequence[Outage] | None = None,
         reason: str = "",
@@ -244,7 +251,7 @@ class Premises:
             turn=turn,
             retired=retired,
         )
-        body |= _geometry(place, size, offset)
+        body |= _geometry(place, size, offset) | _given(kind=kind, capacity=capacity)
         if outages is not None:
             body["outages"] = [
                 {"starts_at": each.starts_at.isoformat(), "ends_at": each.ends_at.isoformat(), "reason": each.reason or ""}

@@ -304,6 +304,9 @@ class ExportView(Struct, frozen=True):
     ] = {}
     factors: Annotated[list[FactorView], Meta(description="Second factors.")] = []
     identities: Annotated[list[IdentityView], Meta(description="Links to identity providers.")] = []
+    meetings: Annotated[
+        list[BookingView], Meta(description="Room bookings that the user is invited to.")
+    ] = []
     passes: Annotated[PassesView | None, Meta(description="Balances and the ledger, in the first part.")] = (
         None
     )

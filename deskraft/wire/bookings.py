@@ -59,6 +59,36 @@ class PeopleView(Struct, frozen=True):
     items: list[PersonView]
 
 
+class AttendeeView(Struct, frozen=True):
+    """Somebody who is invited to a room booking. A guest has no `user_id`."""
+
+    user_id: str | None
+    name: Annotated[str, Meta(description="A guest's name; a member's display name, or else their login.")]
+    status: Annotated[str, known("invited", "declined")]
+    email: Annotated[str | None, Meta(description="A guest's. Other attendees are not shown it.")] = None
+    email_withheld: Annotated[
+        bool, Meta(description="The guest has opted out or a daily limit was reached: tell them yourself.")
+    ] = False
+
+
+class RoomOfferView(Struct, frozen=True):
+    """A room that is free, and large enough."""
+
+    space_id: str
+    seat_id: str
+    label: str
+    capacity: int
+    starts_at: Instant
+    ends_at: Instant
+    slots: int
+
+
+class RoomOffersView(Struct, frozen=True):
+    """The smallest rooms first."""
+
+    items: list[RoomOfferView]
+
+
 class BookingView(Struct, frozen=True):
     """A booking; `completed` means that it was confirmed and its end is past. What is `requested` holds the seat until staff has approved
     it, and is `confirmed` then, or `declined`. A guest's has no `user_id`.
@@ -80,7 +110,7 @@ class BookingView(Struct, frozen=True):
     note: str | None
     seat_unavailable: SeatUnavailable = False
     subject: Annotated[
-        str | None, Meta(description="What one wrote for oneself; null to everybody else.")
+        str | None, Meta(description="The title. Null to all but its user and its attendees.")
     ] = None
     check_in_by: Annotated[
         Instant | None,
@@ -89,6 +119,12 @@ class BookingView(Struct, frozen=True):
         ),
     ] = None
     approved_place: ApprovedPlace = None
+    attendees: Annotated[
+        list[AttendeeView], Meta(description="Of a room booking. The list is kept for a month after it.")
+    ] = []
+    organiser: Annotated[
+        PersonView | None, Meta(description="Set when the reader is an attendee: whose booking it is.")
+    ] = None
 
 
 class BookingsView(Struct, frozen=True):

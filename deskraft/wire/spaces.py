@@ -295,6 +295,8 @@ class SpaceView(Struct, frozen=True):
     keep_history_months: Annotated[
         int, Meta(description="Months after which it is forgotten whose a booking was; 0: never.")
     ] = 0
+    room_policy: Annotated[PolicyView | None, Meta(description="For rooms; `policy` is for desks.")] = None
+    room_gap_minutes: Annotated[int, Meta(description="A room stays empty so long between bookings.")] = 0
 
 
 class SpacesView(Struct, frozen=True):

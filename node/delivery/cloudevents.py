@@ -65,6 +65,7 @@ from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, Bookin
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.passes.model import PassesChanged, in_units
+from deskraft.statemachine.booking.rooms.model import AttendeeDeclined, AttendeeNotified
 from deskraft.statemachine.booking.waitlist.model import (
     WaiterPromoted,
     WaitingBegun,
@@ -551,6 +552,26 @@ def _colleague_booked(event: ColleagueBooked) -> EventStory:
     return EventStory(name, f"users/{event.user_id}", event.at_ms, data, users, (event.booking.space_id,))
 
 
+def _attendee_notified(event: AttendeeNotified) -> EventStory:
+    """For that attendee only; a guest has no `user_id`. It shares the booking's subject, so its mails keep their order."""
+    data = {**_attendance(event), "notice": event.notice}
+    users, spaces = _owners(event.user_id) if event.user_id else (), (event.booking.space_id,)
+    return EventStory(
+        "deskraft.meeting.notified", f"bookings/{event.booking.id}", event.at_ms, data, users, spaces
+    )
+
+
+def _attendee_declined(event: AttendeeDeclined) -> EventStory:
+    """For the organiser."""
+    users, spaces = _owners(event.booking.user_id), (event.booking.space_id,)
+    subject = f"bookings/{event.booking.id}"
+    return EventStory("deskraft.meeting.declined", subject, event.at_ms, _attendance(event), users, spaces)
+
+
+def _attendance(event: AttendeeNotified | AttendeeDeclined) -> Data:
+    return {"booking_id": event.booking.id, "user_id": event.user_id or None, **_place_of(event.booking)}
+
+
 def _requests_waiting(event: RequestsWaiting) -> EventStory:
     data = {"user_id": event.user_id, "space_id": event.space_id, "waiting": event.waiting}
     name, users = "deskraft.user.requests-waiting", _owners(event.user_id)
@@ -642,6 +663,8 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     ReportDue: _report_due,
     MailTextSet: _mail_text_set,
     ColleagueBooked: _colleague_booked,
+    AttendeeNotified: _attendee_notified,
+    AttendeeDeclined: _attendee_declined,
     RequestsWaiting: _requests_waiting,
     SinkChanged: _sink_changed,
     ClusterBorn: _born,

@@ -5,7 +5,8 @@ Why here: a program that has a booking from a mail and from a feed must see one 
 What readers rely on.
 - `UID` is the booking's id and the cluster's name: the same for as long as the booking exists, moved or cancelled.
 - `SEQUENCE` is the log index of the booking's revision: it grows with every change. RFC 5545 gives it 31 bits.
-- A booking leaves its owner free for meetings. Only in the calendar of a seat or space does it count as busy. Outlook needs its own two
+- A desk leaves its owner free for meetings. A room counts as busy, and so does any booking in the calendar of a seat or space.
+  Outlook needs its own two
   properties for that: without them it shows an invitation as tentative (MS-OXCICAL).
 - Times are UTC, so no `VTIMEZONE` has to be right.
 """
@@ -22,7 +23,7 @@ from deskraft.statemachine.spaces.spaces.model import Space
 MAX_SEQUENCE = 2**31 - 1
 MAX_LINE_OCTETS = 75  # without the line break (RFC 5545, 3.1)
 
-_BUSY = ("TRANSP:OPAQUE",)
+_BUSY = ("TRANSP:OPAQUE", "X-MICROSOFT-CDO-BUSYSTATUS:BUSY", "X-MICROSOFT-CDO-INTENDEDSTATUS:BUSY")
 _FREE = ("TRANSP:TRANSPARENT", "X-MICROSOFT-CDO-BUSYSTATUS:FREE", "X-MICROSOFT-CDO-INTENDEDSTATUS:FREE")
 
 

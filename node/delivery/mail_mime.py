@@ -61,6 +61,8 @@ class CalendarPart:
     booking: Booking
     space: Space | None
     changed_ms: int
+    busy: bool = False  # a meeting blocks its time, and a desk does not
+    title: str = ""
 
     @property
     def method(self) -> str:
@@ -162,7 +164,13 @@ def _calendar(method: str, parts: Sequence[CalendarPart], sender: Sender, *atten
     ]
     for part in parts:
         lines += event_lines(
-            part.booking, part.space, sender.cluster, part.changed_ms, (organizer, *attendees)
+            part.booking,
+            part.space,
+            sender.cluster,
+            part.changed_ms,
+            (organizer, *attendees),
+            part.title,
+            busy=part.busy,
         )
     return content([*lines, "END:VCALENDAR"])
 

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import GUEST, NOBODY
 from deskraft.statemachine.archive.rows import Facts, Personal, Row
-from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS
+from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS, rooms_key
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.policies import DECISION_VERSION, MINUTE_MS, policy_for
@@ -67,11 +67,16 @@ def sweep(tables: Tables, payload: bytes, commands: int) -> None:
 
 def is_needed(tables: Tables, booking: Booking) -> bool:
     """Whether a timer still refers to it, or a pause between bookings or the rest of a series may still be counted from it."""
-    policy = policy_for(tables, booking.user_id, booking.space_id) if booking.status in LIVE else None
+    policy = (
+        policy_for(tables, booking.user_id, booking.space_id, booking.seat_id)
+        if booking.status in LIVE
+        else None
+    )
     if policy is not None and booking.end_cell * CELL_MS + policy.gap_minutes * MINUTE_MS > tables.now_ms:
         return True
     return (
         booking.user_id == GUEST
+        or booking.id in tables.meetings.by_booking
         or booking.id in tables.requests.open
         or booking.id in tables.check_ins.expected
         or booking.id in tables.notifications.reminders
@@ -136,7 +141,10 @@ def _keep_usage(tables: Tables, booking: Booking) -> None:
         and booking.user_id not in NOBODY
         and booking.start_cell >= tables.now_ms // CELL_MS - USAGE_KEPT_CELLS
     ):
-        tables.archive.add_usage(booking)
+        is_room = tables.spaces.is_room(booking.space_id, booking.seat_id)
+        tables.archive.add_usage(
+            replace(booking, space_id=rooms_key(booking.space_id)) if is_room else booking
+        )
 
 
 def _facts(booking: Booking) -> Facts:
@@ -207,6 +215,6 @@ def erase_archived(tables: Tables, user_id: str) -> None:
     tables.series_positions.forget(
         user_id, (each.id for each in tables.bookings.series_by_user.get(user_id, ()))
     )
-    tables.archive.forget_usage(user_id, tables.spaces.by_id)
+    tables.archive.forget_usage(user_id, [*tables.spaces.by_id, *map(rooms_key, tables.spaces.by_id)])
     tables.archive.erased.append(user_id)
     tables.archive.note_redaction(tables.now_ms)

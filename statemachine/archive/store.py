@@ -19,6 +19,11 @@ USAGE_PERIOD_CELLS = 8 * CELLS_PER_DAY  # usage is dropped a period at a time
 USAGE_KEPT_CELLS = 40 * CELLS_PER_DAY  # the month in which a booking that is still running may have begun
 
 
+def rooms_key(space_id: str) -> str:
+    """What stands for the space in the usage of its rooms, which have quotas of their own."""
+    return f"{space_id}\0rooms"
+
+
 class ArchiveMark(Record, frozen=True):
     """The progress of the archive and of the sweep."""
 

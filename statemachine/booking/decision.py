@@ -5,7 +5,7 @@ can be booked. It judges the difference between before and after, in this order:
 
 1. the place: it exists, is open and is not past (`bookings/placement.py`);
 2. what a change gives up: the cancellation cutoff;
-3. the seat: who may sit there (`seat_breach`);
+3. the seat: who may sit there (`seat_breach`), and a room's capacity and gap (`rooms/limits.py`);
 4. what the person gains: the limits of their policy (`personal_limits.py`);
 5. what it costs: their passes (`passes/charging.py`), which bind a member even when an administrator books for them.
 
@@ -28,6 +28,7 @@ from deskraft.statemachine.booking.bookings.placement import (
 )
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.policies import DECISION_VERSION, Breach, covers
+from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MS
@@ -53,7 +54,7 @@ def decide(
     """Why the actor may not book a place, or None. The actor "" is an anonymous reader.
 
     `for_user_id`: whose booking it will be, when not the actor's. `begun`: the place may have begun. `leaving`: the booking that moves
-    there. `beside`: the places that the same command books before it. `any_seat`: the seat stands for all, and the caller asks
+    there. `beside`: the places that the same command books before it. `any_seat`: the desk stands for all desks, and the caller asks
     `seat_breach` and a `Payer` about each. `exempt`: the actor is known to be an administrator, and the caller sees to the passes.
     """
     fault = (
@@ -65,6 +66,8 @@ def decide(
         return fault, None
     if not (tables.spaces.rules or tables.accounts.own_limits):
         return None
+    if leaving is not None and tables.spaces.rooms and (misfit := rooms.move_breach(tables, leaving, want)):
+        return misfit
     user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     payer = (
         None if any_seat or exempt else payer_for(tables, context, actor_id, user_id, want, leaving, beside)
@@ -80,6 +83,8 @@ def decide(
         if (breach := _cutoff_breach(tables, context, actor_id, leaving, want)) is not None:
             return breach
         held = _nearest_held(tables, leaving, want)
+    if tables.spaces.rooms and (breach := rooms.gap_breach(tables, want, leaving, beside)) is not None:
+        return breach
     rules = tables.spaces.rules.get(want.space_id)
     if rules is not None:
         context.work += len(rules.zones) // 2 + len(rules.group_policies) // 16

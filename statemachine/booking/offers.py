@@ -35,9 +35,12 @@ def alternatives_to(
         return deprecated.free_places(tables, whose, want)
     closed = policies.closed_zones(tables, whose, want.space_id)
     payer = payer_for(tables, context, actor_id, for_user_id or actor_id, want, beside=beside)
+    is_room = spaces.is_room(want.space_id, want.seat_id)
 
     def may(seat_id: str, start_cell: int) -> bool:
-        if start_cell == want.start_cell and leaving is None:  # the time has been judged
+        if spaces.is_room(want.space_id, seat_id) != is_room:
+            return False
+        if start_cell == want.start_cell and leaving is None and not is_room:  # the time has been judged
             if payer is not None and payer.breach(seat_id) is not None:
                 return False
             return decision.seat_breach(tables, context, closed, want, seat_id) is None

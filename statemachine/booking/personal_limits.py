@@ -5,6 +5,8 @@ one. The exception is a later start on another date: a booking counts on the dat
 
 **Held** are live bookings, the approved places of changes that wait for approval, and the used part of cancelled bookings
 (`bookings/usage.py`). Horizons and notice are elapsed time.
+
+**Rooms and desks** are counted apart: a place is compared only with what the person holds of the same kind.
 """
 
 from __future__ import annotations
@@ -12,7 +14,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 
 from deskraft.statemachine.accounts.users.model import NOBODY
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
+from deskraft.statemachine.archive.store import rooms_key
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.policies import (
     DAY_MS,
@@ -40,7 +43,7 @@ class Change:
     """A wanted place, compared with what its user holds."""
 
     __slots__ = (
-        "actor_id", "beside", "context", "end", "gained", "had", "leaving_id", "policy", "start", "tables", "user_id", "want",
+        "actor_id", "beside", "context", "end", "gained", "had", "leaving_id", "policy", "room", "start", "tables", "user_id", "want",
     )  # fmt: skip
 
     def __init__(
@@ -56,6 +59,7 @@ class Change:
     ) -> None:
         self.tables, self.context, self.actor_id, self.user_id = tables, context, actor_id, user_id
         self.policy, self.want, self.beside = policy, want, beside
+        self.room = tables.spaces.is_room(want.space_id, want.seat_id)
         self.start, self.end = start, end = range_of(want)
         self.leaving_id = "" if leaving is None else leaving.id
         self.had = had = leaving if leaving is not None and leaving.space_id == want.space_id else None
@@ -63,6 +67,11 @@ class Change:
         if had is not None:
             around = (start, min(end, had.start_cell)), (max(start, had.end_cell), end)
             self.gained = [(first, last) for first, last in around if first < last]
+
+    def is_alike(self, place: Booking | BookSeat | Alternative) -> bool:
+        """Whether a place is of the wanted kind: a room, or a desk."""
+        rooms = self.tables.spaces.rooms
+        return not rooms or (place.seat_id in rooms.get(place.space_id, ())) == self.room
 
     def gains_in(self, first: int, last: int) -> bool:
         """Whether any of the gained time lies in a range."""
@@ -74,12 +83,16 @@ class Change:
         places = [
             (each.id, each.space_id, each.start_cell, each.end_cell)
             for each in bookings_of(tables, user_id, first, last)
+            if self.is_alike(each)
         ]
-        places += [(each.booking_id, each.space_id, *range_of(each)) for each in self.beside]
+        places += [
+            (each.booking_id, each.space_id, *range_of(each)) for each in self.beside if self.is_alike(each)
+        ]
         for booking_id, place in tables.requests.approved_of(user_id).items():
-            places.append((booking_id, place.space_id, place.start_cell, place.end_cell))
+            if self.is_alike(place):
+                places.append((booking_id, place.space_id, place.start_cell, place.end_cell))
         for each in tables.bookings.partly_used(user_id, self.want.space_id) if used else ():
-            if used_cells(each) > SHORT_VISIT_CELLS:
+            if used_cells(each) > SHORT_VISIT_CELLS and self.is_alike(each):
                 places.append((each.id, each.space_id, each.start_cell, each.cancelled_at_ms // CELL_MS))
         return (each for each in places if each[2] < last and first < each[3] and each[0] != self.leaving_id)
 
@@ -106,15 +119,29 @@ class Change:
 
         def present(booking_id: str) -> int:
             booking = tables.bookings.by_id[booking_id]
-            return counted(booking.space_id, booking.start_cell, booking.end_cell)
+            return counted(booking.space_id, booking.start_cell, booking.end_cell) * self.is_alike(booking)
 
         own = present(self.leaving_id) if self.leaving_id else 0
         others = tables.bookings.booked_cells(user_id, space_id, first, last) - own
-        others += tables.archive.used_cells(user_id, space_id, first, last)
-        others += sum(counted(each.space_id, *range_of(each)) for each in self.beside)
+        if space_id in tables.spaces.rooms:
+            held = list(bookings_of(tables, user_id, first, last))
+            self.context.work += len(held)
+            others -= sum(
+                counted(each.space_id, each.start_cell, each.end_cell)
+                for each in held
+                if not self.is_alike(each)
+            )
+        others += tables.archive.used_cells(
+            user_id, rooms_key(space_id) if self.room else space_id, first, last
+        )
+        others += sum(counted(each.space_id, *range_of(each)) for each in self.beside if self.is_alike(each))
         used = tables.bookings.partly_used(user_id, space_id)
-        others += sum(used_cells(each) for each in used if first <= each.start_cell < last)
+        others += sum(
+            used_cells(each) for each in used if first <= each.start_cell < last and self.is_alike(each)
+        )
         for booking_id, place in tables.requests.approved_of(user_id).items():
+            if not self.is_alike(place):
+                continue
             more = max(0, counted(place.space_id, place.start_cell, place.end_cell) - present(booking_id))
             if booking_id == self.leaving_id:
                 own += more
@@ -133,7 +160,7 @@ def first_breach(
     beside: Sequence[BookSeat],
 ) -> Breach | None:
     """The first limit that a valid place would break. Its `Limit` says when the breach expires, or the earliest start that complies."""
-    policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
+    policy = policy_for(tables, user_id, want.space_id, want.seat_id) or NO_POLICY
     if policy == NO_POLICY and not tables.spaces.exclusive and user_id not in tables.accounts.own_limits:
         return None
     context.work += lookup_work(tables, policy, user_id, want) + len(beside) // 2
@@ -150,7 +177,7 @@ def first_breach(
 
 def most_minutes(tables: Tables, context: ApplyContext, user_id: str, want: BookSeat) -> int | None:
     """How long a new booking on the date of this place may be, by the longest length and what is left of the quotas; None: any length."""
-    policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
+    policy = policy_for(tables, user_id, want.space_id, want.seat_id) or NO_POLICY
     change = Change(tables, context, user_id, user_id, policy, want)
     left = [
         max(0, limit - change.cells_in(*period)[0] * CELL_MINUTES) for _, limit, period in change.quotas()
@@ -190,8 +217,14 @@ def _too_many_live(change: Change) -> Breach | None:
     ahead = [bookings.by_id[each] for each in bookings.upcoming_of(change.user_id, change.tables.now_ms)]
     change.context.work += len(ahead) // 3
     now_cell = change.context.now_ms // CELL_MS
-    ends = sorted(each.end_cell for each in ahead if each.space_id == space_id and each.end_cell > now_cell)
-    beyond = len(ends) + sum(each.space_id == space_id for each in change.beside) - limit
+    ends = sorted(
+        each.end_cell
+        for each in filter(change.is_alike, ahead)
+        if each.space_id == space_id and each.end_cell > now_cell
+    )
+    beyond = (
+        len(ends) + sum(each.space_id == space_id for each in filter(change.is_alike, change.beside)) - limit
+    )
     if beyond < 0:
         return None
     # As many have to end, and one more.
@@ -223,7 +256,7 @@ def _barred(change: Change) -> Breach | None:
 
 def _seated_elsewhere(change: Change) -> Breach | None:
     """Another seat in this space; or in another one, if either of the two forbids that."""
-    exclusive, here = change.tables.spaces.exclusive, change.want.space_id
+    exclusive, here = () if change.room else change.tables.spaces.exclusive, change.want.space_id
     if not (change.policy.one_seat_at_a_time or exclusive):
         return None
     places = change.other_places(change.start, change.end)

@@ -35,8 +35,13 @@ MINUTE_MS = 60_000
 DAY_MS = 24 * 60 * MINUTE_MS
 
 
-def policy_for(tables: Tables, user_id: str, space_id: str) -> Policy | None:
-    """A user's policy in a space: their own policy there, else that of their group, else that of the space; None when nobody has set any."""
+def policy_for(tables: Tables, user_id: str, space_id: str, seat_id: str = "") -> Policy | None:
+    """A user's policy in a space: their own policy there, else that of their group, else that of the space; None when nobody has set any.
+
+    If the seat is a room, it is the space's policy for rooms.
+    """
+    if seat_id and tables.spaces.is_room(space_id, seat_id):
+        return tables.spaces.rules[space_id].room_policy
     own = tables.accounts.own_limits.get(user_id)
     for each in () if own is None else own.policies:
         if each.space_id == space_id:
@@ -141,7 +146,7 @@ def answer_due_ms(
     rules = tables.spaces.rules.get(space_id)
     if (rules is None and user_id not in tables.accounts.own_limits) or is_staff(tables, actor_id, space_id):
         return 0
-    policy = policy_for(tables, user_id, space_id)
+    policy = policy_for(tables, user_id, space_id, want.seat_id)
     minutes = 0 if policy is None else policy.approval_minutes
     zone = zone_name(tables, space_id, want.seat_id)
     for each in () if rules is None else rules.zones:
@@ -181,7 +186,7 @@ def check_cancel_policy(
         end_cell = instead.start_cell + instead.slots * instead.grid.slot_cells
         if instead.start_cell <= booking.start_cell and booking.end_cell <= end_cell:
             return None
-    policy = policy_for(tables, booking.user_id, booking.space_id)
+    policy = policy_for(tables, booking.user_id, booking.space_id, booking.seat_id)
     if policy is None or not policy.cancel_cutoff_minutes or is_staff(tables, actor_id, booking.space_id):
         return None
     cutoff_ms = policy.cancel_cutoff_minutes * MINUTE_MS

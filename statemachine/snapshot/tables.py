@@ -37,6 +37,7 @@ from deskraft.statemachine.booking.assignments.model import Assignment, Assignme
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, BookingDetails
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
 from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
+from deskraft.statemachine.booking.rooms.model import Meeting
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.booking.waitlist.model import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
@@ -453,6 +454,16 @@ def _load_booking_details(tables: Tables, details: BookingDetails) -> None:
     require(details.booking_id in tables.bookings.by_id, "a note on no booking")
     require(details.booking_id not in tables.bookings.details, "notes on a booking twice")
     tables.bookings.put_details(details)
+
+
+@_table("meetings", Meeting, lambda tables, _: listed(tables.meetings.by_booking.values()))
+def _load_meeting(tables: Tables, meeting: Meeting) -> None:
+    members = [each.user_id for each in meeting.attendees if each.user_id]
+    require(meeting.booking_id in tables.bookings.by_id, "attendees of no booking")
+    require(meeting.booking_id not in tables.meetings.by_booking, "a meeting twice")
+    require(len(set(members)) == len(members), "an attendee twice")
+    require(all(each in tables.accounts.users for each in members), "an attendee who is nobody")
+    tables.meetings.put(meeting)
 
 
 @_table("guests_forgotten", int, lambda tables, _: listed(tables.accounts.guests_forgotten))

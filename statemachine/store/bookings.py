@@ -17,6 +17,7 @@ from deskraft.statemachine.booking.bookings.model import (
     FullBooking,
 )
 from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.rooms.store import MeetingStore
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.keys import day_name, days_of
 from deskraft.statemachine.limits import GUEST_KEPT_MS
@@ -42,8 +43,14 @@ class BookingStore:
     """Bookings, series and histories. A booking that ends or moves leaves every index in the same call."""
 
     def __init__(
-        self, views: LivingViews, timers: Timers, changes: LastChanges, never_booked: NeverBookedStore
+        self,
+        views: LivingViews,
+        timers: Timers,
+        changes: LastChanges,
+        never_booked: NeverBookedStore,
+        meetings: MeetingStore,
     ) -> None:
+        self._meetings = meetings
         self._never_booked = never_booked
         self._views = views
         self._changes = changes
@@ -305,6 +312,8 @@ class BookingStore:
         for view in self._views.all():
             view.bookings_before.setdefault(booking.id, before)
         self.by_id[booking.id] = booking
+        if booking.id in self._meetings.by_booking:
+            self._meetings.note_change(booking)
         self._note_change(before, _days(before))
         self._note_change(booking, _days(booking))
 

@@ -20,7 +20,8 @@ class SeatIndex:
         self._by_condition: dict[Condition, int] = {}
         for number, details in enumerate(seats):
             bit = 1 << number
-            self._all |= bit
+            if details is None or details.kind != "room":
+                self._all |= bit
             if details is None:
                 continue
             for attribute in details.attributes:
@@ -30,7 +31,7 @@ class SeatIndex:
                 by_value[each.value] = by_value.get(each.value, 0) | bit
 
     def matching(self, attributes: Iterable[Attribute], conditions: Iterable[Condition]) -> int:
-        """The seats that have all the attributes and meet all the conditions."""
+        """The desks that have all the attributes and meet all the conditions. A room never matches."""
         found = self._all
         for attribute in attributes:
             found &= self._by_attribute.get(attribute, 0)

@@ -86,6 +86,11 @@ class SpaceStore:
             if not self.rooms[space_id]:
                 del self.rooms[space_id]
 
+    def some_desk(self, space: Space) -> str:
+        """The first listed desk, to stand for all of them; empty if there is none."""
+        rooms = self.rooms.get(space.id, ())
+        return next((seat.id for seat in space.seats if seat.id not in rooms), "")
+
     def is_room(self, space_id: str, seat_id: str) -> bool:
         """Whether a seat is a meeting room; any other seat is a desk."""
         return seat_id in self.rooms.get(space_id, ())

@@ -16,6 +16,7 @@ from sys import maxsize
 from deskraft.statemachine.archive.store import ArchiveStore, Positions
 from deskraft.statemachine.booking.bookings.alternatives import Finder
 from deskraft.statemachine.booking.passes.store import PassStore
+from deskraft.statemachine.booking.rooms.store import MeetingStore
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.cluster.keys.model import DataKey, SigningKey
@@ -78,7 +79,8 @@ class Tables:
         self.assignments = self.occupancy.assignments
         self.alternatives = Finder(self.occupancy)
         self.never_booked = NeverBookedStore(self.occupancy)
-        self.bookings = BookingStore(self.views, self.timers, self.changes, self.never_booked)
+        self.meetings = MeetingStore(self.timers)
+        self.bookings = BookingStore(self.views, self.timers, self.changes, self.never_booked, self.meetings)
         self.archive = ArchiveStore()
         self.booking_positions = Positions()
         self.series_positions = Positions()
@@ -145,9 +147,9 @@ class Tables:
         context.work += self.outbox.forget_user(user_id) // 2
 
     def find_erasing(self) -> None:
-        """Derive the erasures in progress from the erased users who still have bookings or are named as a deputy, in erasure order."""
+        """Derive the erasures in progress from the erased users who still have bookings or are named as a deputy or attendee, in erasure order."""
         users = self.accounts.users
-        named = {**self.bookings.by_user, **self.accounts.represents}
+        named = {**self.bookings.by_user, **self.accounts.represents, **self.meetings.by_member}
         erased = [user for user_id in named if not (user := users[user_id]).login_key]
         for user in sorted(erased, key=lambda user: [int(part) for part in user.revision.split(".")]):
             self.accounts.erasing[user.id] = None

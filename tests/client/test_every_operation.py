@@ -31,6 +31,7 @@ from deskraft.client.assignments import Assignments, BlockingAssignments
 from deskraft.client.errors import DeskraftError
 from deskraft.client.models import Session, Wish
 from deskraft.client.passes import BlockingPasses, Passes
+from deskraft.client.rooms import BlockingRooms, Rooms
 from deskraft.console import main
 from tests.client.fake import FakeNode, fake_node
 
@@ -153,6 +154,10 @@ METHODS = {
     "GET /api/v1/admin/passes": how("passes.balances", command="passes list"),
     "GET /api/v1/admin/passes/ledger": how("passes.ledger", command="passes ledger"),
     "POST /api/v1/admin/passes/import": how("passes.import_table", "login,amount", command="import"),
+    "GET /api/v1/rooms": how("rooms.search", "2026-12-01", "14:00", command="room find"),
+    "GET /api/v1/invitees": how("rooms.find_people", "bob", command="room people"),
+    "PUT /api/v1/bookings/{booking_id}/attendees": how("rooms.set_attendees", "b1", [], command="room invite"),
+    "POST /api/v1/bookings/{booking_id}/attendees/decline": how("rooms.decline", "b1", command="room decline"),
     "GET /api/v1/admin/groups": how("groups.all", command="group list"),
     "POST /api/v1/admin/groups": how("groups.create", "founders", "Founders", command="group create"),
     "GET /api/v1/admin/groups/{group_id}": how("groups.get", "founders", command="group show"),
@@ -310,6 +315,8 @@ NO_METHOD = {
     "GET /readyz": "for load balancers and probes, by a plain request",
     "GET /metrics": "for Prometheus",
     "POST /api/v1/auth/token": "for OAuth libraries: the client sends the access token itself",
+    "GET /decline/{link}": "for guests, who have no account: a link in their invitation",
+    "POST /decline/{link}": "the button behind that link",
     "GET /not-me/{link}": "for people who were mailed a code and have no account: a link in that mail",
     "POST /not-me/{link}": "the button behind that link, which mail programs press too",
     "GET /calendar/{secret}.ics": "for calendar programs, which know nothing but the address",
@@ -412,6 +419,7 @@ def test_the_names_are_documented() -> None:
     kinds: dict[str, tuple[type, type]] = {
         "": (_async_client.Client, _sync_client.Client),
         "people": (People, BlockingPeople),
+        "rooms": (Rooms, BlockingRooms),
         "groups": (Groups, BlockingGroups),
         "assignments": (Assignments, BlockingAssignments),
         "passes": (Passes, BlockingPasses),

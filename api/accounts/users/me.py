@@ -24,6 +24,7 @@ from deskraft.api.booking.assignments.views import assignment_view
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.booking.moves import step_view
 from deskraft.api.booking.passes.views import passes_of
+from deskraft.api.booking.rooms.attending import attended_by
 from deskraft.api.booking.series.routes import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.bodies import EmptyBody
@@ -178,6 +179,10 @@ async def export(context: RequestContext, _: None) -> web.Response:
         bookings.append(pre_encoded(booking_view(booking, state, status_at(booking, now_ms), user.id)))
         if steps := state.bookings.steps_of(booking):
             histories[booking.id] = [step_view(step, state) for step in steps]
+    meetings = [
+        pre_encoded(booking_view(each, state, status_at(each, now_ms), user.id))
+        async for each in paced(attended_by(state, user.id, declined=True), 20)
+    ]
     records = state.security.of(user.id)[-MAX_EXPORTED_RECORDS:]
     security_log = [pre_encoded(security_view(each, state, user.id)) async for each in paced(records)]
     state = context.services.replica.state
@@ -210,6 +215,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         assignments=[
             assignment_view(state, each, now_ms, past=True) for each in state.assignments.of_user(user.id)
         ],
+        meetings=meetings,
         passes=None if "cursor" in context.query else passes_of(state, user.id, now_ms),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]

@@ -20,6 +20,8 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.history import bookings_of_user
 from deskraft.api.booking.bookings.resolve import booking_command
 from deskraft.api.booking.bookings.schemas import BookingBody, ForWhomBody, NoteBody, ReasonBody
+from deskraft.api.booking.rooms.attending import SEPARATOR, Page, attended_by, merged_page
+from deskraft.api.booking.rooms.schemas import invitations_of
 from deskraft.api.core.bodies import MAX_NAME_CHARACTERS, Body
 from deskraft.api.core.content import FOR_EVER, Content
 from deskraft.api.core.endpoint import (
@@ -32,6 +34,7 @@ from deskraft.api.core.endpoint import (
     TO,
     WHEN,
     Parameter,
+    choice,
 )
 from deskraft.api.core.local_time import cell_of_instant, zone_of
 from deskraft.api.core.paging import next_link
@@ -42,6 +45,7 @@ from deskraft.api.core.serializers import booking_etag, etag, status_at
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.rooms.model import BookRoom
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -54,6 +58,7 @@ MAX_SCANNED_BOOKINGS = 5_000  # for one page; a filter that finds little gives a
 BOOKING_PATH = "/api/v1/bookings/"
 
 
+ATTENDEE_PROBLEMS = ("not-a-room", "over-capacity", "too-many-meetings")
 FOR_OTHERS_PROBLEMS = ("forbidden", "user-not-found", "person-blocked")
 BOOK_PROBLEMS = (
     "seat-taken",
@@ -72,6 +77,7 @@ BOOK_PROBLEMS = (
     "seated-elsewhere",
     "seated-in-another-space",
     "too-close",
+    "room-gap",
     "too-late-to-book",
     "too-much-that-day",
     "too-much-that-week",
@@ -93,6 +99,9 @@ OF_PERSON = Parameter(
     {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
     lambda text: text[: MAX_NAME_CHARACTERS + 1],
 )
+ROLE = choice(
+    "role", ("owner", "attendee"), "Only my own bookings, or only the meetings that I am invited to."
+)
 PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
 CALLS = Routes()
 
@@ -112,16 +121,21 @@ async def reserve(
     guest = body.guest.name if body.guest is not None else ""
     if guest and body.user_id is not None:
         raise Refusal("invalid-body", errors=[("/guest", "stands beside user_id")])
+    invitations = None
+    if body.attendees:
+        organiser_id = "" if guest else body.user_id or context.identity().user_id
+        invitations = invitations_of(context, body.attendees, body.language, organiser_id)
 
-    def make(state: State) -> BookSeat | BookFor | None:
+    def make(state: State) -> BookSeat | BookFor | BookRoom | None:
         space = choose_space(state)
         if space is None:
             return None
         seat = seat_id if isinstance(seat_id, str) else seat_id(state, space)
         want = booking_command(context, space, seat, *time_in(state, space))
-        if body.user_id is None and not (guest or body.note or body.subject or body.here):
+        if body.user_id is None and not (guest or body.note or body.subject or body.here or invitations):
             return want
-        return BookFor(body.user_id or "", guest, body.note, want, body.here, body.subject)
+        request = BookFor(body.user_id or "", guest, body.note, want, body.here, body.subject)
+        return request if invitations is None else BookRoom(request, invitations)
 
     outcome = await execute_resolved(context, body, make, nowhere)
     if outcome.ok:
@@ -168,7 +182,7 @@ def booking_answer(
     "Book a seat",
     {201: BookingView},
     body=BookingBody,
-    problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
+    problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS, *ATTENDEE_PROBLEMS),
     example={
         "space_id": "hq",
         "seat_id": "A1",
@@ -220,11 +234,13 @@ async def write_note(context: RequestContext, body: NoteBody) -> web.Response:
     "/api/v1/bookings/{booking_id}", "One of my bookings", {200: BookingView}, problems=("booking-not-found",)
 )
 async def get(context: RequestContext, _: None) -> web.Response:
-    """One booking of the user's; staff sees everybody's in its spaces, and administrators all."""
+    """One booking of the user's, or one that they are invited to; staff sees everybody's in its spaces, and administrators all."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
+    booking = await visible_booking(
+        context.services.replica, user, context.request.match_info["booking_id"], attended=True
+    )
     services = context.services
     status = status_at(booking, services.replica.now_ms())
     text = services.booking_texts.text(booking, state, status, user.id)
@@ -235,12 +251,12 @@ async def get(context: RequestContext, _: None) -> web.Response:
     "/api/v1/bookings",
     "My bookings, newest first",
     {200: BookingsView},
-    query=(*PAGE_PARAMETERS, OF_WHOM),
+    query=(*PAGE_PARAMETERS, OF_WHOM, ROLE),
     problems=("forbidden",),
     compressed=True,
 )
 async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
-    """The user's bookings, newest first, a page at a time; or those of a user whose deputy they are."""
+    """The user's bookings and the meetings that they attend, newest first, a page at a time; or the bookings of a user whose deputy they are."""
     identity = context.identity()
     state = await context.read_state()
     user_id = context.user_of(state, identity).id
@@ -256,11 +272,13 @@ async def page_of(context: RequestContext, state: State, user_id: str) -> web.Re
     name = (user_id, reader_id, context.request.raw_path)
     changed_index = max(state.changes.of(user_id), state.changes.of(SPACES))
     now_ms = services.replica.now_ms()
-    content = services.kept_answers.get(name, changed_index, now_ms)
+    attends = user_id in state.meetings.by_member  # other people's changes reach such a list
+    content = None if attends else services.kept_answers.get(name, changed_index, now_ms)
     if content is None:
         index = state.index
         content, until_ms = await _made_page(context, state, user_id, now_ms)
-        services.kept_answers.keep(name, content, index, from_ms=now_ms, until_ms=until_ms)
+        if not attends and until_ms > now_ms:
+            services.kept_answers.keep(name, content, index, from_ms=now_ms, until_ms=until_ms)
     extra = [("Link", content.link)] if content.link else []
     return raw_json_answer(content, context.index, extra=extra)
 
@@ -288,9 +306,22 @@ async def _made_page(context: RequestContext, state: State, user_id: str, now_ms
             and (where_and_when is None or where_and_when(booking, state))
         )
 
-    listing = bookings_of_user(context.services.replica, user_id)
-    wanted = None if archived is None else _wanted(query, now_ms)
-    found, cursor = await listing.page(limit, wanted, query.get("cursor"), fits, MAX_SCANNED_BOOKINGS)
+    wanted, role = None if archived is None else _wanted(query, now_ms), query.get("role")
+
+    async def own_page(most: int, after: str | None) -> Page:
+        if role == "attendee":
+            return [], None
+        listing = bookings_of_user(context.services.replica, user_id)
+        return await listing.page(most, wanted, after, fits, MAX_SCANNED_BOOKINGS)
+
+    meetings = attended_by(state, user_id) if user_id == reader_id and role != "owner" else []
+    cursor = query.get("cursor")
+    if meetings or SEPARATOR in (cursor or ""):
+        found, cursor = await merged_page(own_page, list(filter(fits, meetings)), limit, cursor)
+    else:
+        found, cursor = await own_page(limit, cursor)
+    if state.meetings.by_booking and any(each.id in state.meetings.by_booking for each in found):
+        until_ms = now_ms  # not kept: it names attendees, who may be renamed
     items = [texts.text(booking, state, status_at(booking, now_ms), reader_id) for booking in found]
     return Content(texts.page(items, cursor), next_link(context, cursor) if cursor else ""), until_ms
 

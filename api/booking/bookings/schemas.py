@@ -6,6 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
+from deskraft.api.booking.rooms.schemas import Attendees, GuestLanguage
 from deskraft.api.core.bodies import Body, Name, SlotCount
 from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS, MAX_REASON_CHARS
 from deskraft.wire.fields import Instant
@@ -26,7 +27,7 @@ class NoteBody(Body, frozen=True, omit_defaults=True):
     ] = None
     subject: Annotated[
         Annotated[str, Meta(max_length=MAX_NOTE_CHARS)] | None,
-        Meta(description="Only whose booking it is writes it, and sees it."),
+        Meta(description="Only whose booking it is writes it; attendees see it too."),
     ] = None
 
 
@@ -57,12 +58,17 @@ class ForWhomBody(Body, frozen=True, omit_defaults=True, kw_only=True):
     ] = ""
     subject: Annotated[
         str,
-        Meta(max_length=MAX_NOTE_CHARS, description="Nobody else sees it. Only for a booking of one's own."),
+        Meta(
+            max_length=MAX_NOTE_CHARS,
+            description="The title; only attendees see it too. For one's own booking.",
+        ),
     ] = ""
     here: Annotated[
         bool,
         Meta(description="One is at the seat: the first slot may have begun, and one is then checked in."),
     ] = False
+    attendees: Attendees = ()
+    language: GuestLanguage = "en"
 
 
 class BookingBody(ForWhomBody, frozen=True, omit_defaults=True):

@@ -13,10 +13,12 @@ from aiohttp import web
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import local_of
 from deskraft.api.booking.bookings.routes import (
+    ATTENDEE_PROBLEMS,
     BOOK_PROBLEMS,
     CANCEL_PROBLEMS,
     FOR_OTHERS_PROBLEMS,
     PAGE_PARAMETERS,
+    ROLE,
     give_back,
     page_of_bookings,
     reserve,
@@ -46,7 +48,14 @@ CALLS = Routes()
     "Book a seat by local date and time",
     {201: BookingView},
     body=BookBody,
-    problems=("nonexistent-time", "ambiguous-time", "space-needed", *FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS),
+    problems=(
+        "nonexistent-time",
+        "ambiguous-time",
+        "space-needed",
+        *FOR_OTHERS_PROBLEMS,
+        *BOOK_PROBLEMS,
+        *ATTENDEE_PROBLEMS,
+    ),
     example={"seat": "A1", "date": "2026-12-01", "time": "10:00", "space": "hq", "slots": 2},
 )
 async def book(context: RequestContext, body: BookBody) -> web.Response:
@@ -132,6 +141,6 @@ def _space_of(state: State, body: BookBody, user_id: str) -> Space | None:
     return having[0] if having else None
 
 
-CALLS.get("/history", "All my bookings, newest first", {200: BookingsView}, query=PAGE_PARAMETERS)(
+CALLS.get("/history", "All my bookings, newest first", {200: BookingsView}, query=(*PAGE_PARAMETERS, ROLE))(
     page_of_bookings
 )

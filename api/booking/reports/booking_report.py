@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.reports.utilisation import MAX_REPORT_DAYS, span_of
+from deskraft.api.booking.reports.utilisation import KIND, MAX_REPORT_DAYS, span_of
 from deskraft.api.core.endpoint import SPACE, choice, day_parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.responses import json_answer
@@ -35,6 +35,7 @@ CALLS = Routes()
         day_parameter("from", "The first day, local to the space.", required=True),
         day_parameter("to", "The last day, included.", required=True),
         choice("by", BY, "What a row is; `day` when left out."),
+        KIND,
         FORMAT,
         DELIMITER,
     ),
@@ -59,11 +60,17 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
             "space_id", "is needed for seats and zones: others have some of the same name"
         )
     spaces = [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
+    rooms = query.get("kind") == "room"
     with context.services.concurrency.report():
         total, found = await figures_of(
-            state, context.services.replica.archive, [span_of(space, first, last) for space in spaces], by
+            state,
+            context.services.replica.archive,
+            [span_of(space, first, last, rooms=rooms) for space in spaces],
+            by,
         )
     names = _names(state, spaces, first, last, by)
+    if by == "seat":
+        names = {key: name for key, name in names.items() if state.spaces.is_room(spaces[0].id, key) == rooms}
     rows = [_row(key, label, found.get(key, Figures())) for key, label in names.items()]
     rows += [_row(key, key, found[key]) for key in sorted(found.keys() - names.keys())]
     if by == "group" and total.people_incomplete:  # an anonymised booking may have been of any group

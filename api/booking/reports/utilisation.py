@@ -31,6 +31,7 @@ from deskraft.wire.spaces import OccupancyRowView, OccupancyView
 MAX_REPORT_DAYS = 366  # beyond it: 422 invalid-parameter
 MAX_REPORT_SEAT_DAYS = 1_000_000  # seats times days: some tenths of a second of counting
 
+KIND = choice("kind", ("desk", "room"), "Desks and rooms are never added up; `desk` when left out.")
 
 CALLS = Routes()
 
@@ -56,6 +57,7 @@ def _parse_space(text: str) -> str:
             ("hour", "day", "seat", "zone", "group", "space", "weekday-hour"),
             "What a row is; `day` when left out.",
         ),
+        KIND,
         FORMAT,
         DELIMITER,
     ),
@@ -71,7 +73,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     """
     query = context.query
     first, last = query["from"], query["to"]
-    by = query.get("by", "day")
+    by, rooms = query.get("by", "day"), query.get("kind") == "room"
     days = (last - first).days + 1
     if days < 1:
         raise parameter_refusal("to", "must not be before `from`")
@@ -88,13 +90,17 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     with context.services.concurrency.report():
         hourly = by in ("hour", "weekday-hour")
         tallies = [
-            (space, await tally_of(state, archive, space, first, days, hourly=hourly))
+            (space, await tally_of(state, archive, space, first, days, hourly=hourly, rooms=rooms))
             async for space in paced(spaces, 1)
         ]
         total = _sum([tally.all for _, tally in tallies])
         if by == "group":
             rows = await _group_rows(
-                state, archive, span_of(spaces[0], first, last), total.open_minutes, tallies[0][1].holders
+                state,
+                archive,
+                span_of(spaces[0], first, last, rooms=rooms),
+                total.open_minutes,
+                tallies[0][1].holders,
             )
         else:
             rows = _rows(state, tallies, first, by)
@@ -116,11 +122,11 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     return json_answer(view, context.index)
 
 
-def span_of(space: Space, first: date, last: date) -> Span:
+def span_of(space: Space, first: date, last: date, *, rooms: bool = False) -> Span:
     """The cells of some local days."""
     zone = zone_of(space.timezone)
     edges = [first_instant(zone, day, 0) // CELL_SECONDS for day in (first, last + timedelta(days=1))]
-    return Span(space, edges[0], edges[1])
+    return Span(space, edges[0], edges[1], rooms)
 
 
 async def _group_rows(

@@ -116,9 +116,16 @@ async def _sliced(items: Iterable[T]) -> AsyncIterator[T]:
 
 
 async def tally_of(
-    state: State, archive: ArchiveReader, space: Space, first: date, days: int, *, hourly: bool
+    state: State,
+    archive: ArchiveReader,
+    space: Space,
+    first: date,
+    days: int,
+    *,
+    hourly: bool,
+    rooms: bool = False,
 ) -> Tally:
-    """Count `days` local days of a space from `first` on. Without `hourly`, `cells` stay empty, and it is faster."""
+    """Count `days` local days of a space's desks, or of its `rooms`, from `first` on. Without `hourly`, `cells` stay empty, and it is faster."""
     tally = Tally(days)
     dates = [first + timedelta(days=number) for number in range(days)]
     rules = state.spaces.rules.get(space.id)
@@ -130,7 +137,9 @@ async def tally_of(
         opened |= ((1 << window.slot_count * space.slot_cells) - 1) << (
             max(window.start_cell, shape.start_cell) - start
         )
-    seat_ids = list(state.occupancy.seat_ids(space.id))
+    seat_ids = [
+        each for each in state.occupancy.seat_ids(space.id) if state.spaces.is_room(space.id, each) == rooms
+    ]
     # The state first: what leaves it meanwhile is in the archive afterwards.
     held = {
         each: _bits(state.occupancy.seat(space.id, each) or {}, start, end)

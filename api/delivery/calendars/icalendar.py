@@ -16,6 +16,7 @@ import hashlib
 from msgspec.structs import replace
 
 from deskraft.api.booking.bookings.history import bookings_of_user
+from deskraft.api.booking.rooms.attending import attended_by
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.serializers import seats_shown, subject_of
@@ -85,6 +86,7 @@ def _head(cluster: str) -> tuple[str, ...]:
 def _event(state: State, booking: Booking, cluster: str, who: str = "", *, busy: bool = False) -> list[str]:
     space = state.spaces.by_id.get(booking.space_id)
     label = "" if space is None else state.spaces.labels_of(space).get(booking.seat_id, booking.seat_id)
+    busy = busy or state.spaces.is_room(booking.space_id, booking.seat_id)
     return event_lines(booking, space, cluster, _changed_ms(state, booking), who=who, label=label, busy=busy)
 
 
@@ -130,6 +132,9 @@ async def _shown(replica: Replica, user_id: str, now_ms: int) -> list[Booking]:
 
     wanted = Wanted(ends=(since_ms // CELL_MS, ANY_TIME[1]))
     shown, _ = await bookings_of_user(replica, user_id).page(MAX_EVENTS, wanted, None, fits, MAX_SCANNED)
+    meetings = list(filter(fits, attended_by(replica.state, user_id)))
+    if meetings:
+        shown = sorted(shown + meetings, key=lambda each: -each.created_at_ms)[:MAX_EVENTS]
     return shown[::-1]
 
 

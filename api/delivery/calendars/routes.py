@@ -115,7 +115,9 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
+    booking = await visible_booking(
+        context.services.replica, user, context.request.match_info["booking_id"], attended=True
+    )
     content = calendar_of_booking(state, booking, context.services.config.cluster)
     answer = content_answer(content, _CONTENT_TYPE, context.index)
     answer.headers["Cache-Control"] = "no-store"

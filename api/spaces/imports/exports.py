@@ -38,7 +38,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {
     "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id", "display_name"),
     "seats": (
         "space_id", "seat_id", "label", "zone", "attributes", "x", "y", "retired", "floor", "turn", "fields",
-        "width", "height", "offset_x", "offset_y",
+        "width", "height", "offset_x", "offset_y", "kind", "capacity",
     ),
     "bookings": (
         "space_id", "seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "created_at", "id",

@@ -14,7 +14,7 @@ from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of, text_of
-from deskraft.statemachine.limits import MAX_PLACE, MAX_PLAN_SIZE
+from deskraft.statemachine.limits import MAX_PLACE, MAX_PLAN_SIZE, MAX_ROOM_CAPACITY
 from deskraft.statemachine.spaces.imports.model import ImportSeats, SeatsOfSpace
 from deskraft.statemachine.spaces.imports.rules import UNCHANGED
 from deskraft.statemachine.spaces.spaces.model import Attribute, SeatDetails, Space
@@ -31,6 +31,7 @@ _NUMBERS: dict[str, tuple[int, int | None]] = {
     "turn": (FULL_TURN - 1, 0),
     **dict.fromkeys(("width", "height", "offset_x", "offset_y"), (MAX_PLAN_SIZE, 0)),
 }
+_KINDS = {"": "", "desk": "", "стол": "", "room": "room", "meeting room": "room", "переговорная": "room"}
 _WHOLE_NUMBER = re.compile(r"([0-9]{1,3}(?:[ \xa0\u202f][0-9]{3})?|[0-9]{1,9})(?:[.,]0{1,2})?")
 
 
@@ -62,6 +63,8 @@ def cells_of(seat: SeatDetails) -> dict[str, Any]:
         "floor": seat.floor,
         "fields": ",".join(text_of(Condition(each.field_id, "is", each.value)) for each in seat.values),
         **{name: getattr(seat, name) for name in _NUMBERS},
+        "kind": seat.kind or "desk",
+        "capacity": seat.capacity or None,
     }
 
 
@@ -146,11 +149,26 @@ def _details(
     if "attributes" in row.cells:
         given["attributes"] = _attributes(row, ledger)
     given |= {name: _number(row, name) for name in _NUMBERS if name in row.cells}
-    return replace(before, **given)
+    return replace(before, **given, **_kind_and_capacity(row, before, ledger))
+
+
+def _kind_and_capacity(row: Row, before: SeatDetails, ledger: Ledger) -> dict[str, Any]:
+    """Only the column `kind` makes a room: other programs give desks a capacity too."""
+    kind = _KINDS.get(row.get("kind").lower()) if "kind" in row.cells else before.kind
+    if kind is None:
+        raise row.error("kind", "invalid-body", "the kind is desk or room")
+    capacity = _number(row, "capacity") or 0 if "capacity" in row.cells else before.capacity
+    if kind and not capacity:
+        raise row.error("capacity", "missing-value", "a room needs a capacity")
+    if not kind and capacity > 1 and "capacity" in row.cells:
+        ledger.warn(
+            row, "capacity", "capacity-of-desk", "a desk has no capacity: set kind to room", _name(row)
+        )
+    return {"kind": kind, "capacity": capacity if kind else 0}
 
 
 def _number(row: Row, name: str) -> int | None:
-    most, empty = _NUMBERS[name]
+    most, empty = (MAX_ROOM_CAPACITY, None) if name == "capacity" else _NUMBERS[name]
     if not row.get(name):
         return empty
     found = _WHOLE_NUMBER.fullmatch(row.get(name))

@@ -127,7 +127,20 @@ def merged_rules(body: SpaceChangeBody, space: Space, rules: SpaceRules) -> Spac
         fields,
         anonymous,
         months,
+        _room_policy(body.room_policy, rules)
+        if isinstance(body.room_policy, PolicyBody)
+        else rules.room_policy,
+        body.room_gap_minutes if isinstance(body.room_gap_minutes, int) else rules.room_gap_minutes,
     )
+
+
+def _room_policy(body: PolicyBody, rules: SpaceRules) -> Policy | None:
+    policy: Policy = _replaced(rules.room_policy or NO_POLICY, body)
+    if policy.one_seat_everywhere:
+        raise _wrong("/room_policy/one_seat_everywhere", "is for desks only")
+    if policy.passes_required:
+        raise _wrong("/room_policy/passes_required", "is set in policy or for a zone, and covers rooms too")
+    return None if policy == NO_POLICY else policy
 
 
 def _seat_fields(bodies: list[SeatFieldBody]) -> tuple[SeatField, ...]:

@@ -30,9 +30,9 @@ _TRIAL_ID = "?"  # no booking has it
 
 
 def trial_place(state: State, space: Space, start_cell: int, slots: int) -> BookSeat:
-    """A time on the first seat of a space, to ask `decide` about any seat."""
+    """A time on the first desk of a space, to ask `decide` about any desk."""
     grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
-    return BookSeat(_TRIAL_ID, space.id, space.seats[0].id if space.seats else "", start_cell, slots, grid)
+    return BookSeat(_TRIAL_ID, space.id, state.spaces.some_desk(space), start_cell, slots, grid)
 
 
 def limits_json(

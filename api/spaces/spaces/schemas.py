@@ -249,6 +249,13 @@ class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
         | UnsetType
     ) = UNSET
     retired: bool | UnsetType = UNSET
+    room_policy: Annotated[PolicyBody, Meta(description="For rooms; `policy` is for desks.")] | UnsetType = (
+        UNSET
+    )
+    room_gap_minutes: (
+        Annotated[int, Meta(ge=0, le=1440, description="A room stays empty so long between bookings.")]
+        | UnsetType
+    ) = UNSET
 
 
 class DaysBody(ConsentBody, frozen=True, omit_defaults=True, kw_only=True):

@@ -28,6 +28,7 @@ from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLin
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
+from deskraft.node.delivery.meeting_letters import meeting_calendar, meeting_letter
 from deskraft.node.delivery.monthly_report import report_of
 from deskraft.node.delivery.series_mail import is_mailed_with_another, series_bookings, series_letter
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
@@ -43,6 +44,7 @@ from deskraft.statemachine.booking.approval.model import BookingApproved, Bookin
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, SeatBooked
 from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.rooms.model import AttendeeNotified
 from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
 from deskraft.statemachine.delivery.notifications.model import (
     BookingReminded,
@@ -144,13 +146,12 @@ class MailTransport:
             None if isinstance(event, ColleagueBooked) else getattr(event, "booking", None)
         )
         calendar = None
-        series = [
-            CalendarPart(each, delivery.state.spaces.by_id.get(each.space_id), event.at_ms)
-            for each in series_bookings(event, delivery.state)
-        ]
+        series = [_calendar_part(delivery, each) for each in series_bookings(event, delivery.state)]
         if booking is not None and not series and isinstance(event, _CHANGING):
-            calendar = CalendarPart(booking, delivery.state.spaces.by_id.get(booking.space_id), event.at_ms)
-        if not isinstance(event, _COMPLETE):
+            calendar = _calendar_part(delivery, booking)
+        if isinstance(event, AttendeeNotified):
+            calendar = meeting_calendar(event, delivery.state)
+        if settings.user_id and not isinstance(event, _COMPLETE):
             letter = mail_content.with_footer(letter, cluster, self._page_url)
         return partial(
             mail_of,
@@ -172,6 +173,9 @@ class MailTransport:
                 return mail_content.with_code(settings.language, code, not_me_url)
             case Invited(invitation_id=invitation_id):
                 return self._invitation(delivery, invitation_id)
+            case AttendeeNotified() as event:
+                links = () if event.user_id else self._guest_links(event, settings.address)
+                return meeting_letter(event, delivery.state, settings.language, *links)
             case ResetAsked(user_id=user_id):
                 secret = self._resets.of(delivery.state.accounts.resets[user_id])
                 if secret is None:
@@ -216,3 +220,16 @@ class MailTransport:
 
     def _not_me_url(self, who: str, address: str) -> str:
         return f"{self._page_url}/not-me/{self._refusals.of(who, address)}" if self._page_url else ""
+
+    def _guest_links(self, event: AttendeeNotified, address: str) -> tuple[str, ...]:
+        """Where a guest declines, and where they opt out."""
+        link = self._refusals.of(f"{event.booking.id}-{event.number}", address)
+        return tuple(f"{self._page_url}/{path}/{link}" for path in ("decline", "not-me") if self._page_url)
+
+
+def _calendar_part(delivery: Delivery, booking: Booking) -> CalendarPart:
+    spaces = delivery.state.spaces
+    is_room = spaces.is_room(booking.space_id, booking.seat_id)
+    details = delivery.state.bookings.details.get(booking.id) if is_room else None
+    title = "" if details is None else details.subject
+    return CalendarPart(booking, spaces.by_id.get(booking.space_id), delivery.event.at_ms, is_room, title)

@@ -56,6 +56,7 @@ from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import DECISION_VERSION
+from deskraft.statemachine.booking.rooms.notices import erase_attendee
 from deskraft.statemachine.booking.waitlist.rules import forget_user, serve_again
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHARS
@@ -398,7 +399,8 @@ def erase(
         role="user",
         created_at_ms=context.now_ms,
     )
-    if user.id in tables.bookings.by_user or user.id in tables.accounts.represents:
+    named = tables.bookings.by_user, tables.accounts.represents, tables.meetings.by_member
+    if any(user.id in each for each in named):
         tables.accounts.erasing[user.id] = None
     position = context.record(AccountErased(user.id, context.now_ms))
     audit.record(tables, context.index, position, actor_id, what, user.id)
@@ -407,13 +409,17 @@ def erase(
 
 
 def erase_bookings(tables: Tables, context: ApplyContext) -> None:
-    """Process the next bookings of erased accounts: cancel live ones, anonymise past ones. Lists of deputies come first."""
+    """Process the next bookings of erased accounts: cancel live ones, anonymise past ones. Lists of deputies and attendees come first."""
     left = ERASE_STEP
     while left and tables.accounts.erasing:
         user_id = next(iter(tables.accounts.erasing))
         if user_id in tables.accounts.represents:
             tables.accounts.drop_choices(user_id, ERASED_DEPUTIES_PER_ENTRY)
             if user_id in tables.accounts.represents:
+                return
+        if user_id in tables.meetings.by_member:
+            erase_attendee(tables, context, user_id)
+            if user_id in tables.meetings.by_member:
                 return
         ids = tables.bookings.take(user_id, left) if user_id in tables.bookings.by_user else []
         left -= len(ids)

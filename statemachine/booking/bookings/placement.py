@@ -180,6 +180,8 @@ def end_waits(tables: Tables, context: ApplyContext, user_id: str, got: BookSeat
 
 def would_take(tables: Tables, waiter: WaitlistEntry, seat_id: str) -> bool:
     """Whether a seat of the space matches a waitlist entry."""
+    if not waiter.want.seat_id and tables.spaces.is_room(waiter.want.space_id, seat_id):
+        return False
     if waiter.want.seat_id or not (waiter.attributes or waiter.conditions):
         return waiter.want.seat_id in ("", seat_id)
     details = tables.spaces.details_of(waiter.want.space_id, seat_id)

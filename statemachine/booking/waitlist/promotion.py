@@ -30,7 +30,7 @@ SEAT_WORK = 2  # of a seat that is not booked
 def matching_seats(tables: Tables, waiter: WaitlistEntry) -> int:
     """The listed seats that an entry for any seat would take, as a bitmap over the space's list."""
     space = tables.spaces.by_id[waiter.want.space_id]
-    if not waiter.attributes and not waiter.conditions:
+    if not waiter.attributes and not waiter.conditions and space.id not in tables.spaces.rooms:
         return (1 << len(space.seats)) - 1
     return tables.spaces.seat_index(space).matching(waiter.attributes, waiter.conditions)
 

@@ -59,10 +59,16 @@ def refit(
     same_slots = (before.timezone, before.slot_minutes, was.week, was.special_days) == (
         space.timezone, space.slot_minutes, rules.week, rules.special_days,
     )  # fmt: skip
-    reopened = was.retired or (was.policy, was.zones, was.group_policies) != (
-        rules.policy,
-        rules.zones,
-        rules.group_policies,
+    for_rooms = (was.room_policy, was.room_gap_minutes) != (rules.room_policy, rules.room_gap_minutes)
+    reopened = (
+        was.retired
+        or for_rooms
+        or (was.policy, was.zones, was.group_policies)
+        != (
+            rules.policy,
+            rules.zones,
+            rules.group_policies,
+        )
     )
     anew = []
     if not same_slots:

@@ -26,6 +26,7 @@ from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import decision, on_behalf, policies
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import missing_place, validate_placement, would_take
+from deskraft.statemachine.booking.rooms.limits import gap_cells
 from deskraft.statemachine.booking.waitlist import rechecks, requeue
 from deskraft.statemachine.booking.waitlist.fitting import fitted
 from deskraft.statemachine.booking.waitlist.model import (
@@ -79,7 +80,7 @@ def join_waitlist(
     )
     if fault is not None:
         return context.refuse(fault)
-    seat_id = want.seat_id or tables.spaces.by_id[want.space_id].seats[0].id
+    seat_id = want.seat_id or tables.spaces.some_desk(tables.spaces.by_id[want.space_id])
     denial = decision.decide(tables, context, user_id, with_seat(want, seat_id), any_seat=not want.seat_id)
     if denial is not None:
         code, limit = denial
@@ -219,6 +220,8 @@ def offer(
     """Give the freed cells of a seat to matching waitlist entries, in queue order."""
     if space_id not in tables.waitlist.queues or missing_place(tables, space_id, seat_id) is not None:
         return
+    gap = gap_cells(tables, space_id, seat_id)  # a room's neighbouring time is freed too
+    start_cell, end_cell = max(0, start_cell - gap), end_cell + gap
     if not context.exhausted:
         revision = tables.spaces.by_id[space_id].revision
         for queued in rechecks.rivals_of(tables, context, space_id, seat_id, start_cell, end_cell):

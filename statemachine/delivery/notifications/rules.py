@@ -31,6 +31,7 @@ from deskraft.statemachine.booking.bookings.model import BookingAffected, Bookin
 from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.policies import is_staff, tends_some_desk
+from deskraft.statemachine.booking.rooms.model import AttendeeNotified, Notice
 from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
@@ -74,6 +75,7 @@ _KINDS: dict[type, MailKind] = {
     BookingAffected: "affected",
     WaiterPromoted: "promoted",
 }
+_NOTICES: dict[Notice, MailKind] = {"invited": "confirmed", "updated": "moved", "cancelled": "cancelled"}
 
 
 def _changes_address(tables: Tables, user_id: str, command: SetNotifications) -> bool:
@@ -200,6 +202,8 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
         if invitation is None or not invitation.address:
             return None
         return Notifications("", invitation.address, invitation.language, (), 0, False, 0, 0, "")
+    if isinstance(event, AttendeeNotified):
+        return _attendee(tables, place, event)
     if isinstance(event, AddressReplaced):
         return Notifications(event.user_id, event.address, event.language, (), 0, False, 0, 0, "")
     if isinstance(event, ResetAsked):
@@ -230,6 +234,23 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
     if made and "promoted" in settings.kinds and _was_promoted(tables, booking.id):
         return None
     return settings if kind in settings.kinds else None
+
+
+def _attendee(tables: Tables, place: EventPosition, event: AttendeeNotified) -> Notifications | None:
+    """A member hears of a meeting as of a booking of their own; a guest unless they have opted out meanwhile."""
+    if event.user_id:
+        settings = _settings(tables, place, event.user_id)
+        return settings if settings is not None and _NOTICES[event.notice] in settings.kinds else None
+    meeting = tables.meetings.by_booking.get(event.booking.id)
+    guest = None if meeting is None else meeting.numbered(event.number)
+    if (
+        meeting is None
+        or guest is None
+        or not guest.email
+        or address_consent.has_declined(tables, guest.email)
+    ):
+        return None
+    return Notifications("", guest.email, meeting.language, (), 0, False, 0, 0, "")
 
 
 def _may_still_notify(

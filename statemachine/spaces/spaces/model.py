@@ -119,6 +119,8 @@ class SpaceRules(Record, frozen=True, tag="space-rules"):
     seat_fields: tuple[SeatField, ...] = ()  # in the order in which they are shown
     anonymous: bool = False
     keep_history_months: int = 0  # a booking is anonymised this long after it ends; 0: never
+    room_policy: Policy | None = None  # for everybody's room bookings, instead of any other policy
+    room_gap_minutes: int = 0  # for which a room stays empty between two bookings
 
 
 class Outage(Record, frozen=True):

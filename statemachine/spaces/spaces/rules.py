@@ -429,6 +429,7 @@ def freed_by(tables: Tables, details: SeatDetails, *, listed: bool) -> Ranges:
     if (
         not listed
         or details.zone != known.zone
+        or details.kind != known.kind
         or details.values != known.values
         or not set(details.attributes) <= set(known.attributes)
     ):
@@ -499,6 +500,11 @@ def _is_revision_sound(command: ReviseSpace) -> bool:
         and all(one.last_day < other.first_day for one, other in pairwise(special))
         and all(_are_hours(days.hours) and len(days.reason) <= MAX_REASON_CHARS for days in special)
         and is_policy_sound(rules.policy)
+        and (
+            rules.room_policy is None
+            or (is_policy_sound(rules.room_policy) and not rules.room_policy.one_seat_everywhere)
+        )
+        and 0 <= rules.room_gap_minutes <= MINUTES_PER_DAY
         and 0 <= rules.keep_history_months <= MAX_HISTORY_MONTHS
         and len({each.group_id for each in rules.group_policies}) == len(rules.group_policies)
         and all(

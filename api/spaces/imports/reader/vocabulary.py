@@ -81,6 +81,8 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "height": "height",
         "offset_x": "offset_x",
         "offset_y": "offset_y",
+        "kind": "kind, вид",
+        "capacity": "capacity, max participants, вместимость, kapazität",
         "fields": "fields, поля, felder",
         "retired": "retired, hidden, archived, disabled, выведено, убрано, скрыто, в архиве, архив, stillgelegt, archiviert",
         "active": "active, enabled, активно, активен, aktiv",

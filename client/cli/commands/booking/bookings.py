@@ -150,7 +150,7 @@ async def _spaces(client: Client) -> dict[str, Space]:
     "--guest", metavar="NAME", help="Book for somebody without an account. For staff and administrators."
 )
 @click.option("--note", metavar="TEXT", default="", help="Seen by the person and by staff.")
-@click.option("--subject", metavar="TEXT", default="", help="What it is for. Nobody else sees it.")
+@click.option("--subject", metavar="TEXT", default="", help="What it is for. Only you and attendees see it.")
 @click.option(
     "--here", is_flag=True, help="You are at the seat: TIME can be the slot that has already started."
 )

@@ -51,6 +51,7 @@ LEADS = {
     type=click.Choice(tuple(dict.fromkeys(BY + BOOKINGS_BY))),
     help="What a row is. [default: day; without SPACE: space]",
 )
+@click.option("--rooms", is_flag=True, help="Of rooms instead of desks.")
 @click.option("--csv", "path", type=click.Path(path_type=Path), help="Write the rows to this file instead.")
 @context.everywhere
 def report(
@@ -59,6 +60,7 @@ def report(
     last: str | None,
     bookings: bool,
     by: str | None,
+    rooms: bool,
     path: Path | None,
 ) -> None:
     """Show how full the spaces were, or how many booked and came.
@@ -81,10 +83,10 @@ def report(
     async def work(client: Client) -> Occupancy | BookingReport | bytes:
         if bookings:
             asked = client.booking_report if path is None else client.booking_report_csv
-            return await asked(space_id, since, until, kind)
+            return await asked(space_id, since, until, kind, rooms=rooms)
         if path is not None:
-            return await client.occupancy_csv(space_id, since, until, kind)
-        return await client.occupancy(space_id, since, until, kind)
+            return await client.occupancy_csv(space_id, since, until, kind, rooms=rooms)
+        return await client.occupancy(space_id, since, until, kind, rooms=rooms)
 
     answer = context.run(work)
     if isinstance(answer, bytes):

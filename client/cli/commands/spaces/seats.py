@@ -53,6 +53,8 @@ async def _fields(premises: Premises, space_id: str, given: Sequence[str]) -> di
 def _describing(command: AnyCommand) -> AnyCommand:
     pair = (click.IntRange(0), click.IntRange(0))
     for option in (
+        click.option("--capacity", type=click.IntRange(1), metavar="PEOPLE", help="Of a room."),
+        click.option("--kind", type=click.Choice(("desk", "room")), help="A room needs --capacity."),
         click.option("--offset", type=pair, metavar="X Y", help="Added to its place, in hundredths."),
         click.option(
             "--size", type=pair, metavar="W H", help="In hundredths of the plan's unit; 0 0: the usual size."
@@ -95,6 +97,8 @@ def add(
     turn: int | None,
     size: tuple[int, int] | None,
     offset: tuple[int, int] | None,
+    kind: str | None,
+    capacity: int | None,
 ) -> None:
     """Add a seat.
 
@@ -108,6 +112,7 @@ def add(
         return await premises.add_seat(
             space_id, seat_id, label=label, zone=zone or "", attributes=attributes, place=place,
             fields=await _fields(premises, space_id, fields), floor=floor, turn=turn, size=size, offset=offset,
+            kind=kind, capacity=capacity,
         )  # fmt: skip
 
     change = context.run(work, explain)
@@ -130,6 +135,8 @@ def set_seat(
     turn: int | None,
     size: tuple[int, int] | None,
     offset: tuple[int, int] | None,
+    kind: str | None,
+    capacity: int | None,
 ) -> None:
     """Change a seat's details, such as its label or position.
 
@@ -147,6 +154,7 @@ def set_seat(
         return await premises.revise_seat(
             space_id, seat_id, label=label, zone=zone, attributes=given, place=place,
             fields=await _fields(premises, space_id, fields), floor=floor, turn=turn, size=size, offset=offset,
+            kind=kind, capacity=capacity,
         )  # fmt: skip
 
     change = context.run(work, explain)

@@ -1,0 +1,1 @@
+"""Meeting rooms: search, attendees and invitations."""

@@ -1,0 +1,78 @@
+"""The attendees in a request."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated, Literal
+
+from msgspec import Meta
+
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.bodies import Body, Name
+from deskraft.api.core.people import tidy_name
+from deskraft.api.core.problems import Refusal
+from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
+from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
+from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_GUEST_CHARS
+
+
+class AttendeeBody(Body, frozen=True, omit_defaults=True):
+    """A member by `user_id`, or a guest by `name`. A guest with an `email` is sent an invitation."""
+
+    user_id: Name | None = None
+    name: Annotated[str, Meta(max_length=MAX_GUEST_CHARS, examples=["Vera Orlova"])] | None = None
+    email: Annotated[str, Meta(max_length=MAX_ADDRESS_CHARACTERS, examples=["vera@example.org"])] | None = (
+        None
+    )
+
+
+Attendees = Annotated[
+    tuple[AttendeeBody, ...],
+    Meta(max_length=MAX_ATTENDEES, description="For a room. Its capacity counts the organiser too."),
+]
+GuestLanguage = Annotated[Literal["en", "ru"], Meta(description="Of the emails to guests.")]
+
+
+class AttendeesBody(Body, frozen=True, omit_defaults=True):
+    """Everybody who is invited from now on."""
+
+    attendees: Attendees
+    language: GuestLanguage = "en"
+
+
+def invitations_of(
+    context: RequestContext, bodies: Sequence[AttendeeBody], language: Literal["en", "ru"], organiser_id: str
+) -> Invitations:
+    """The attendees as a command takes them. Raises `Refusal` with every mistake."""
+    invitees: list[Invitee] = []
+    errors: list[tuple[str, str]] = []
+    seen: set[tuple[str, str, str]] = set()
+    for number, body in enumerate(bodies):
+        invitee = Invitee(body.user_id or "", tidy_name(body.name or ""), (body.email or "").strip())
+        key = invitee.user_id, invitee.email.lower(), "" if invitee.email else invitee.name
+        mistake = _mistake(invitee, organiser_id) or (
+            ("", "is listed more than once") if key in seen else None
+        )
+        if mistake is not None:
+            errors.append((f"/attendees/{number}{mistake[0]}", mistake[1]))
+        seen.add(key)
+        invitees.append(invitee)
+    if errors:
+        raise Refusal("invalid-body", errors=errors)
+    mails = any(each.email for each in invitees)
+    network = context.services.throttle.name_of_client(context.client.address) if mails else ""
+    return Invitations(tuple(invitees), language, network)
+
+
+def _mistake(invitee: Invitee, organiser_id: str) -> tuple[str, str] | None:
+    if invitee.user_id:
+        if invitee.name or invitee.email:
+            return "/user_id", "cannot be combined with name or email"
+        return (
+            ("/user_id", "is the organiser, who is counted already")
+            if invitee.user_id == organiser_id
+            else None
+        )
+    if not 0 < len(invitee.name) <= MAX_GUEST_CHARS:
+        return "/name", f"must have 1 to {MAX_GUEST_CHARS} characters, unless user_id is given"
+    return ("/email", "is not an email address") if invitee.email and not is_address(invitee.email) else None

@@ -1,0 +1,129 @@
+"""Finds a free room for a number of people at a time."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import refusal_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookable import FOR_WHAT, purpose_of, why_no_room
+from deskraft.api.booking.moves import MOVE_PROBLEMS
+from deskraft.api.booking.suggestions import TIME
+from deskraft.api.core.endpoint import DATE, SPACE, Parameter
+from deskraft.api.core.hidden_zones import is_hidden
+from deskraft.api.core.local_time import cell_of_local, instant_of_cell, zone_of
+from deskraft.api.core.pacing import paced
+from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.responses import json_answer
+from deskraft.api.core.routes import Routes
+from deskraft.api.core.serializers import is_retired
+from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
+from deskraft.statemachine.booking.decision import Denial
+from deskraft.statemachine.limits import MAX_ROOM_CAPACITY
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
+from deskraft.statemachine.state import State
+from deskraft.wire.bookings import RoomOffersView, RoomOfferView
+
+MAX_OFFERED = 20
+MAX_EXAMINED = 2_000  # rooms, of all spaces together
+ROOMS_A_TURN = 20
+USUAL_MINUTES = 60
+
+CALLS = Routes()
+
+
+def _number(name: str, description: str, most: int, default: int) -> Parameter:
+    def parse(text: str) -> int:
+        if not (text.isascii() and text.isdigit() and len(text) <= 4 and 1 <= int(text) <= most):
+            raise parameter_refusal(name, f"must be a whole number from 1 to {most}")
+        return int(text)
+
+    schema = {"type": "integer", "minimum": 1, "maximum": most, "default": default}
+    return Parameter(name, description, schema, parse)
+
+
+PEOPLE = _number("people", "How many it must hold, the organiser included.", MAX_ROOM_CAPACITY, 1)
+MINUTES = _number("minutes", "How long; rounded up to whole slots.", 24 * 60, USUAL_MINUTES)
+
+
+@CALLS.get(
+    "/api/v1/rooms",
+    "Free rooms for a number of people",
+    {200: RoomOffersView},
+    access="optional",
+    query=(
+        DATE,
+        replace(TIME, required=True),
+        MINUTES,
+        PEOPLE,
+        *FOR_WHAT,
+        SPACE,
+        WITH_ATTRIBUTES,
+        IN_ZONE,
+        FITTING,
+    ),
+    problems=("invalid-body", "forbidden", *MOVE_PROBLEMS),
+)
+async def search(context: RequestContext, _: None) -> web.Response:
+    """At most 20 rooms that the caller may book, the smallest first. An offer reserves nothing."""
+    identity = context.identity_if_given()
+    state = await context.read_state()
+    reader_id = context.user_of(state, identity).id if identity else ""
+    query, now_ms = context.query, context.services.replica.now_ms()
+    space_id = query.get("space_id")
+    if space_id is not None and (space_id not in state.spaces.by_id or is_retired(state, space_id)):
+        raise Refusal("unknown-space")
+    offers: list[RoomOfferView] = []
+    refusals: list[Refusal] = []
+    denials: list[Denial] = []
+    async for room in paced(_large_enough(state, space_id, query.get("people", 1)), ROOMS_A_TURN):
+        space = state.spaces.by_id.get(room.space_id)  # it may have changed meanwhile
+        if space is None or room.seat_id not in state.spaces.labels_of(space):
+            continue
+        try:
+            purpose = purpose_of(state, query, reader_id, space)
+            start_cell = cell_of_local(space, query["date"], query["time"])
+            wanted = wanted_in(query, state, space)
+        except Refusal as refusal:
+            refusals.append(refusal)
+            continue
+        if not wanted.has(state, space.id, room.seat_id) or is_hidden(
+            state, reader_id, space.id, room.seat_id
+        ):
+            continue
+        slots = -(-query.get("minutes", USUAL_MINUTES) // space.slot_minutes)
+        denial = why_no_room(state, space, room.seat_id, start_cell, slots, purpose, now_ms)
+        if denial is not None:
+            denials.append(denial)
+            continue
+        offers.append(_offer(space, room, start_cell, slots))
+        if len(offers) == MAX_OFFERED:
+            break
+    if refusals and not offers and not denials:
+        raise refusals[0]
+    reasons = [each for each in denials if each[0] != "seat-taken"]
+    if reasons and not offers and query.get("explain"):
+        raise refusal_of(context, Outcome(reasons[0][0], context.index, 0, reasons[0][1]))
+    return json_answer(RoomOffersView(offers), context.index)
+
+
+def _large_enough(state: State, space_id: str | None, people: int) -> list[SeatDetails]:
+    rooms = (
+        state.spaces.details_of(each, seat_id)
+        for each, seat_ids in state.spaces.rooms.items()
+        if space_id in (None, each) and not is_retired(state, each)
+        for seat_id in seat_ids
+    )
+    found = [room for room in rooms if room is not None and room.capacity >= people and not room.retired]
+    return sorted(found, key=lambda room: (room.capacity, room.space_id, room.label, room.seat_id))[
+        :MAX_EXAMINED
+    ]
+
+
+def _offer(space: Space, room: SeatDetails, start_cell: int, slots: int) -> RoomOfferView:
+    zone = zone_of(space.timezone)
+    times = instant_of_cell(start_cell, zone), instant_of_cell(start_cell + slots * space.slot_cells, zone)
+    return RoomOfferView(space.id, room.seat_id, room.label, room.capacity, *times, slots)

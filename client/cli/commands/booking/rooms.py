@@ -1,0 +1,321 @@
+"""`deskraft room …`: find and book meeting rooms, invite people, and decline."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from email.utils import parseaddr
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.spaces.consent import explain, show_change
+from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
+from deskraft.client.models import Attendee, Booking, Invitee, Person, RoomOffer
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+_space = click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="Only in this space.")
+_minutes = click.option(
+    "--minutes",
+    type=click.IntRange(1, 1440),
+    default=60,
+    show_default=True,
+    help="Rounded up to whole slots.",
+)
+_members = click.option("--with", "logins", multiple=True, metavar="LOGIN", help="A member; can be repeated.")
+_guests = click.option(
+    "--guest", "guests", multiple=True, metavar="NAME", help='A guest: "Vera" or "Vera <vera@example.org>".'
+)
+_language = click.option(
+    "--language",
+    type=click.Choice(("en", "ru")),
+    default="en",
+    show_default=True,
+    help="Of emails to guests.",
+)
+
+
+@click.group()
+@context.everywhere
+def room() -> None:
+    """Find and book meeting rooms, and invite people.
+
+    Move and cancel a room booking like any other.
+
+    \b
+    Examples:
+      deskraft room find 2026-12-01 14:00 --people 6
+      deskraft room invitations
+    """
+
+
+@room.command()
+@click.argument("date", type=completion.DATE, metavar="DATE")
+@click.argument("time", type=completion.TIME, metavar="TIME")
+@click.option("--people", type=click.IntRange(1), default=1, help="How many, including you.")
+@_minutes
+@_space
+@context.everywhere
+def find(date: str, time: str, people: int, minutes: int, space_id: str | None) -> None:
+    """Show the free rooms, the smallest first.
+
+    \b
+    Example:
+      deskraft room find 2026-12-01 14:00 --people 6 --minutes 90
+    """
+    offers = context.run(
+        lambda client: client.rooms.search(
+            date, time, people=people, minutes=minutes, space_id=space_id, explain=True
+        ),
+        explain=hints.advise,
+    )
+    table = render.table("Room", "Space", "People", "When")
+    for each in offers:
+        table.add_row(
+            each.label, each.space_id, str(each.capacity), render.span(each.starts_at, each.ends_at, None)
+        )
+    context.show({"items": offers}, table if offers else "No such room is free then.")
+
+
+@room.command()
+@click.argument("date", type=completion.DATE, metavar="DATE")
+@click.argument("time", type=completion.TIME, metavar="TIME")
+@click.option(
+    "--room", "seat_id", type=completion.SEAT, metavar="ROOM", help="[default: the smallest that fits]"
+)
+@click.option("--title", default="", metavar="TEXT", help="Seen by you and the members whom you invite.")
+@_members
+@_guests
+@_minutes
+@_space
+@_language
+@context.writing
+def book(
+    date: str,
+    time: str,
+    seat_id: str | None,
+    title: str,
+    logins: tuple[str, ...],
+    guests: tuple[str, ...],
+    minutes: int,
+    space_id: str | None,
+    language: str,
+) -> None:
+    """Book a room and send the invitations.
+
+    \b
+    Example:
+      deskraft room book 2026-12-01 14:00 --title Budget --with bob --guest "Vera <vera@example.org>"
+    """
+
+    async def work(client: Client) -> Booking:
+        invitees = await _invitees(client, logins, guests)
+        offer = await _offer(client, date, time, minutes, space_id, seat_id, 1 + len(invitees))
+        place = offer.space_id, offer.seat_id, offer.starts_at, offer.slots
+        return await client.rooms.book(*place, subject=title, attendees=invitees, language=language)
+
+    _show("Booked", context.run(work, explain=hints.advise))
+
+
+async def _offer(
+    client: Client, date: str, time: str, minutes: int, space_id: str | None, seat_id: str | None, people: int
+) -> RoomOffer:
+    if seat_id is not None:  # searching by its own size puts it among the first
+        spaces = [each for each in await client.spaces() if space_id in (None, each.id)]
+        named = [
+            (each.id, seat.capacity)
+            for each in spaces
+            for seat in each.seats
+            if seat.id == seat_id and seat.capacity
+        ]
+        if len(named) != 1:
+            raise click.UsageError(
+                "several spaces have that room: choose one with --space"
+                if named
+                else f"there is no room {seat_id}"
+            )
+        space_id, people = named[0]
+    offers = await client.rooms.search(
+        date, time, people=people, minutes=minutes, space_id=space_id, explain=True
+    )
+    found = next((each for each in offers if seat_id in (None, each.seat_id)), None)
+    if found is None:
+        raise click.ClickException(
+            f"{seat_id} cannot be booked then" if seat_id else f"no room for {people} is free then"
+        )
+    return found
+
+
+@room.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@_members
+@_guests
+@click.option(
+    "--remove", "removed", multiple=True, metavar="NAME", help="A name or address on the list, or a login."
+)
+@_language
+@context.writing
+def invite(
+    booking_id: str, logins: tuple[str, ...], guests: tuple[str, ...], removed: tuple[str, ...], language: str
+) -> None:
+    """Add attendees to a room booking, or remove some. Without options, show them.
+
+    \b
+    Example:
+      deskraft room invite 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --with carol --remove Vera
+    """
+
+    async def work(client: Client) -> Booking:
+        booking = await client.booking(booking_id)
+        if not (logins or guests or removed):
+            return booking
+        staying = list(booking.attendees)
+        for name in removed:
+            named = [each for each in staying if name in (each.name, each.email)]
+            if not named:
+                user_id = (await _member(client, name)).id
+                named = [each for each in staying if each.user_id == user_id]
+            if len(named) != 1:
+                raise click.UsageError(
+                    f"{name} is on the list more than once" if named else f"{name} is not on the list"
+                )
+            staying.remove(named[0])
+        invitees = dict.fromkeys((*map(_as_invitee, staying), *await _invitees(client, logins, guests)))
+        return await client.rooms.set_attendees(booking_id, list(invitees), language=language)
+
+    _show("Meeting in", context.run(work, explain=hints.advise))
+
+
+@room.command()
+@context.everywhere
+def invitations() -> None:
+    """Show the upcoming meetings that you are invited to.
+
+    \b
+    Example:
+      deskraft room invitations
+    """
+
+    async def work(client: Client) -> list[Booking]:
+        page = await client.rooms.invitations()
+        items = list(page.items)
+        while page.next is not None:
+            page = await client.rooms.invitations(cursor=page.next)
+            items += page.items
+        return sorted(items, key=lambda each: each.starts_at)
+
+    items = context.run(work, explain=hints.advise)
+    table = render.table("When", "Room", "Title", "Organiser", "Status", "Id")
+    for each in items:
+        when, organiser = render.span(each.starts_at, each.ends_at, each.timezone), each.organiser
+        table.add_row(
+            when,
+            each.seat_label,
+            each.subject or "",
+            organiser.login if organiser else "",
+            each.status,
+            each.id,
+        )
+    context.show({"items": items}, table if items else "No invitations.")
+
+
+@room.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@context.writing
+def decline(booking_id: str) -> None:
+    """Decline an invitation.
+
+    \b
+    Example:
+      deskraft room decline 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    booking = context.run(lambda client: client.rooms.decline(booking_id), explain=hints.advise)
+    context.show(booking, f"Declined the meeting in {booking.seat_label}.")
+
+
+@room.command()
+@click.argument("text")
+@context.everywhere
+def people(text: str) -> None:
+    """Find members to invite, among those whom you can see.
+
+    \b
+    Example:
+      deskraft room people ann
+    """
+    found = context.run(lambda client: client.rooms.find_people(text), explain=hints.advise)
+    table = render.table("Login", "Name")
+    for each in found:
+        table.add_row(each.login, each.display_name or "")
+    context.show({"items": found}, table if found else "Nobody of that name is visible to you.")
+
+
+@room.command()
+@click.argument("space_id", metavar="SPACE", type=completion.SPACE)
+@click.option(
+    "--empty-minutes", type=click.IntRange(0, 1440), help="A room stays empty between two bookings."
+)
+@limit_options
+@context.writing
+def limits(space_id: str, empty_minutes: int | None, **given: Any) -> None:
+    """Set or show the limits for the rooms of a space; 0 turns one off. For administrators.
+
+    The limits for desks do not apply to rooms.
+
+    \b
+    Example:
+      deskraft room limits hq --longest-minutes 120 --empty-minutes 15
+    """
+    policy = {name: value for name, value in given.items() if value is not None}
+    if not policy and empty_minutes is None:
+        space = context.run(lambda client: client.space(space_id), explain)
+        shown = "no limits" if space.room_policy is None else format_policy(space.room_policy)
+        data = {"room_policy": space.room_policy, "room_gap_minutes": space.room_gap_minutes}
+        context.show(data, f"{shown}; empty for {space.room_gap_minutes} minutes between bookings")
+        return
+    change = context.run(
+        lambda client: client.premises.revise(
+            space_id, room_policy=policy or None, room_gap_minutes=empty_minutes
+        ),
+        explain,
+    )
+    show_change(change, f"Changed the limits for the rooms of {space_id}.")
+
+
+async def _member(client: Client, login: str) -> Person:
+    for each in await client.rooms.find_people(login):
+        if each.login.casefold() == login.casefold():
+            return each
+    raise click.ClickException(f"nobody with the login {login} is visible to you; invite them with --guest")
+
+
+async def _invitees(client: Client, logins: Sequence[str], guests: Sequence[str]) -> list[Invitee]:
+    invitees = [Invitee(user_id=(await _member(client, each)).id) for each in logins]
+    for text in guests:
+        name, email = parseaddr(text) if "@" in text else (text, "")
+        if "@" in text and "@" not in email:
+            raise click.UsageError(f'{text!r} is not a guest such as "Vera <vera@example.org>"')
+        invitees.append(Invitee(name=name or email, email=email or None))
+    return invitees
+
+
+def _as_invitee(attendee: Attendee) -> Invitee:
+    return (
+        Invitee(attendee.user_id) if attendee.user_id else Invitee(name=attendee.name, email=attendee.email)
+    )
+
+
+def _show(what: str, booking: Booking) -> None:
+    when = render.span(booking.starts_at, booking.ends_at, booking.timezone)
+    waits = " (waits for approval)" if booking.status == "requested" else ""
+    table = render.table("Attendee", "Email", "Status")
+    for each in booking.attendees:
+        table.add_row(
+            each.name,
+            each.email or "",
+            "not emailed: tell them yourself" if each.email_withheld else each.status,
+        )
+    headline = f"{what} {booking.seat_label} in {booking.space_id}: {when}{waits}  {booking.id}"
+    context.show(booking, headline, *([table] if booking.attendees else []))

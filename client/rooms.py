@@ -1,0 +1,108 @@
+"""Meeting rooms: `Client.rooms` of both clients.
+
+    offer = (await client.rooms.search("2026-12-01", "14:00", people=6))[0]
+    guest = Invitee(name="Vera Orlova", email="vera@example.org")
+    await client.rooms.book(offer.space_id, offer.seat_id, offer.starts_at, offer.slots, subject="Budget", attendees=[guest])
+
+A room booking is moved and cancelled like any other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
+
+from deskraft.client._blocking import Blocking, call
+from deskraft.client.models import Booking, BookingPage, Invitee, Person, RoomOffer
+from deskraft.wire.bookings import PeopleView, RoomOffersView
+
+if TYPE_CHECKING:
+    from deskraft.client._session import BaseClient
+
+_BOOKINGS = "/api/v1/bookings"
+
+
+class Rooms:
+    """The calls of the asynchronous client. `language` is that of the emails to guests: "en" or "ru"."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
+
+    async def search(
+        self,
+        date: str,
+        clock: str,
+        *,
+        people: int = 1,
+        minutes: int = 60,
+        space_id: str | None = None,
+        explain: bool = False,
+    ) -> list[RoomOffer]:
+        """Free rooms at a local time, the smallest first. With `explain`, raises Refused when a rule forbids them all."""
+        query = {"date": date, "time": clock, "people": str(people), "minutes": str(minutes)}
+        query |= {} if space_id is None else {"space_id": space_id}
+        query |= {"explain": "true"} if explain else {}
+        return (await self._client.send("GET", "/api/v1/rooms", None, RoomOffersView, query=query)).items
+
+    async def book(
+        self,
+        space_id: str,
+        seat_id: str,
+        starts_at: datetime,
+        slots: int = 1,
+        *,
+        subject: str = "",
+        attendees: Sequence[Invitee] = (),
+        language: str = "en",
+        key: str | None = None,
+    ) -> Booking:
+        """Book a room and invite people. Raises Refused as `Client.book` does, or "over-capacity", "not-a-room", "user-not-found"."""
+        if starts_at.tzinfo is None:
+            raise ValueError("starts_at needs a time zone")
+        body: dict[str, Any] = {
+            "space_id": space_id,
+            "seat_id": seat_id,
+            "starts_at": starts_at,
+            "slots": slots,
+        }
+        body |= {"subject": subject, "attendees": list(attendees), "language": language}
+        return await self._client.send("POST", _BOOKINGS, body, Booking, key=key)
+
+    async def set_attendees(
+        self, booking_id: str, attendees: Sequence[Invitee], *, language: str = "en", key: str | None = None
+    ) -> Booking:
+        """Replace the list; whoever stays on it keeps their answer. Raises Refused: "over-capacity", "user-not-found"."""
+        body = {"attendees": list(attendees), "language": language}
+        return await self._client.send("PUT", _attendees_path(booking_id), body, Booking, key=key)
+
+    async def decline(self, booking_id: str, *, key: str | None = None) -> Booking:
+        """Decline an invitation. Raises Refused: "booking-not-found"."""
+        return await self._client.send("POST", f"{_attendees_path(booking_id)}/decline", {}, Booking, key=key)
+
+    async def invitations(self, *, cursor: str | None = None) -> BookingPage:
+        """One page of the upcoming meetings that the user is invited to."""
+        query = {"role": "attendee", "when": "upcoming"} | ({"cursor": cursor} if cursor else {})
+        return await self._client.send("GET", _BOOKINGS, None, BookingPage, query=query)
+
+    async def find_people(self, text: str) -> list[Person]:
+        """Members to invite, of those whom the user may see."""
+        return (
+            await self._client.send("GET", "/api/v1/invitees", None, PeopleView, query={"search": text})
+        ).items
+
+
+class BlockingRooms(Blocking):
+    """The same calls, without an event loop: each waits for its answer. See `Rooms`."""
+
+    search = call(Rooms.search)
+    book = call(Rooms.book)
+    set_attendees = call(Rooms.set_attendees)
+    decline = call(Rooms.decline)
+    invitations = call(Rooms.invitations)
+    find_people = call(Rooms.find_people)
+
+
+def _attendees_path(booking_id: str) -> str:
+    return f"{_BOOKINGS}/{quote(booking_id, safe='')}/attendees"

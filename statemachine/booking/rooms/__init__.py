@@ -1,0 +1,1 @@
+"""Meeting rooms: their limits, and the attendees of their bookings."""

@@ -1,0 +1,71 @@
+"""What `decision.py` checks of rooms besides their policy: the capacity, and the gap between two bookings of one room."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from deskraft.statemachine.booking.approval.held_places import approved_place, place_of
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.policies import Breach, range_of
+from deskraft.statemachine.record import CELL_MINUTES
+from deskraft.statemachine.spaces.spaces.model import Limit
+from deskraft.statemachine.store.occupancy import cells_between
+from deskraft.statemachine.store.tables import Tables
+
+
+def capacity_of(tables: Tables, space_id: str, seat_id: str) -> int:
+    """How many people a room holds; 0 for a desk."""
+    details = tables.spaces.details_of(space_id, seat_id)
+    return 0 if details is None else details.capacity
+
+
+def gap_cells(tables: Tables, space_id: str, seat_id: str) -> int:
+    """How long a seat stays empty between two bookings; 0 for a desk."""
+    if not tables.spaces.is_room(space_id, seat_id):
+        return 0
+    return -(-tables.spaces.rules[space_id].room_gap_minutes // CELL_MINUTES)
+
+
+def move_breach(tables: Tables, booking: Booking, want: BookSeat) -> Breach | None:
+    """Why a booking cannot take another seat, whoever moves it: a room is no desk, and it must hold the attendees."""
+    if (booking.space_id, booking.seat_id) == (want.space_id, want.seat_id):
+        return None
+    capacity = capacity_of(tables, want.space_id, want.seat_id)
+    if bool(capacity) != tables.spaces.is_room(booking.space_id, booking.seat_id):
+        return "other-kind", Limit(0)
+    meeting = tables.meetings.by_booking.get(booking.id)
+    if meeting is not None and meeting.headcount > max(1, capacity):
+        return "over-capacity", Limit(max(1, capacity))
+    return None
+
+
+def gap_breach(
+    tables: Tables, want: BookSeat, leaving: Booking | None, beside: Sequence[BookSeat]
+) -> Breach | None:
+    """Whether the time that a booking gains comes too close to another booking of the room. An overlap is left to occupancy."""
+    gap = gap_cells(tables, want.space_id, want.seat_id)
+    days = tables.occupancy.seat(want.space_id, want.seat_id)
+    if not gap or days is None:
+        return None
+    start, end = range_of(want)
+    first, last, seat = max(0, start - gap), end + gap, (want.space_id, want.seat_id)
+
+    def bits(low: int, high: int) -> int:
+        low, high = max(low, first), min(high, last)
+        return ((1 << high - low) - 1) << low - first if low < high else 0
+
+    own = 0
+    for held in () if leaving is None else (place_of(leaving), approved_place(tables, leaving)):
+        if held is not None and (held.space_id, held.seat_id) == seat:
+            own |= bits(held.start_cell, held.end_cell)
+    others = cells_between(days, first, last) & ~own
+    for each in beside:
+        if (each.space_id, each.seat_id) == seat:
+            others |= bits(*range_of(each))
+    gained = bits(start, end) & ~own
+    if not gained or others & bits(start, end):
+        return None
+    gained_from, gained_to = first + (gained & -gained).bit_length() - 1, first + gained.bit_length()
+    if not others & bits(gained_from - gap, gained_to + gap):
+        return None
+    return "room-gap", Limit(tables.spaces.rules[want.space_id].room_gap_minutes)

@@ -1,0 +1,130 @@
+"""Meetings, which are room bookings with attendees: records, commands and events."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingStatus
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.delivery.notifications.model import Language
+from deskraft.statemachine.record import Record
+
+AttendeeStatus = Literal["invited", "declined", "removed"]
+Notice = Literal["invited", "updated", "cancelled"]
+
+
+class Invitee(Record, frozen=True):
+    """Somebody to invite: a member by `user_id`, or a guest by `name`, with an optional address."""
+
+    user_id: str = ""
+    name: str = ""
+    email: str = ""
+
+
+class Attendee(Record, frozen=True):
+    """Somebody on a meeting's list. A removed guest stays while a cancellation may have to be mailed.
+
+    `mailed`: the guest was sent an invitation, and no cancellation since. `withheld`: the latest mail to them was not allowed.
+    """
+
+    number: int  # unique within the meeting, and never reused
+    user_id: str
+    name: str
+    email: str
+    status: AttendeeStatus = "invited"
+    mailed: bool = False
+    withheld: bool = False
+
+
+class Announced(Record, frozen=True):
+    """The booking as its attendees last heard of it. The title is private, so only its checksum is kept here."""
+
+    place: Alternative
+    status: BookingStatus
+    title_checksum: int
+
+
+class Meeting(Record, frozen=True):
+    """The attendees of a room booking; the organiser is the booking's user. The record is deleted at `forget_at_ms`.
+
+    Stored apart from the booking, so that no event, outcome, webhook or archive row contains a guest's name or address.
+    """
+
+    booking_id: str
+    attendees: tuple[Attendee, ...]
+    last_number: int
+    language: Language  # of mails to guests
+    announced: Announced
+    forget_at_ms: int
+    changed_ms: int = 0  # not 0: the booking has changed, and the attendees have not been notified yet
+
+    @property
+    def headcount(self) -> int:
+        """The organiser, and the attendees who have not declined."""
+        return 1 + sum(each.status == "invited" for each in self.attendees)
+
+    def member(self, user_id: str) -> Attendee | None:
+        """A member's place on the list."""
+        return next((each for each in self.attendees if user_id and each.user_id == user_id), None)
+
+    def numbered(self, number: int) -> Attendee | None:
+        """The attendee with this number."""
+        return next((each for each in self.attendees if each.number == number), None)
+
+
+class Invitations(Record, frozen=True):
+    """Whom to invite. `network` names the caller's address, for the limits on mail to guests; empty: unknown."""
+
+    invitees: tuple[Invitee, ...]
+    language: Language = "en"
+    network: str = ""
+
+
+class BookRoom(Record, frozen=True, tag=310):
+    """Book a room and invite people to it; both happen, or neither."""
+
+    request: BookFor
+    invitations: Invitations
+
+
+class SetAttendees(Record, frozen=True, tag=311):
+    """Replace the attendees of a room booking. Whoever stays on the list keeps their answer."""
+
+    booking_id: str
+    invitations: Invitations
+
+
+class DeclineMeeting(Record, frozen=True, tag=312):
+    """The session's user will not attend. Declining twice gives the same outcome."""
+
+    booking_id: str
+
+
+class DeclineAsGuest(Record, frozen=True, tag=313):
+    """A guest will not attend; the node has verified the link from their invitation."""
+
+    booking_id: str
+    number: int
+
+
+class AttendeeNotified(Record, frozen=True, tag="attendee-notified"):
+    """A meeting is new to one attendee, has changed, or is off for them. `user_id` is empty for a guest."""
+
+    booking: Booking
+    user_id: str
+    number: int
+    notice: Notice
+    at_ms: int
+
+
+class AttendeeDeclined(Record, frozen=True, tag="attendee-declined"):
+    """An attendee will not come. `user_id` is empty for a guest."""
+
+    booking: Booking
+    user_id: str
+    number: int
+    at_ms: int
+
+
+RoomCommand = BookRoom | SetAttendees | DeclineMeeting | DeclineAsGuest
+RoomEvent = AttendeeNotified | AttendeeDeclined

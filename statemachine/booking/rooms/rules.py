@@ -1,0 +1,248 @@
+"""The attendees of room bookings: inviting, changing the list, and declining.
+
+A room is booked, moved and cancelled as any seat is, by `decision.py`. Its capacity counts the organiser, and not those who have declined.
+Whoever may change the booking may change its list. Attendees take no seat of their own, so no limit of theirs applies.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.bookings.placement import missing_place
+from deskraft.statemachine.booking.front_desk.model import BookingNoted
+from deskraft.statemachine.booking.front_desk.rules import book_for
+from deskraft.statemachine.booking.rooms import notices
+from deskraft.statemachine.booking.rooms.limits import capacity_of
+from deskraft.statemachine.booking.rooms.model import (
+    Attendee,
+    AttendeeDeclined,
+    BookRoom,
+    DeclineAsGuest,
+    DeclineMeeting,
+    Invitations,
+    Invitee,
+    Meeting,
+    SetAttendees,
+)
+from deskraft.statemachine.delivery.address_consent.rules import is_address
+from deskraft.statemachine.limits import (
+    MAX_ATTENDEES,
+    MAX_ATTENDEES_IN_ALL,
+    MAX_GUEST_CHARS,
+    MAX_ID_CHARS,
+    MAX_MEETINGS_PER_MEMBER,
+)
+from deskraft.statemachine.outcomes import Code, Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.spaces.model import Limit
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+@rule(BookRoom, places=lambda command: (command.request.want,), attributed=False)
+def book_room(tables: Tables, context: ApplyContext, envelope: Envelope, command: BookRoom) -> Outcome:
+    """Book a room with attendees. The alternatives of a refusal hold them all."""
+    request, invitees = command.request, command.invitations.invitees
+    want, actor_id = request.want, envelope.scope
+    organiser_id = "" if request.guest else request.user_id or actor_id
+    fault = missing_place(tables, want.space_id, want.seat_id) or _why_not_invited(
+        tables, context, command.invitations, organiser_id, None
+    )
+    if fault is not None:
+        return context.refuse(fault)
+    capacity = capacity_of(tables, want.space_id, want.seat_id)
+    if not capacity:
+        return context.refuse("not-a-room")
+    if len(invitees) >= capacity:
+        return context.refuse("over-capacity", details=Limit(capacity))
+    outcome = book_for(tables, context, envelope, request)
+    booking = outcome.result
+    if not isinstance(booking, Booking):
+        large_enough = (
+            each
+            for each in outcome.alternatives
+            if capacity_of(tables, each.space_id, each.seat_id) > len(invitees)
+        )
+        return replace(outcome, alternatives=tuple(large_enough))
+    if invitees:
+        _invite(tables, context, booking, command.invitations, actor_id)
+    return outcome
+
+
+@rule(SetAttendees, attributed=False)
+def set_attendees(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: SetAttendees
+) -> Outcome:
+    """Replace the list. Naming a guest again retries a mail that was withheld. A list that is too long may stay so, but not grow."""
+    actor_id, invitations = envelope.scope, command.invitations
+    booking = booking_for(tables, actor_id, command.booking_id)
+    if booking is None:
+        return context.refuse(why_not_found(tables, command.booking_id))
+    meeting = tables.meetings.by_booking.get(booking.id)
+    fault = _why_over(context, booking) or _why_not_invited(
+        tables, context, invitations, booking.user_id, meeting
+    )
+    if fault is not None:
+        return context.refuse(fault)
+    known = _listed(meeting)
+    keys = [_key(each) for each in invitations.invitees]
+    headcount = 1 + sum(key not in known or known[key].status == "invited" for key in keys)
+    if headcount > (1 if meeting is None else meeting.headcount):
+        places = [(booking.space_id, booking.seat_id)]
+        request = tables.requests.open.get(booking.id)
+        if request is not None and request.approved is not None:  # a decline would put it back there
+            places.append((request.approved.space_id, request.approved.seat_id))
+        capacity = min(capacity_of(tables, *place) for place in places)
+        if not capacity:
+            return context.refuse("not-a-room")
+        if headcount > capacity:
+            return context.refuse("over-capacity", details=Limit(capacity))
+    position = len(context.events)
+    if meeting is None and not keys:
+        return Outcome("ok", context.index, position, booking)
+    booking = replace(booking, revision=context.revision)
+    tables.bookings.move(booking)
+    context.record(BookingNoted(booking, actor_id, context.now_ms))
+    audit.record_for_another(tables, context, position, actor_id, "booking-noted", booking)
+    if meeting is not None:
+        notices.announce(tables, context, booking.id)
+    _invite(tables, context, booking, invitations, actor_id)
+    return Outcome("ok", context.index, position, booking)
+
+
+@rule(DeclineMeeting, grows=False, attributed=False)
+def decline_meeting(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: DeclineMeeting
+) -> Outcome:
+    """Decline as a member. To anybody who is not on the list, the booking does not exist."""
+    meeting = tables.meetings.by_booking.get(command.booking_id)
+    return _decline(tables, context, meeting, None if meeting is None else meeting.member(envelope.scope))
+
+
+@rule(DeclineAsGuest, session=False, grows=False, attributed=False)
+def decline_as_guest(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: DeclineAsGuest
+) -> Outcome:
+    """Decline by the link in an invitation."""
+    meeting = tables.meetings.by_booking.get(command.booking_id)
+    guest = None if meeting is None else meeting.numbered(command.number)
+    return _decline(tables, context, meeting, None if guest is None or guest.user_id else guest)
+
+
+def _decline(
+    tables: Tables, context: ApplyContext, meeting: Meeting | None, attendee: Attendee | None
+) -> Outcome:
+    if meeting is None or attendee is None or attendee.status == "removed":
+        return context.refuse("booking-not-found")
+    booking, position = tables.bookings.by_id[meeting.booking_id], len(context.events)
+    if attendee.status == "invited":
+        if (fault := _why_over(context, booking)) is not None:
+            return context.refuse(fault)
+        context.record(AttendeeDeclined(booking, attendee.user_id, attendee.number, context.now_ms))
+        declined = notices.notify(tables, context, booking, replace(attendee, status="declined"), "cancelled")
+        attendees = tuple(declined if each is attendee else each for each in meeting.attendees)
+        notices.store(tables, context, replace(meeting, attendees=attendees))
+    return Outcome("ok", context.index, position, booking)
+
+
+def _why_over(context: ApplyContext, booking: Booking) -> Code | None:
+    if booking.status not in LIVE:
+        return "booking-cancelled"
+    return "booking-completed" if booking.end_cell * CELL_MS <= context.now_ms else None
+
+
+def _key(person: Invitee | Attendee) -> tuple[str, str, str]:
+    """Who somebody is: a guest is known by their address, or else by their name."""
+    return person.user_id, person.email.lower(), "" if person.email else person.name
+
+
+def _listed(meeting: Meeting | None) -> dict[tuple[str, str, str], Attendee]:
+    attendees = () if meeting is None else meeting.attendees
+    return {_key(each): each for each in attendees if each.status != "removed"}
+
+
+def _is_sound(invitee: Invitee) -> bool:
+    if invitee.user_id:
+        return not (invitee.name or invitee.email)
+    return 0 < len(invitee.name) <= MAX_GUEST_CHARS and (not invitee.email or is_address(invitee.email))
+
+
+def _why_not_invited(
+    tables: Tables,
+    context: ApplyContext,
+    invitations: Invitations,
+    organiser_id: str,
+    meeting: Meeting | None,
+) -> Code | None:
+    """An erased, blocked or service account is refused as an unknown one is."""
+    invitees, accounts = invitations.invitees, tables.accounts
+    if len(invitees) > MAX_ATTENDEES or len(invitations.network) > MAX_ID_CHARS:
+        return "malformed"
+    context.work += 10 * len(invitees)
+    if not all(map(_is_sound, invitees)) or len(set(map(_key, invitees))) < len(invitees):
+        return "malformed"
+    known = _listed(meeting)
+    new = [each for each in invitees if _key(each) not in known]
+    for user_id in filter(None, (each.user_id for each in new)):
+        if user_id == organiser_id:
+            return "malformed"
+        user, standing = accounts.users.get(user_id), accounts.standings.get(user_id)
+        if user is None or not user.login_key or user_id in accounts.services:
+            return "user-not-found"
+        if standing is not None and standing.blocked_at_ms:
+            return "user-not-found"
+        if len(tables.meetings.by_member.get(user_id, ())) >= MAX_MEETINGS_PER_MEMBER:
+            return "too-many-meetings"
+    return (
+        "too-many-meetings" if new and tables.meetings.attendees + len(new) > MAX_ATTENDEES_IN_ALL else None
+    )
+
+
+def _invite(
+    tables: Tables, context: ApplyContext, booking: Booking, invitations: Invitations, actor_id: str
+) -> None:
+    """Make the valid invitees the booking's list, and notify whoever joins or leaves it."""
+    before = tables.meetings.by_booking.get(booking.id)
+    known, number = _listed(before), 0 if before is None else before.last_number
+    attendees = []
+    for invitee in invitations.invitees:
+        attendee = known.pop(_key(invitee), None)
+        sender = actor_id, invitations.network
+        if attendee is None:
+            number += 1
+            attendee = Attendee(number, invitee.user_id, invitee.name, invitee.email)
+            attendee = notices.notify(tables, context, booking, attendee, "invited", *sender)
+        elif attendee.withheld and attendee.status == "invited":
+            attendee = notices.notify(tables, context, booking, attendee, "updated", *sender)
+        attendees.append(replace(attendee, name=invitee.name))
+    removed = [] if before is None else [each for each in before.attendees if each.status == "removed"]
+    removed += _remove(tables, context, booking, list(known.values()))
+    meeting = Meeting(
+        booking.id,
+        (*attendees, *removed[-MAX_ATTENDEES:]),
+        number,
+        invitations.language,
+        notices.announced(tables, booking),
+        notices.forget_at_ms(booking),
+    )
+    if meeting.attendees or before is not None:
+        notices.store(tables, context, meeting)
+
+
+def _remove(
+    tables: Tables, context: ApplyContext, booking: Booking, leaving: Sequence[Attendee]
+) -> list[Attendee]:
+    """Notify those who are taken off the list. Returns the guests whose address is still needed for that."""
+    kept = []
+    for each in leaving:
+        if each.status == "invited":
+            notified = notices.notify(tables, context, booking, each, "cancelled")
+            if each.mailed:
+                kept.append(replace(notified, name="", status="removed"))
+    return kept

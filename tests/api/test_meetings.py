@@ -1,0 +1,255 @@
+"""The attendees of room bookings: what they see, declining, mail, and erasure."""
+
+import re
+
+import msgspec
+import pytest
+
+from deskraft.node.config.delivery import Smtp
+from deskraft.node.delivery.transports import Delivery
+from deskraft.node.delivery.transports.mail import MailTransport
+from deskraft.statemachine.booking.rooms.model import AttendeeNotified
+from deskraft.statemachine.delivery.notifications.model import Notifications
+from deskraft.statemachine.limits import ERASED_MEETINGS_PER_ENTRY, MAX_ADDRESSES_PER_DAY
+from scripts.tools.model.derived import differences
+from scripts.tools.servers.mail_server import mail_server
+from tests.api.conftest import SECRET, expect_problem
+from tests.api.test_admin_spaces import good
+from tests.api.test_calendars import opened
+from tests.api.test_front_desk import BOOKINGS
+from tests.api.test_people import erase
+from tests.api.test_rooms import Office
+from tests.node.transports.test_mail import ALL, SINK
+
+VERA = {"name": "Vera", "email": "vera@example.org"}
+PAGE = "https://desks.example.org"
+
+
+@pytest.fixture
+async def office(node):
+    yield await Office().open(node)
+    assert differences(node.replica.state) == []
+
+
+@pytest.fixture
+async def mails(office):
+    """A function that delivers the attendees' mails since its last call."""
+    replica, seen = office.node.replica, [(0, 0)]
+    async with mail_server() as server:
+        smtp = Smtp("127.0.0.1", server.port, "none", "desk@example.org", page_url=PAGE)
+        transport = MailTransport("demo", smtp, SECRET)
+
+        async def deliver():
+            await tick(office)
+            state, before = replica.state, len(server.received)
+            for index, position, event in state.feed.after(seen[-1], 10_000):
+                seen.append(place := (index, position))
+                if isinstance(event, AttendeeNotified) and transport.wants(SINK, place, event, state):
+                    await transport.deliver(Delivery(SINK, place, event, {}, 1, replica.now_ms(), state))
+            return {each.recipient: each for each in server.received[before:]}
+
+        yield deliver
+
+
+async def tick(office):
+    """Any entry fires the timers that are due."""
+    await office.node.register(f"user{office.node.replica.applied_index}")
+
+
+def stored(office):
+    state = office.node.replica.state
+    kept = list(state.meetings.by_booking.values()), list(state.bookings.details.values())
+    return msgspec.json.encode([kept, state.feed.after((0, 0), 10_000)]).decode()
+
+
+async def meeting(office, *where, **more):
+    attendees = [{"user_id": office.bob_id}, VERA]
+    return await office.book(*where, **{"subject": "Budget", "note": "tea", "attendees": attendees} | more)
+
+
+async def test_attendees_see_the_meeting_but_cannot_change_it(office):
+    node, path = office.node, await meeting(office)
+    own = await office.get(path)
+    assert [(each["name"], each["email"]) for each in own["attendees"]] == [
+        ("bob", None),
+        ("Vera", VERA["email"]),
+    ]
+    (seen,) = (await office.get(BOOKINGS, office.bob))["items"]
+    assert seen == await office.get(path, office.bob)
+    assert (seen["subject"], seen["note"], seen["organiser"]["login"]) == ("Budget", None, "alice")
+    assert [each["email"] for each in seen["attendees"]] == [None, None]
+    assert (await office.get(path, office.admin))["subject"] is None
+    assert (await office.get(f"{BOOKINGS}?role=owner", office.bob))["items"] == []
+    assert (await office.get("/api/v1/me/export", office.bob))["meetings"] == [seen]
+    await expect_problem(await node.post(f"{path}/cancel", None, office.bob), 404, "booking-not-found")
+    await expect_problem(
+        await node.put(f"{path}/attendees", {"attendees": []}, office.bob), 404, "booking-not-found"
+    )
+    carol = await node.user("carol")
+    await expect_problem(await node.get(path, carol), 404, "booking-not-found")
+    await expect_problem(await node.post(f"{path}/attendees/decline", None, carol), 404, "booking-not-found")
+    await good(await node.post(f"{path}/cancel", None, office.alice))
+    assert [each["status"] for each in (await office.get(BOOKINGS, office.bob))["items"]] == ["cancelled"]
+
+
+async def test_the_capacity_counts_the_organiser_and_not_who_declined(office):
+    node, three = office.node, [{"user_id": office.bob_id}, VERA, {"name": "Oleg"}]
+    assert (await office.refused("over-capacity", attendees=three, status=422))["limit"] == 3
+    await office.refused("not-a-room", "A2", attendees=[VERA], status=422)
+    large = await office.book("B1", 12, attendees=three)
+    await expect_problem(
+        await node.post(f"{large}/move", {"seat_id": "A1"}, office.admin), 422, "over-capacity"
+    )
+    taken = await office.refused("seat-taken", "B1", 12, attendees=three, token=office.admin)
+    assert {each["seat_id"] for each in taken["alternatives"]} == {"B1"}
+    path = await meeting(office)
+    await expect_problem(
+        await node.put(f"{path}/attendees", {"attendees": three}, office.alice), 422, "over-capacity"
+    )
+    for _ in range(2):
+        await good(await node.post(f"{path}/attendees/decline", None, office.bob))
+    changed = await good(await node.put(f"{path}/attendees", {"attendees": three}, office.alice))
+    assert [each["status"] for each in changed["attendees"]] == ["declined", "invited", "invited"]
+    assert [each["seat_id"] for each in (await office.get(BOOKINGS, office.bob))["items"]] == ["B1"]
+
+
+async def test_mistakes_in_the_list_are_named(office):
+    attendees = [
+        {"user_id": office.alice_id},
+        {"name": " "},
+        {"name": "V", "email": "v"},
+        VERA,
+        VERA | {"name": "V"},
+    ]
+    problem = await office.refused("invalid-body", "B1", attendees=attendees, status=422)
+    pointers = [each["pointer"].partition("/attendees/")[2] for each in problem["errors"]]
+    assert pointers == ["0/user_id", "1/name", "2/email", "4"]
+    await office.refused("user-not-found", attendees=[{"user_id": "nobody"}], status=404)
+    assert (await office.get(BOOKINGS))["items"] == []
+
+
+@pytest.mark.parametrize("limit", [1, 2, 3, 7])
+async def test_pages_merge_own_bookings_and_meetings(office, limit):
+    made = []
+    for hour, kind in enumerate("mmoomom", 8):
+        office.node.replica.advance(1)
+        made.append(
+            await (meeting(office, "A1", hour) if kind == "m" else office.book("A2", hour, token=office.bob))
+        )
+    found, cursor = [], ""
+    while cursor is not None:
+        page = await office.get(f"{BOOKINGS}?limit={limit}{cursor}", office.bob)
+        assert 0 < len(page["items"]) <= limit
+        found += [f"{BOOKINGS}/{each['id']}" for each in page["items"]]
+        cursor = page["next"] and f"&cursor={page['next']}"
+    assert found == made[::-1]
+
+
+async def test_the_search_finds_only_people_whom_one_can_see(office):
+    async def found(text, token=None):
+        return [
+            each["login"] for each in (await office.get(f"/api/v1/invitees?search={text}", token))["items"]
+        ]
+
+    node = office.node
+    assert (await found("bo"), await found("bob"), await found("alice")) == ([], ["bob"], [])
+    await good(await node.patch("/api/v1/admin/settings", {"registration": "closed"}, office.admin))
+    assert (await found("bob"), await found("bo", office.admin)) == ([], ["bob"])
+    await node.put("/api/v1/me/visibility", {"shown_to": "everybody"}, office.bob)
+    assert (await found("bo"), await found("al", office.bob)) == (["bob"], [])
+    await meeting(office)
+    assert await found("al", office.bob) == ["alice"]
+
+
+async def test_a_room_is_busy_in_feeds_and_a_desk_is_free(office):
+    await meeting(office)
+    await office.book("A2", token=office.bob)
+    for token, expected in ((office.alice, ["OPAQUE"]), (office.bob, ["OPAQUE", "TRANSPARENT"])):
+        feed = await (await office.node.get(await opened(office.node, token))).text()
+        assert sorted(re.findall(r"TRANSP:(\w+)", feed)) == expected and "Budget" in feed
+
+
+async def test_invitations_follow_the_booking(office, mails):
+    node = office.node
+    settings = Notifications(office.bob_id, "bob@example.org", "ru", ALL, 0, True, 0, 0, "1.0")
+    node.replica.state.notifications.put_settings(settings)
+    path = await meeting(office)
+    invited = await mails()
+    bob, vera = invited["bob@example.org"], invited[VERA["email"]]
+    assert bob.message["Subject"].startswith("Приглашение: Budget") and "alice" in bob.body("plain")
+    for mail in (bob, vera):
+        assert mail.event["METHOD"] == "REQUEST" and "TRANSP:OPAQUE" in mail.body("calendar")
+    shown = vera.message["Subject"] + vera.body("plain") + vera.body("calendar")
+    assert not any(text in shown for text in ("Budget", "alice", "Vera", "tea\n"))
+    await good(await node.post(f"{path}/note", {"subject": "Plans"}, office.alice))
+    assert list(await mails()) == ["bob@example.org"]
+    await good(await node.post(f"{path}/move", {"seat_id": "B1"}, office.alice))
+    moved = (await mails())[VERA["email"]]
+    assert moved.event["UID"] == vera.event["UID"] and moved.event["SEQUENCE"] > vera.event["SEQUENCE"]
+    await good(await node.put(f"{path}/attendees", {"attendees": [{"user_id": office.bob_id}]}, office.alice))
+    assert {to: each.event["METHOD"] for to, each in (await mails()).items()} == {VERA["email"]: "CANCEL"}
+    await good(await node.post(f"{path}/cancel", None, office.alice))
+    assert {to: each.event["METHOD"] for to, each in (await mails()).items()} == {"bob@example.org": "CANCEL"}
+
+
+async def test_a_guest_declines_or_opts_out_by_a_link(office, mails):
+    node, path = office.node, await meeting(office)
+    text = (await mails())[VERA["email"]].body("plain")
+    decline, opt_out = (re.search(f"{PAGE}(/{name}/\\S+)", text)[1] for name in ("decline", "not-me"))
+    for method, status in (("GET", "invited"), ("POST", "declined"), ("POST", "declined")):
+        assert (await node.client.request(method, decline)).status == 200
+        assert (await office.get(path))["attendees"][1]["status"] == status
+    assert (await mails())[VERA["email"]].event["METHOD"] == "CANCEL"
+    assert (await node.client.post(opt_out)).status == 200
+    assert (await office.get(await meeting(office, "B1")))["attendees"][1]["email_withheld"]
+    assert await mails() == {}
+
+
+async def test_mail_to_guests_has_daily_limits(office, mails):
+    guests = [{"name": "G", "email": f"g{number}@example.org"} for number in range(MAX_ADDRESSES_PER_DAY + 1)]
+    path = await office.book("B1", attendees=guests)
+    assert len(await mails()) == MAX_ADDRESSES_PER_DAY
+    assert [each["email_withheld"] for each in (await office.get(path))["attendees"]][-2:] == [False, True]
+    await good(await office.node.put(f"{path}/attendees", {"attendees": guests}, office.admin))
+    assert list(await mails()) == [guests[-1]["email"]]
+    withheld = []
+    for hour in range(12, 18):
+        made = await office.book("A1", hour, attendees=[VERA], token=office.admin)
+        withheld.append((await office.get(made, office.admin))["attendees"][0]["email_withheld"])
+    assert withheld == [False] * 5 + [True]
+
+
+async def test_the_list_is_forgotten_a_month_after_the_meeting(office):
+    await meeting(office)
+    for now, is_kept in (("2026-12-31T12:00:00+00:00", True), ("2027-01-01T00:00:01+00:00", False)):
+        office.node.replica.set_clock(now)
+        await tick(office)
+        assert ("Vera" in stored(office), VERA["email"] in stored(office)) == (is_kept, is_kept)
+    assert office.node.replica.state.accounts.guests_forgotten
+
+
+async def test_an_erased_attendee_leaves_every_list(office):
+    paths = [
+        await office.book("A1", 8 + number % 10, 1 + number // 10, attendees=[{"user_id": office.bob_id}])
+        for number in range(ERASED_MEETINGS_PER_ENTRY + 1)
+    ]
+    assert (await erase(office.node, office.bob)).status == 204
+    assert (await office.get(paths[-1]))["attendees"] == []
+    assert differences(office.node.replica.state) == []
+    await tick(office)
+    state = office.node.replica.state
+    assert not state.meetings.by_member and not state.accounts.erasing
+    assert stored(office).count(office.bob_id) == 1  # the event of the erasure
+
+
+async def test_an_erased_organiser_cancels_and_leaves_no_guest(office, mails):
+    await meeting(office)
+    await mails()
+    assert (await erase(office.node, office.alice)).status == 204
+    assert (await mails())[VERA["email"]].event["METHOD"] == "CANCEL"
+    (seen,) = (await office.get(BOOKINGS, office.bob))["items"]
+    assert (seen["status"], seen["subject"], seen["organiser"]) == ("cancelled", None, None)
+    assert "Vera" not in stored(office) and "Budget" not in stored(office)
+    office.node.replica.advance(3601)
+    await tick(office)
+    assert VERA["email"] not in stored(office)

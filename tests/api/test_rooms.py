@@ -1,0 +1,190 @@
+"""Rooms: their own limits, the gap, search and reports. Attendees are in `test_meetings.py`."""
+
+import pytest
+
+from scripts.tools.model.derived import differences
+from tests.api.conftest import expect_problem
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import BOOKINGS, booked, id_of
+
+WAITLIST = "/api/v1/waitlist"
+
+
+def at(hour, day=1):
+    return f"2026-12-{day:02}T{hour:02}:00:00+03:00"
+
+
+class Office:
+    """The space "hq", whose first seat is a room for three and whose last is one for eight."""
+
+    async def open(self, node):
+        self.node, self.admin = node, await node.admin()
+        self.alice, self.bob = await node.user(), await node.user("bob")
+        self.alice_id, self.bob_id = await id_of(node, self.alice), await id_of(node, self.bob)
+        for seat_id, capacity in (("A1", 3), ("B1", 8)):
+            await good(
+                await node.patch(f"{HQ}/seats/{seat_id}", {"kind": "room", "capacity": capacity}, self.admin)
+            )
+        return self
+
+    async def set(self, **rules):
+        await good(await self.node.patch(HQ, rules, self.admin))
+
+    async def get(self, path, token=None):
+        return await good(await self.node.get(path, token or self.alice))
+
+    async def book(self, seat_id="A1", hour=10, day=1, token=None, **more):
+        made = await booked(self.node, token or self.alice, seat_id=seat_id, starts_at=at(hour, day), **more)
+        return f"{BOOKINGS}/{made['id']}"
+
+    async def refused(self, code, seat_id="A1", hour=10, day=1, token=None, status=409, **more):
+        body = {"space_id": "hq", "seat_id": seat_id, "starts_at": at(hour, day)} | more
+        return await expect_problem(await self.node.post(BOOKINGS, body, token or self.alice), status, code)
+
+    async def rooms(self, query, token=None):
+        found = await self.get(f"/api/v1/rooms?date=2026-12-01&{query}", token)
+        return [each["seat_id"] for each in found["items"]]
+
+
+@pytest.fixture
+async def office(node):
+    yield await Office().open(node)
+    assert differences(node.replica.state) == []
+
+
+async def test_a_room_needs_a_capacity_and_a_desk_has_none(office):
+    node, path = office.node, f"{HQ}/seats/A2"
+    for body in ({"kind": "room"}, {"capacity": 4}):
+        problem = await expect_problem(await node.patch(path, body, office.admin), 422, "invalid-body")
+        assert problem["errors"][0]["pointer"].endswith("/capacity")
+    await good(await node.patch(f"{HQ}/seats/A1", {"kind": "desk"}, office.admin))
+    await good(await node.patch(f"{HQ}/seats/B1", {"label": "Loft"}, office.admin))
+    seats = (await office.get("/api/v1/spaces/hq"))["seats"]
+    assert [(each["kind"], each["capacity"]) for each in seats] == [("desk", None)] * 3 + [("room", 8)]
+
+
+async def test_a_room_is_no_second_seat(office):
+    await office.set(policy={"one_seat_at_a_time": True, "one_seat_everywhere": True})
+    await office.book("A1")
+    await office.book("A2")
+    await office.book("B1")
+    await office.refused("seated-elsewhere", "A3")
+    await office.book("A1", 12)
+    await office.book("D1", 12, space_id="berlin")
+
+
+@pytest.mark.parametrize(
+    ("policy", "code"),
+    [
+        ({"daily_minutes": 60}, "too-much-that-day"),
+        ({"monthly_minutes": 60}, "too-much-that-month"),
+        ({"live_bookings": 1}, "too-many-live"),
+        ({"daily_bookings": 1}, "too-many-that-day"),
+        ({"gap_minutes": 300}, "too-close"),
+    ],
+)
+async def test_rooms_and_desks_have_separate_limits(office, policy, code):
+    await office.set(policy=policy, room_policy=policy)
+    await office.book("A1", 10)
+    await office.book("A2", 12)
+    await office.refused(code, "B1", 14)
+    await office.refused(code, "A3", 14)
+    await office.set(room_policy=dict.fromkeys(policy, 0))
+    await office.book("B1", 14)
+    await office.refused(code, "A3", 14)
+
+
+async def test_archived_room_time_counts_for_rooms_only(office):
+    node = office.node
+    await office.set(policy={"monthly_minutes": 60}, room_policy={"monthly_minutes": 60})
+    await office.book("A1", 10)
+    node.replica.set_clock(at(10, 12))
+    office.alice = (await node.tokens("alice"))["access_token"]
+    await office.book("A2", 10, 20)
+    assert node.replica.state.archive.mark.bookings == 1
+    await office.refused("too-much-that-month", "A1", 10, 20)
+
+
+async def test_the_gap_keeps_bookings_of_a_room_apart(office):
+    await office.set(room_gap_minutes=15)
+    first = await office.book("A1", 10)
+    for hour in (9, 11):
+        assert (await office.refused("room-gap", "A1", hour, token=office.bob))["limit"] == 15
+    taken = await office.refused("seat-taken", "A1", 10, token=office.bob)
+    offered = {(each["seat_id"], each["starts_at"]) for each in taken["alternatives"]}
+    assert {("A1", at(12)), ("B1", at(10))} <= offered and not offered & {("A1", at(9)), ("A1", at(11))}
+    assert await office.rooms("time=11:00", office.bob) == ["B1"]
+    await office.book("A2", 10)
+    await office.book("A2", 11, token=office.bob)
+    await good(
+        await office.node.post(f"{first}/move", {"slots": 2}, office.alice)
+    )  # its own time is no obstacle
+    await office.book("A1", 13, token=office.bob)
+    await expect_problem(await office.node.post(f"{first}/move", {"slots": 3}, office.alice), 409, "room-gap")
+    items = [{"space_id": "hq", "seat_id": "B1", "starts_at": at(hour)} for hour in (15, 16)]
+    await expect_problem(
+        await office.node.post(f"{BOOKINGS}/basket", {"items": items}, office.bob), 409, "room-gap"
+    )
+
+
+async def test_a_cancellation_serves_who_waits_beside_it(office):
+    await office.set(room_gap_minutes=15)
+    first = await office.book("A1", 10)
+    body = {"space_id": "hq", "seat_id": "A1", "starts_at": at(11)}
+    waiting = await good(await office.node.post(WAITLIST, body, office.bob), 201)
+    assert waiting["status"] == "waiting"
+    await good(await office.node.post(f"{first}/cancel", None, office.alice))
+    assert (await office.get(f"{WAITLIST}/{waiting['id']}", office.bob))["status"] == "promoted"
+
+
+async def test_nothing_that_looks_for_a_desk_gives_a_room(office):
+    node, suggestions = office.node, "/api/v1/suggestions?space_id=hq&date=2026-12-01&time=10:00"
+    room = await office.book("A1")
+    assert [each["seat_id"] for each in (await office.get(suggestions))["items"]] == ["A2", "A3"]
+    desk = await office.book("A2")
+    await office.book("A3")
+    taken = await office.refused("seat-taken", "A2", token=office.bob)
+    assert {each["seat_id"] for each in taken["alternatives"]} == {"A2"}
+    waiting = await good(await node.post(WAITLIST, {"space_id": "hq", "starts_at": at(10)}, office.bob), 201)
+    path = f"{WAITLIST}/{waiting['id']}"
+    await expect_problem(await node.post(f"{desk}/move", {"seat_id": "B1"}, office.admin), 422, "other-kind")
+    await good(await node.post(f"{room}/cancel", None, office.alice))
+    await good(await node.post(f"{HQ}/seats", {"id": "C1", "kind": "room", "capacity": 2}, office.admin), 201)
+    assert (await office.get(path, office.bob))["status"] == "waiting"
+    await good(await node.patch(f"{HQ}/seats/B1", {"kind": "desk"}, office.admin))
+    assert (await office.get(path, office.bob))["status"] == "promoted"
+
+
+async def test_a_room_for_six_at_two(office):
+    assert await office.rooms("time=14:00") == ["A1", "B1"]
+    assert await office.rooms("time=14:00&people=6") == ["B1"]
+    assert await office.rooms("time=14:00&people=9") == []
+    await office.book("B1", 15, token=office.bob)
+    assert await office.rooms("time=14:00&minutes=90") == ["A1"]
+    await office.set(room_policy={"longest_minutes": 60})
+    assert await office.rooms("time=10:00&minutes=120") == []
+    path = "/api/v1/rooms?date=2026-12-01&time=10:00&minutes=120&explain=true"
+    assert "too-long" in (await (await office.node.get(path, office.alice)).json())["type"]
+
+
+@pytest.mark.parametrize("by", ["day", "seat", "group", "hour"])
+async def test_reports_keep_rooms_and_desks_apart(office, by):
+    await office.book("A1", slots=3)
+    await office.book("A2")
+    query = "space_id=hq&from=2026-12-01&to=2026-12-01"
+    for kind, minutes in (("", 60), ("&kind=desk", 60), ("&kind=room", 180)):
+        report = await office.get(f"/api/v1/admin/reports/occupancy?{query}&by={by}{kind}", office.admin)
+        assert (report["taken_minutes"], report["open_minutes"]) == (minutes, 2 * 14 * 60)
+        assert sum(row["taken_minutes"] for row in report["rows"]) == minutes
+        report = await office.get(f"/api/v1/admin/reports/bookings?{query}{kind}", office.admin)
+        assert report["total"]["minutes"] == minutes
+
+
+async def test_seat_tables_carry_kind_and_capacity(office):
+    node = office.node
+    table = await (await node.get("/api/v1/admin/export?what=seats&space_id=hq", office.admin)).text()
+    assert ",room,8" in table
+    body = {"what": "seats", "csv": table.replace(",room,8", ",room,12").replace(",room,3", ",desk,")}
+    await good(await node.post("/api/v1/admin/import", body, office.admin))
+    seats = (await office.get("/api/v1/spaces/hq"))["seats"]
+    assert [(each["kind"], each["capacity"]) for each in seats] == [("desk", None)] * 3 + [("room", 12)]
