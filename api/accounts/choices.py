@@ -101,6 +101,10 @@ async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.R
     seats = tuple((each.space_id, each.seat_id) for each in body.seats)
     if len(set(seats)) < len(seats):
         raise Refusal("invalid-body", errors=[("/seats", "a seat is named more than once")])
+    state = await context.read_state()
+    user_id = context.user_of(state, context.identity()).id
+    if any(is_hidden(state, user_id, *seat) for seat in seats):
+        raise Refusal("unknown-seat")
     outcome = await submit(context, SetFavourites(seats), body)
     return empty_answer(outcome.index)
 

@@ -39,6 +39,7 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
     ("/api/v1/admin/end-sessions", NEVER),
     ("/api/v1/admin/users/{user_id}/reset-factors", NEVER),
     ("/api/v1/admin/spaces", "admin:spaces"),
+    ("/api/v1/admin/picture-parts", "admin:spaces"),
     ("/api/v1/admin/holidays", "admin:spaces"),
     ("/api/v1/admin/users", "admin:people"),
     ("/api/v1/admin/groups", "admin:people"),

@@ -17,6 +17,7 @@ from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import end_of, is_free
+from deskraft.statemachine.booking.hidden_seats import hiding_zone
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.waitlist.promotion import with_seat
 from deskraft.statemachine.context import ApplyContext
@@ -115,6 +116,7 @@ def seat_filter(
             and seat_id != left_id
             and seat_id not in rooms
             and wanted.has(state, space.id, seat_id)
+            and hiding_zone(state, closed, space.id, seat_id) is None
             and decision.seat_breach(state, context, closed, want, seat_id, leaving) is None
             and (payer is None or payer.breach(seat_id) is None)
             and is_free(state, with_seat(want, seat_id))

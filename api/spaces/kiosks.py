@@ -26,7 +26,7 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.now import now_view
-from deskraft.api.spaces.qr_codes import page_address, qr_code
+from deskraft.api.spaces.qr_codes import code_of_place, page_address, qr_code
 from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_KIOSK_NAME_CHARS
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk, Kiosk, RemoveKiosk
 from deskraft.wire.door import KioskNowView, KiosksView, KioskView
@@ -120,7 +120,8 @@ async def show(context: RequestContext, _: None) -> web.Response:
         raise Refusal("not-found")
     space, now_ms = state.spaces.by_id[kiosk.space_id], context.services.replica.now_ms()
     now = now_view(state, space, now_ms, kiosk.seat_id, initials=kiosk.initials)
-    return json_answer(KioskNowView(kiosk.name, kiosk.seat_id or None, now), context.index)
+    code = code_of_place(context, space.id, kiosk.seat_id)
+    return json_answer(KioskNowView(kiosk.name, kiosk.seat_id or None, now, code), context.index)
 
 
 def _space_in_path(context: RequestContext) -> str:

@@ -51,6 +51,13 @@ def page_address(context: RequestContext, view: str, **parameters: str) -> str:
     return f"{origin}/#/{view}?{urlencode(parameters)}"
 
 
+def code_of_place(context: RequestContext, space_id: str, seat_id: str | None) -> QrCodeView:
+    """The code of a seat, or without one that of the space."""
+    if not seat_id:
+        return qr_code(page_address(context, "book", space=space_id))
+    return qr_code(page_address(context, "door", space=space_id, seat=seat_id))
+
+
 def _parse_seat(text: str) -> str:
     if not text or len(text) > MAX_NAME_CHARACTERS:
         raise parameter_refusal("seat_id", "is not the id of a seat")
@@ -82,11 +89,9 @@ async def get_code(context: RequestContext, _: None) -> web.Response:
     seat_id = context.query.get("seat_id")
     if space is None or is_retired(state, space.id):
         raise Refusal("not-found", "There is no such space.")
-    if seat_id is None:
-        return json_answer(qr_code(page_address(context, "book", space=space.id)), context.index)
-    # A kiosk that staff set up for one seat shows its code without a log-in.
-    on_screen = any(each.seat_id == seat_id for each in state.spaces.kiosks.get(space.id, {}).values())
-    hidden = not on_screen and is_hidden(state, context.reader_id(state), space.id, seat_id)
-    if hidden or all(seat.id != seat_id for seat in space.seats):
+    if seat_id is not None and (
+        is_hidden(state, context.reader_id(state), space.id, seat_id)
+        or all(seat.id != seat_id for seat in space.seats)
+    ):
         raise Refusal("not-found", "There is no such seat.")
-    return json_answer(qr_code(page_address(context, "door", space=space.id, seat=seat_id)), context.index)
+    return json_answer(code_of_place(context, space.id, seat_id), context.index)

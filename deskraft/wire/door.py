@@ -78,3 +78,6 @@ class KioskNowView(Struct, frozen=True):
     name: str
     seat_id: str | None
     now: NowView
+    code: Annotated[QrCodeView | None, Meta(description="Of the seat or space; null from older nodes.")] = (
+        None
+    )

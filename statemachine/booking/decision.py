@@ -3,7 +3,7 @@
 Booking, moving, baskets, series, the waitlist, imports, suggestions, alternatives and availability all ask `decide`, so what is offered
 can be booked. It judges the difference between before and after, in this order:
 
-1. the place: it exists, is open and is not past (`bookings/placement.py`);
+1. the place: it exists, is open and is not past (`bookings/placement.py`), and is not hidden (`hidden_seats.py`);
 2. what a change gives up: the cancellation cutoff;
 3. the seat: who may sit there (`seat_breach`), and a room's capacity and gap (`rooms/limits.py`);
 4. what the person gains: the limits of their policy (`personal_limits.py`);
@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from deskraft.statemachine.booking import deprecated, personal_limits, policies
+from deskraft.statemachine.booking import deprecated, hidden_seats, personal_limits, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import (
@@ -50,18 +50,23 @@ def decide(
     beside: Sequence[BookSeat] = (),
     any_seat: bool = False,
     exempt: bool = False,
+    asker_id: str = "",
 ) -> Denial | None:
     """Why the actor may not book a place, or None. The actor "" is an anonymous reader.
 
     `for_user_id`: whose booking it will be, when not the actor's. `begun`: the place may have begun. `leaving`: the booking that moves
     there. `beside`: the places that the same command books before it. `any_seat`: the desk stands for all desks, and the caller asks
     `seat_breach` and a `Payer` about each. `exempt`: the actor is known to be an administrator, and the caller sees to the passes.
+    `asker_id`: who gets the answer, when not the actor.
     """
     fault = (
         validate_placement(tables, context, want, begun=begun)
         if leaving is None
         else _validate_change(tables, context, actor_id, leaving, want)
     )
+    user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
+    if tables.spaces.rules and not (any_seat or exempt):
+        fault = hidden_seats.conceal(tables, fault, want, asker_id or actor_id, user_id, leaving)
     if fault is not None:
         return fault, None
     if not (tables.spaces.rules or tables.accounts.own_limits):

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking import decision, deprecated, policies
 from deskraft.statemachine.booking.bookings.alternatives import find_alternatives
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat
+from deskraft.statemachine.booking.hidden_seats import hiding_zone
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.limits import MAX_ALTERNATIVES_TRIED
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -39,6 +40,8 @@ def alternatives_to(
 
     def may(seat_id: str, start_cell: int) -> bool:
         if spaces.is_room(want.space_id, seat_id) != is_room:
+            return False
+        if seat_id != want.seat_id and hiding_zone(tables, closed, want.space_id, seat_id) is not None:
             return False
         if start_cell == want.start_cell and leaving is None and not is_room:  # the time has been judged
             if payer is not None and payer.breach(seat_id) is not None:

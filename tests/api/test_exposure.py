@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from datetime import datetime
 
 import pytest
 
@@ -164,3 +165,70 @@ async def test_a_diagnosis_names_spaces_that_a_stranger_could_fill(node: Node) -
     assert await unlimited() == before[1:]
     await set_to(node, admin, registration="invitation")
     assert await unlimited() == []
+
+
+async def test_a_guessed_hidden_seat_gets_the_answer_of_an_unknown_one(node: Node) -> None:
+    admin, bob = await kept(node, hidden=True), await node.user("bobby")
+    own = await good(await book(node, bob, seat_id="A2"), 201)
+    await good(await book(node, admin), 201)
+
+    async def answers(seat_id, time):
+        wish = {"space_id": "hq", "seat_id": seat_id, "starts_at": time}
+        requests = (
+            ("/api/v1/bookings", wish),
+            ("/api/v1/waitlist", wish),
+            ("/api/v1/bookings/basket", {"items": [wish]}),
+            (f"/api/v1/bookings/{own['id']}/move", {"seat_id": seat_id, "starts_at": time}),
+            ("/book", {"seat": seat_id, "date": time[:10], "time": time[11:16]}),
+        )
+        found = [await node.post(path, body, bob) for path, body in requests]
+        found.append(
+            await node.put(f"{ME}/favourites", {"seats": [{"space_id": "hq", "seat_id": seat_id}]}, bob)
+        )
+        problems = [await expect_problem(each, 422, "unknown-seat") for each in found]
+        return [(each.get("detail"), each.get("errors"), sorted(each)) for each in problems]
+
+    for time in (
+        own["starts_at"],
+        f"{DAY}T15:00:00+03:00",
+        f"{DAY}T03:00:00+03:00",
+        "2026-01-05T10:00:00+03:00",
+    ):
+        assert await answers("A1", time) == await answers("Z9", time)
+
+
+async def test_whoever_knows_a_hidden_seat_gets_the_real_reason(node: Node) -> None:
+    admin, bob = await kept(node, hidden=True), await node.user("bobby")
+    bob_id = await id_of(node, bob)
+    seated = await good(await book(node, admin, user_id=bob_id, slots=2), 201)
+    move = f"/api/v1/bookings/{seated['id']}/move"
+    await expect_problem(await node.post(move, {"slots": 3}, bob), 409, "reserved")
+    await good(await node.post(move, {"slots": 1}, bob))
+    wish = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{DAY}T15:00:00+03:00", "user_id": bob_id}
+    await expect_problem(await node.post("/api/v1/waitlist", wish, admin), 409, "reserved")
+
+
+async def test_a_released_hidden_seat_is_not_offered(node: Node) -> None:
+    admin, bob = await kept(node, hidden=True, release_minutes=10_080), await node.user("bobby")
+    taken = await good(await book(node, admin, seat_id="A2"), 201)
+    start_ms = datetime.fromisoformat(taken["starts_at"]).timestamp() * 1000
+    node.replica.advance((start_ms - node.replica.now_ms()) / 1000 - 1_800)  # the slot before it is running
+    alice, bob = await node.user(), (await node.tokens("bobby"))["access_token"]
+    await node.post(f"{GROUPS}/founders/members", {"add": [await id_of(node, alice)]}, await node.admin())
+    for caller, seen in ((alice, True), (bob, False)):
+        day = await good(await node.get(f"/api/v1/spaces/hq/availability?date={DAY}", caller))
+        suggested = await good(
+            await node.get(f"/api/v1/suggestions?date={DAY}&time=15:00&space_id=hq", caller)
+        )
+        refused = await expect_problem(await book(node, caller, seat_id="A2"), 409, "seat-taken")
+        for part in (day["seats"], day["running"], suggested, refused["alternatives"]):
+            assert ('"A1"' in json.dumps(part)) == seen
+    await good(await book(node, bob), 201)
+
+
+async def test_only_its_kiosk_shows_the_code_of_a_hidden_seat(node: Node) -> None:
+    admin, path = await kept(node, hidden=True), "/api/v1/spaces/hq/qr?seat_id=A1"
+    key = (await good(await node.post(KIOSKS, {"name": "Door", "seat_id": "A1"}, admin), 201))["key"]
+    await expect_problem(await node.get(path), 404, "not-found")
+    shown = await good(await node.get(f"/api/v1/kiosks/{key}"))
+    assert shown["code"] == await good(await node.get(path, admin))

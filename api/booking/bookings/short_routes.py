@@ -119,8 +119,8 @@ async def cancel(context: RequestContext, body: CancelBody) -> web.Response:
 
 
 def _seats(state: State, space: Space, typed: str, user_id: str) -> list[str]:
-    """The seats that the text can mean. A name does not find a seat that is hidden from the user."""
-    if missing_place(state, space.id, typed) is None:
+    """The seats that the text can mean. Those that are hidden from the user are left out."""
+    if missing_place(state, space.id, typed) is None and not is_hidden(state, user_id, space.id, typed):
         return [typed]
     return [each for each in seat_matches(space, typed) if not is_hidden(state, user_id, space.id, each)]
 

@@ -205,7 +205,7 @@ class DayPage:
         texts = []
         for seat_id, text, out, zone, days, assigned in seats:
             released, hidden = closed.get(zone, (count, False))
-            if hidden and released <= begun and seat_id not in mine:
+            if hidden and seat_id not in mine:
                 continue
             row = _row(
                 count, cells, begun, self._taken(days) | assigned & ~out, mine.get(seat_id, 0), out, released
@@ -216,7 +216,7 @@ class DayPage:
     def _running(self, kept: KeptAnswers, index: int, viewer: Viewer, changed_index: int) -> Content:
         """The end of the list of seats, and the member `running`."""
         slot = viewer.begun - 1
-        reserved = frozenset(zone for zone, released, _ in viewer.closed if released <= slot)
+        reserved = frozenset(zone for zone, released, hidden in viewer.closed if hidden or released <= slot)
         name = (self._name, "running", slot, reserved)
         content = kept.get(name, changed_index, 0)
         if content is not None:

@@ -26,6 +26,7 @@ from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import decision, on_behalf, policies
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import missing_place, validate_placement, would_take
+from deskraft.statemachine.booking.hidden_seats import conceal
 from deskraft.statemachine.booking.rooms.limits import gap_cells
 from deskraft.statemachine.booking.waitlist import rechecks, requeue
 from deskraft.statemachine.booking.waitlist.fitting import fitted
@@ -75,13 +76,15 @@ def join_waitlist(
     want = command.want
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     user_id = command.user_id or actor_id  # whose limits apply, now and when a seat comes free
-    fault = on_behalf.why_not_for(tables, actor_id, user_id, (want.space_id,)) or _validate_join(
-        tables, context, command
+    fault = on_behalf.why_not_for(tables, actor_id, user_id, (want.space_id,)) or conceal(
+        tables, _validate_join(tables, context, command), want, actor_id, user_id
     )
     if fault is not None:
         return context.refuse(fault)
     seat_id = want.seat_id or tables.spaces.some_desk(tables.spaces.by_id[want.space_id])
-    denial = decision.decide(tables, context, user_id, with_seat(want, seat_id), any_seat=not want.seat_id)
+    denial = decision.decide(
+        tables, context, user_id, with_seat(want, seat_id), any_seat=not want.seat_id, asker_id=actor_id
+    )
     if denial is not None:
         code, limit = denial
         if limit is None or code in _NEVER or (code == "reserved" and not limit.until_ms):

@@ -73,7 +73,7 @@ class SpecialDays(Record, frozen=True):
 
 class ZoneRules(Record, frozen=True):
     """A zone whose seats are for the members of some groups, in the order of their ids; for everybody else from `release_minutes` before
-    the start of a booking on, 0: never. `hidden`: who may not book a seat of it does not see it in lists either.
+    the start of a booking on, 0: never. `hidden`: who is not in the groups never sees its seats, released or not.
 
     `approval_minutes`: for which staff can approve a booking there; 0: as everywhere in the space. Without groups, it is for everybody.
     """

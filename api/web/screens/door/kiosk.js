@@ -62,7 +62,9 @@ async function read(view, soon) {
   try {
     const { body } = await ask("GET", `/api/v1/kiosks/${encodeURIComponent(view.key)}`, { signed: false });
     const zone = body.now.timezone;
-    view.code ??= (await ask("GET", codePath(body.now.space_id, body.seat_id), { signed: false })).body;
+    // A node of an earlier release sends no code.
+    view.code ??=
+      body.code ?? (await ask("GET", codePath(body.now.space_id, body.seat_id), { signed: false })).body;
     if (turn !== view.turn) return; // a later reading is on its way, or nobody looks any more
     Object.assign(view, { told: body, since: clock(localText(Date.now(), zone)) });
     draw(view);

@@ -1,0 +1,64 @@
+"""Somebody who guesses the id of a seat in a hidden zone is answered as if there were no such seat.
+
+A hidden zone that is released still takes bookings from the waitlist and by id, but its seats are never listed or offered.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.spaces.spaces.model import ZoneRules
+from deskraft.statemachine.store.tables import Tables
+
+# Checked before the seat is looked up, so an unknown seat gets them too.
+_BEFORE_THE_SEAT: frozenset[Code] = frozenset(
+    {
+        "malformed",
+        "unknown-space",
+        "rules-changed",
+        "booking-cancelled",
+        "booking-completed",
+        "booking-begun",
+        "too-many-changes",
+    }
+)
+
+
+def hiding_zone(
+    tables: Tables, closed: Mapping[str, ZoneRules], space_id: str, seat_id: str
+) -> ZoneRules | None:
+    """The seat's zone, if it is hidden from the person whose `policies.closed_zones` these are."""
+    zone = closed.get(policies.zone_name(tables, space_id, seat_id)) if closed else None
+    return zone if zone is not None and zone.hidden else None
+
+
+def conceal(
+    tables: Tables,
+    fault: Code | None,
+    want: BookSeat,
+    asker_id: str,
+    owner_id: str,
+    leaving: Booking | None = None,
+) -> Code | None:
+    """`fault`, the result of validating a place, or "unknown-seat" if neither the asker nor the booking's owner may know of the seat."""
+    space_id, rules = want.space_id, tables.spaces.rules.get(want.space_id)
+    if rules is None or not rules.zones or not want.seat_id or fault in _BEFORE_THE_SEAT:
+        return fault
+    if tables.version < policies.DECISION_VERSION or not any(each.hidden for each in rules.zones):
+        return fault
+    zone = hiding_zone(tables, policies.closed_zones(tables, asker_id, space_id), space_id, want.seat_id)
+    if zone is None or (
+        owner_id in tables.accounts.users
+        and zone.zone not in policies.closed_zones(tables, owner_id, space_id)
+    ):
+        return fault
+    if fault is None and 0 < policies.release_ms(zone, want.start_cell) <= tables.now_ms:
+        return None
+    held = () if leaving is None else (leaving, approved_booking(tables, leaving))
+    if any(each and (each.space_id, each.seat_id) == (space_id, want.seat_id) for each in held):
+        return fault
+    return "unknown-seat"
