@@ -232,3 +232,39 @@ async def test_only_its_kiosk_shows_the_code_of_a_hidden_seat(node: Node) -> Non
     await expect_problem(await node.get(path), 404, "not-found")
     shown = await good(await node.get(f"/api/v1/kiosks/{key}"))
     assert shown["code"] == await good(await node.get(path, admin))
+
+
+async def test_a_staff_invitation_is_hidden_from_tokens_and_ends_with_its_maker(node: Node) -> None:
+    admin, alice = await node.admin(), await promoted(node)
+    token = await access_token(node, alice, "admin:people")
+    code = (await good(await node.post(INVITATIONS, {"staff_of": ["hq"]}, alice), 201))["code"]
+    assert (await first(node, INVITATIONS, token))["code"] is None
+    assert (await node.post(f"/api/v1/admin/users/{await id_of(node, alice)}/demote", {}, admin)).ok
+    assert not (await node.post(REGISTER, {"login": "clerk", "password": PASSWORD, "invitation": code})).ok
+
+
+async def test_an_invitation_does_not_staff_a_later_space_with_the_same_id(node: Node) -> None:
+    admin, spaces = await node.admin(), "/api/v1/admin/spaces"
+    space = {
+        "id": "annex",
+        "name": "Annex",
+        "timezone": "UTC",
+        "opens": "08:00",
+        "closes": "20:00",
+        "slot_minutes": 60,
+        "seats": [{"id": "N1"}],
+    }
+    await good(await node.post(spaces, space, admin), 201)
+    code = (await good(await node.post(INVITATIONS, {"staff_of": ["annex", "hq"]}, admin), 201))["code"]
+    assert (await node.delete(f"{spaces}/annex", admin)).ok
+    await good(await node.post(spaces, space, admin), 201)
+    await good(await node.post(REGISTER, {"login": "clerk", "password": PASSWORD, "invitation": code}), 201)
+    assert (await good(await node.get(ME, (await node.tokens("clerk"))["access_token"])))["staff_of"] == [
+        "hq"
+    ]
+
+
+async def test_the_scope_of_a_floor_plan_covers_its_parts(node: Node) -> None:
+    for scope, status in (("admin:spaces", 200), ("admin:cluster", 403)):
+        token = await access_token(node, await node.admin(), scope)
+        assert (await node.post("/api/v1/admin/picture-parts", {"content": "UE5H"}, token)).status == status

@@ -9,6 +9,7 @@ from itertools import count
 import pytest
 from msgspec import msgpack
 
+from deskraft.api.app import SERVICES
 from deskraft.api.spaces.imports import review
 from deskraft.api.spaces.imports.jobs import parsing, runner, worker
 from deskraft.client._async_client import Client
@@ -176,6 +177,37 @@ async def test_a_stopped_job_resumes_with_the_same_file(node, small, monkeypatch
     assert tally((await run(node, table, history=True))["result"]) == (50 - job["done"], job["done"], 0)
     starts = await stored(node, "bookings", "starts_at")
     assert len(starts) == len(set(starts)) == 50
+
+
+@pytest.mark.parametrize(
+    ("action", "code"),
+    [("demote", "forbidden"), ("block", "unauthenticated"), ("end-sessions", "unauthenticated")],
+)
+async def test_a_job_stops_when_its_administrator_loses_access(node, small, monkeypatch, action, code):
+    admin, user = await node.admin(), f"/api/v1/admin/users/{await node.register('alice')}"
+    assert (await node.post(f"{user}/promote", {}, admin)).ok
+    alice, data = (
+        (await node.tokens("alice"))["access_token"],
+        (HEAD + daily("2027-01-01", 25, "admin")).encode(),
+    )
+
+    async def revoke(execute):
+        assert (await node.post(f"{user}/{action}", {}, admin)).ok
+        return await execute()
+
+    before_part(node, monkeypatch, 2, revoke)
+    path = await create(node, alice, data)
+    assert (await node.put(f"{path}/file", piece(0, data), alice)).ok
+    job = (
+        node.client.app[SERVICES]
+        .features[runner.ImportJobs]
+        .find(path.rpartition("/")[2], user.rpartition("/")[2])
+    )
+    while job.is_running:  # noqa: ASYNC110 - the job has no event
+        await asyncio.sleep(0.01)
+    assert (job.view().status, job.view().error_code) == ("stopped", code)
+    assert len(await stored(node, "bookings", "starts_at")) == 10
+    assert (await node.get(path, alice)).status in (401, 403)
 
 
 async def test_a_part_whose_answer_is_lost_is_applied_once(node, small, monkeypatch):

@@ -315,7 +315,13 @@ def can_have_staff(tables: Tables, space_id: str) -> bool:
 
 
 def dismiss_staff(tables: Tables, context: ApplyContext, actor_id: str, space_id: str) -> None:
-    """Remove all staff from a retired space."""
+    """Remove all staff from a retired or deleted space, invited staff included: a later space may get the same id."""
+    for invitation in [
+        each for each in tables.registration.invitations.values() if space_id in each.staff_of
+    ]:
+        context.work += 1
+        left = tuple(each for each in invitation.staff_of if each != space_id)
+        tables.registration.put(structs.replace(invitation, staff_of=left))
     staff = [each for each in tables.accounts.standings.values() if space_id in each.staff_of]
     for standing in staff:
         left = tuple(each for each in standing.staff_of if each != space_id)
