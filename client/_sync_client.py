@@ -173,6 +173,7 @@ class Client(Blocking):
     factors = call(_async_client.Client.factors)
     begin_totp = call(_async_client.Client.begin_totp)
     add_totp = call(_async_client.Client.add_totp)
+    keep_factor = call(_async_client.Client.keep_factor)
     remove_factor = call(_async_client.Client.remove_factor)
     renew_recovery_codes = call(_async_client.Client.renew_recovery_codes)
     factor_policy = call(_async_client.Client.factor_policy)

@@ -39,6 +39,10 @@ class SecondFactors(BaseClient):
         """Remove an app or a passkey. Raises Refused: "factor-not-found", "last-factor"."""
         await self.send_no_content("DELETE", f"{_ME}/factors/{quote(factor_id, safe='')}", None)
 
+    async def keep_factor(self, factor_id: str) -> None:
+        """Confirm that a factor with `needs_review` is one's own. Raises Refused: "factor-not-found"."""
+        await self.send_no_content("POST", f"{_ME}/factors/{quote(factor_id, safe='')}/keep", None)
+
     async def renew_recovery_codes(self) -> list[str]:
         """New recovery codes; those before no longer work."""
         return (await self.send("POST", f"{_ME}/recovery-codes", {}, RecoveryCodesView)).recovery_codes

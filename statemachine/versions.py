@@ -279,6 +279,7 @@ SINCE: dict[str, int] = {
     "OpenRequest.restarted": 3,
     "Factor.needs_review": 3,
     "factor-review-needed": 3,
+    "KeepFactor": 3,
     "EndBooking": 3,
     "booking-not-begun": 3,
     "ended": 3,

@@ -153,7 +153,8 @@ KINDS: dict[str, Kind] = {
     "factor-review-needed": Kind(
         403,
         "This passkey cannot log in alone yet",
-        "The password was reset, or an intruder was reported. Log in once with the password and this passkey, and remove factors that are not yours.",
+        "The password was reset, or an intruder was reported. Log in with the password and a second factor, and review your factors. "
+        "If you cannot, ask an administrator to reset them.",
     ),
     "factor-setup-needed": Kind(
         403, "Add a second factor first", "Do it on the page, or with: deskraft factor add NAME"

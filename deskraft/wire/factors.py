@@ -11,13 +11,14 @@ from deskraft.wire.fields import Instant, known
 
 
 class FactorView(Struct, frozen=True):
-    """A factor without its secret."""
+    """A factor without its secret. `needs_review`: neither kept nor used since a password reset or "This wasn't me"."""
 
     id: str
     kind: Annotated[str, known("totp", "passkey")]
     name: str
     created_at: Instant
     used_at: Instant | None
+    needs_review: bool = False
 
 
 class FactorsView(Struct, frozen=True):

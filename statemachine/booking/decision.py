@@ -64,9 +64,10 @@ def decide(
         if leaving is None
         else _validate_change(tables, context, actor_id, leaving, want)
     )
-    user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     if tables.spaces.rules and not (any_seat or exempt):
-        fault = hidden_seats.conceal(tables, fault, want, asker_id or actor_id, user_id, leaving)
+        fault = hidden_seats.conceal(
+            tables, fault, want, asker_id or actor_id, for_user_id or actor_id, leaving
+        )
     if fault is not None:
         return fault, None
     if not (tables.spaces.rules or tables.accounts.own_limits):

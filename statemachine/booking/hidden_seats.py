@@ -50,6 +50,7 @@ def conceal(
         return fault
     if tables.version < policies.DECISION_VERSION or not any(each.hidden for each in rules.zones):
         return fault
+    owner_id = owner_id if leaving is None else leaving.user_id
     zone = hiding_zone(tables, policies.closed_zones(tables, asker_id, space_id), space_id, want.seat_id)
     if zone is None or (
         owner_id in tables.accounts.users

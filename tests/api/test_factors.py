@@ -342,5 +342,6 @@ async def test_the_command_line(node: Node, tmp_path: Path, monkeypatch: pytest.
     assert "left: 9" in await run("factor list")
     await run("factor reset admin")
     await run("factor policy nobody")
+    await run("factor keep 16")
     await run("factor remove 16")
     await run("login alice")

@@ -251,6 +251,27 @@ async def test_after_a_reset_only_the_passkey_shown_with_the_password_logs_in_al
     ]
 
 
+async def test_the_owner_reviews_factors_after_a_reset(alice: Holder) -> None:
+    node, factors = alice.node, "/api/v1/me/factors"
+    spare = await enrol(node, alice.session)
+    await alice.undergo(Cause.RESET, by_administrator=False)
+    ticket = await ticket_of(node, NEW)
+    proof = {"ticket": ticket, "passkey": alice.passkey.get(await challenge(node, ticket=ticket))}
+    token = (await told(await node.post(f"{AUTH}/factor", proof)))["access_token"]
+    items = (await told(await node.get(factors, token)))["items"]
+    assert [each["needs_review"] for each in items] == [False, True]
+    keep = f"{factors}/{items[1]['id']}/keep"
+    await expect_problem(await node.post(keep, {}, await node.user("mallory")), 404, "factor-not-found")
+    node.replica.advance(301)
+    await expect_problem(await node.post(keep, {}, token), 403, "step-up-needed")
+    assert await log_in(node, spare.get(await challenge(node))) == 403
+    ticket = await ticket_of(node, NEW)
+    proof = {"ticket": ticket, "passkey": alice.passkey.get(await challenge(node, ticket=ticket))}
+    token = (await told(await node.post(f"{AUTH}/factor", proof)))["access_token"]
+    assert (await node.post(keep, {}, token)).status == 204
+    assert await log_in(node, spare.get(await challenge(node))) == 200
+
+
 async def test_logging_out_a_user_without_sessions_ends_their_feed(alice: Holder) -> None:
     await alice.undergo(Cause.LOG_OUT_ALL, by_administrator=True)
     await alice.undergo(Cause.LOG_OUT, by_administrator=True)

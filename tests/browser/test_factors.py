@@ -8,6 +8,7 @@ from playwright.async_api import Page, expect
 from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import Visitor, identity_provider
 from tests.api.test_factors import POLICY, administrator, enrol, next_code
+from tests.api.test_passkeys import enrol as add_passkey
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_out
@@ -101,6 +102,33 @@ async def test_the_policy_leads_to_an_app_whose_code_logs_in(node: Node, open_pa
     await press(page, "Confirm")
     await expect(page.locator("#who")).to_have_text("bob")
     await expect(page.locator("dialog")).to_have_count(0)
+
+
+async def test_a_log_in_after_an_intrusion_leads_to_the_review(node: Node, open_page: OpenPage) -> None:
+    alice = await enrol(node, await node.user())
+    for _ in range(2):
+        await add_passkey(node, alice.token)
+    (latest, *_) = (await (await node.get("/api/v1/me/security-log", alice.token)).json())["items"]
+    assert (await node.post(f"/api/v1/me/security-log/{latest['number']}/not-me", {}, alice.token)).ok
+    page = await open_page("about:blank", device="phone")
+    await set_clock(page, node)
+    await page.goto(str(node.client.make_url("/")))
+    await give_password(page, "alice")
+    await expect(page.get_by_role("dialog").last).to_contain_text("Ask an administrator")
+    await page.get_by_label("Code from your app").fill(next_code(node, alice.secret))
+    await press(page, "Confirm")
+    keep, notice = page.get_by_role("button", name="This is mine"), page.get_by_text("Confirm each method")
+    await expect(keep).to_have_count(2)
+    await expect(notice).to_be_visible()
+    await assert_accessible(page)
+    await assert_no_sideways_scroll(page)
+    await keep.first.click()
+    await expect(keep).to_have_count(1)
+    await page.get_by_role("button", name="Remove").last.click()
+    await page.get_by_role("dialog").get_by_role("button", name="Remove").click()
+    await expect(notice).to_have_count(0)
+    (own,) = node.replica.state.accounts.factors.values()
+    assert [each.needs_review for each in own.factors] == [False, False]
 
 
 @pytest.mark.nightly

@@ -80,6 +80,7 @@ METHODS = {
     "GET /api/v1/me/factors": how("factors", command="factor list"),
     "POST /api/v1/me/factor-setup": how("begin_totp", "pw", command="factor add"),
     "POST /api/v1/me/factors": how("add_totp", "ticket", "Phone", "287082", command="factor add"),
+    "POST /api/v1/me/factors/{factor_id}/keep": how("keep_factor", "f1", command="factor keep"),
     "DELETE /api/v1/me/factors/{factor_id}": how("remove_factor", "f1", command="factor remove"),
     "POST /api/v1/me/recovery-codes": how("renew_recovery_codes", command="factor codes"),
     "POST /api/v1/admin/end-sessions": how("people.end_all_sessions", command="user logout-all"),

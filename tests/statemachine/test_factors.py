@@ -10,6 +10,7 @@ from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     CodesThrottled,
     Factor,
+    KeepFactor,
     Passkey,
     PasskeyLogIn,
     RemoveFactor,
@@ -90,7 +91,7 @@ def test_only_a_passkey_logs_in_alone(world: World) -> None:
 def test_a_step_up_is_for_one_session(world: World) -> None:
     world.now_ms += STEP_UP_MS
     assert log_ins(world, PASSKEY) == ["ok"]
-    changes = (app("other"), RemoveFactor("key"), RenewRecoveryCodes(HASHES))
+    changes = (app("other"), KeepFactor("key"), RemoveFactor("key"), RenewRecoveryCodes(HASHES))
     assert {world.do(each, session="s-ann").code for each in changes} == {"step-up-needed"}
     assert world.do(StepUp(CODE), session="s-ann").ok
     assert all(world.do(each, session="s-ann").ok for each in changes)

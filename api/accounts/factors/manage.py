@@ -26,6 +26,7 @@ from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     Factor,
     FactorKind,
+    KeepFactor,
     RemoveFactor,
     RenewRecoveryCodes,
     RequiredOf,
@@ -204,6 +205,21 @@ async def _with_recovery_codes(
 async def remove(context: RequestContext, _: None) -> web.Response:
     """The recovery codes are deleted with the last factor."""
     outcome = await submit(context, RemoveFactor(path_id_or_empty(context, "factor_id")), EmptyBody())
+    return empty_answer(outcome.index)
+
+
+@CALLS.post(
+    "/api/v1/me/factors/{factor_id}/keep",
+    "Confirm that a second factor is mine",
+    {204: None},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("factor-not-found",),
+    step_up="log",
+)
+async def keep(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Clears `needs_review`, so that a passkey logs in alone again."""
+    outcome = await submit(context, KeepFactor(path_id_or_empty(context, "factor_id")), body)
     return empty_answer(outcome.index)
 
 

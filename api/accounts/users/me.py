@@ -242,6 +242,7 @@ def factors_of(state: State, user_id: str) -> list[FactorView]:
             each.name,
             instant_of_ms(each.created_at_ms),
             instant_of_ms(each.used_at_ms) if each.used_at_ms else None,
+            each.needs_review,
         )
         for each in (own.factors if own else ())
     ]

@@ -127,7 +127,7 @@ def admit(
 
 def _used(factor: Factor, proof: FactorProof, context: ApplyContext) -> Factor:
     if factor.passkey is None:
-        return replace(factor, next_counter=proof.counter + 1, used_at_ms=context.now_ms)
+        return replace(factor, next_counter=proof.counter + 1, used_at_ms=context.now_ms, needs_review=False)
     # This spends every challenge that was made before this entry, so none has to be stored.
     passkey = replace(factor.passkey, sign_count=proof.sign_count)
     return replace(

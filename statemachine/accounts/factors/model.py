@@ -24,7 +24,7 @@ class Passkey(Record, frozen=True):
 class Factor(Record, frozen=True):
     """The seed of an authenticator app, encrypted with a data key, or a passkey. A proof whose counter is below `next_counter` is a replay.
 
-    `needs_review`: an intruder may have added this passkey, so it does not log in alone until it has been used as a second factor.
+    `needs_review`: an intruder may have added it. Until the user keeps it or uses it as a second factor, a passkey does not log in alone.
     """
 
     id: str
@@ -63,6 +63,12 @@ class AddFactor(Record, frozen=True, tag=160):
 
 class RemoveFactor(Record, frozen=True, tag=161):
     """Remove one of one's own."""
+
+    factor_id: str
+
+
+class KeepFactor(Record, frozen=True, tag=330):
+    """Confirm that a factor which needs review is one's own."""
 
     factor_id: str
 
@@ -126,6 +132,13 @@ class CodesThrottled(Record, frozen=True, tag="codes-throttled"):
 
 
 FactorCommand = (
-    AddFactor | RemoveFactor | RenewRecoveryCodes | StepUp | PasskeyLogIn | ResetFactors | RequireFactors
+    AddFactor
+    | RemoveFactor
+    | KeepFactor
+    | RenewRecoveryCodes
+    | StepUp
+    | PasskeyLogIn
+    | ResetFactors
+    | RequireFactors
 )
 FactorEvent = FactorsChanged | FactorChecked | CodesThrottled

@@ -11,6 +11,7 @@ from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     FactorChange,
     FactorsChanged,
+    KeepFactor,
     PasskeyLogIn,
     RemoveFactor,
     RenewRecoveryCodes,
@@ -78,6 +79,19 @@ def remove(tables: Tables, context: ApplyContext, envelope: Envelope, command: R
     if not left and factor_checks.is_required(tables, own.user_id):
         return context.refuse("last-factor")
     return _changed(tables, context, envelope, replace(own, factors=left), "removed")
+
+
+@rule(KeepFactor, by_token=False, step_up=True, grows=False)
+def keep(tables: Tables, context: ApplyContext, envelope: Envelope, command: KeepFactor) -> Outcome:
+    """End the review of one factor."""
+    own = tables.accounts.factors.get(envelope.scope)
+    if own is None or all(each.id != command.factor_id for each in own.factors):
+        return context.refuse("factor-not-found")
+    factors = tuple(
+        replace(each, needs_review=False) if each.id == command.factor_id else each for each in own.factors
+    )
+    tables.accounts.put_factors(replace(own, factors=factors))
+    return Outcome("ok", context.index, len(context.events))
 
 
 @rule(RenewRecoveryCodes, by_token=False, step_up=True, grows=False)

@@ -58,11 +58,11 @@ def _end_own_links(tables: Tables, _context: ApplyContext, user_id: str) -> None
             tables.sso.drop_identity(identity)
 
 
-def _hold_passkeys(tables: Tables, _context: ApplyContext, user_id: str) -> None:
-    """They stay as second factors: whoever reads the user's mail must not be able to remove one."""
+def _mark_factors_for_review(tables: Tables, _context: ApplyContext, user_id: str) -> None:
+    """Apps are marked too. All stay as second factors: whoever reads the user's mail must not be able to remove one."""
     own = tables.accounts.factors.get(user_id)
     if own is not None:
-        held = tuple(replace(each, needs_review=each.passkey is not None) for each in own.factors)
+        held = tuple(replace(each, needs_review=True) for each in own.factors)
         tables.accounts.put_factors(replace(own, factors=held))
 
 
@@ -102,7 +102,7 @@ def _clear_choice(field: str) -> Callable[[Tables, ApplyContext, str], None]:
 OF_ONE_USER: dict[Access, Callable[[Tables, ApplyContext, str], None]] = {
     Access.RESET_LINK: _end_reset_link,
     Access.OWN_LINK: _end_own_links,
-    Access.PASSKEY: _hold_passkeys,
+    Access.PASSKEY: _mark_factors_for_review,
     Access.FEED: _end_feeds,
     Access.INVITATION: _end_invitations,
     Access.DEPUTY: _clear_choice("deputies"),

@@ -42,6 +42,8 @@ async function load(body, onAdded) {
     fill(
       body,
       own.required && !enrolled && el("p", { role: "status", text: say("factors.required") }),
+      own.items.some((each) => each.needs_review) &&
+        el("p", { class: "warn", role: "status", text: say("factors.review") }),
       enrolled &&
         el(
           "ul",
@@ -64,11 +66,13 @@ async function load(body, onAdded) {
   }
 }
 
-function row({ id, kind, name, used_at: usedAt }, act) {
+function row({ id, kind, name, created_at: addedAt, used_at: usedAt, needs_review: unreviewed }, act) {
   const text = say("factors.remove");
   const remove = async () =>
     (await confirmDialog(say("factors.removeSure", { name }), { danger: true, confirm: text })) &&
     ask("DELETE", `${ME}/factors/${id}`);
+  const keep = () => ask("POST", `${ME}/factors/${id}/keep`);
+  const added = say("factors.addedOn", { when: dayName(addedAt) });
   const used = usedAt ? say("tokens.used", { when: dayName(usedAt) }) : say("tokens.unused");
   return el(
     "li",
@@ -79,10 +83,15 @@ function row({ id, kind, name, used_at: usedAt }, act) {
       el("strong", { text: name }),
       el("span", {
         class: "quiet",
-        text: [say(kind === "totp" ? "factors.app" : "factors.passkey"), used].join(" · "),
+        text: [say(kind === "totp" ? "factors.app" : "factors.passkey"), added, used].join(" · "),
       }),
     ),
-    el("div", { class: "acts" }, act(text, remove, "danger", { "aria-label": `${text}: ${name}` })),
+    el(
+      "div",
+      { class: "acts" },
+      unreviewed && act(say("factors.keep"), keep, "", { "aria-label": `${say("factors.keep")}: ${name}` }),
+      act(text, remove, "danger", { "aria-label": `${text}: ${name}` }),
+    ),
   );
 }
 

@@ -1,4 +1,5 @@
-// Where people are sent for a second factor: to show one after a single sign-on, or to add the one that the policy wants.
+// Where people are sent for a second factor: to show one after a single sign-on, to add the one that the policy wants,
+// or to review them after a password reset.
 
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";

@@ -4,6 +4,7 @@ import { ask, factors } from "../../lib/api.js";
 import { labelled } from "../../lib/components.js";
 import { byId, clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { go } from "../../lib/route.js";
 import { BROWSER, Dismissed, signIn } from "../../lib/session.js";
 import { busy, dialog, problemText } from "../../lib/ui.js";
 import { getPasskey, worksHere } from "./passkeys.js";
@@ -78,6 +79,13 @@ export async function logInByFactor(ticket) {
   const send = (proof) => signIn(`${BROWSER}/factor`, { ticket, ...proof });
   if (!ticket) await send({ passkey: await getPasskey((await options()).passkey) });
   else if (!(await prove(say("factors.logInHint"), options, send))) throw new Dismissed();
+  offerReview().catch(() => {}); // Account shows the same list
+}
+
+/** After a password reset, lead to the factors that somebody else may have added. */
+async function offerReview() {
+  const { items } = (await ask("GET", "/api/v1/me/factors")).body;
+  if (items.some((each) => each.needs_review)) go("factor");
 }
 
 /** One dialog for all requests that wait. */

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 TRIES = 3  # for the first code, so that a slip does not cost a new secret
+_REVIEW = "Confirm yours with `deskraft factor keep ID`, and remove the others."
 _KEEP = (
     "Keep these recovery codes in a safe place. Each works once, instead of a code. They are not shown again."
 )
@@ -47,7 +48,9 @@ def list_factors() -> None:
     for each in found.items:
         table.add_row(each.id, each.name, each.kind, render.utc(each.used_at) if each.used_at else "never")
     if found.items:
-        context.show(found, table, f"Recovery codes left: {found.recovery_codes_left}")
+        unreviewed = ", ".join(each.name for each in found.items if each.needs_review)
+        review = [f"To review: {unreviewed}. {_REVIEW}"] if unreviewed else []
+        context.show(found, table, f"Recovery codes left: {found.recovery_codes_left}", *review)
     else:
         context.show(
             found, f"No second factors. Add one with: deskraft factor add Phone{context.server_option()}"
@@ -102,6 +105,20 @@ def remove(factor_id: str) -> None:
     """
     context.run(lambda client: client.remove_factor(factor_id), explain=hints.advise)
     context.show({"removed": factor_id}, f"Removed: {factor_id}")
+
+
+@factor.command()
+@click.argument("factor_id", metavar="ID")
+@context.writing
+def keep(factor_id: str) -> None:
+    """Confirm after a password reset that a factor is yours.
+
+    \b
+    Example:
+      deskraft factor keep 6f1c0e9a7b3d2c4e6f8012345a6b7c8d
+    """
+    context.run(lambda client: client.keep_factor(factor_id), explain=hints.advise)
+    context.show({"kept": factor_id}, f"Kept: {factor_id}")
 
 
 @factor.command("codes")

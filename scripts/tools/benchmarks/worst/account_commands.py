@@ -119,6 +119,7 @@ fixed(RemoveServiceAccount("robot"))
 
 fixed(factors.AddFactor(factors.Factor("new", "App", b"seed", None), RECOVERY_HASHES), by=REGULAR)
 fixed(factors.RemoveFactor("app"), by=MEMBER)
+fixed(factors.KeepFactor("app"), by=MEMBER)
 fixed(factors.RenewRecoveryCodes(RECOVERY_HASHES), by=MEMBER)
 fixed(factors.StepUp(FactorProof("totp", "app", 1)), by=MEMBER)
 fixed(factors.PasskeyLogIn("new", MEMBER, DAY_MS, FactorProof("passkey", "key", 1)))

@@ -23,6 +23,7 @@ FIRST_CLIENT = [f"client.{name}" for name in ("sync", "aio", "errors", "answers"
 # These run until they are stopped, print no JSON, or need stopped nodes or an authenticator. Their flags are still compared.
 NOT_IN_SESSION = {
     "node", "demo", "completion", "cluster move", "cluster recover", "factor add", "factor codes", "factor remove",
+    "factor keep",
 }  # fmt: skip
 
 

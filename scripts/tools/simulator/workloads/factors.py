@@ -12,6 +12,7 @@ from deskraft.statemachine.accounts.factors.model import (
     AddFactor,
     Factor,
     FactorsChanged,
+    KeepFactor,
     Passkey,
     PasskeyLogIn,
     RemoveFactor,
@@ -69,6 +70,8 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], d
         return "remove-factor", RemoveFactor(dice.choice(own.factors).id)
     if roll < 0.35:
         return "recovery-codes", RenewRecoveryCodes(hashes)
+    if roll < 0.4:
+        return "keep-factor", KeepFactor(dice.choice(own.factors).id)
     return "step-up", StepUp(_proof(own, dice))
 
 
