@@ -23,6 +23,8 @@ import reset from "./screens/join/reset.js";
 import sso from "./screens/join/sso.js";
 import mine from "./screens/mine/index.js";
 import ownWeek from "./screens/mine/week.js";
+import passes from "./screens/passes/index.js";
+import passesDesk from "./screens/passes/staff.js";
 import tour from "./screens/tour/index.js";
 import week from "./screens/week/index.js";
 
@@ -44,6 +46,8 @@ deliver([
   ...door,
   week,
   ownWeek,
+  passes,
+  passesDesk,
   tour,
   join,
   reset,

@@ -318,3 +318,33 @@ def test_desk_days_are_local_dates_even_when_the_clocks_change(zone: str) -> Non
                 (start + timedelta(hours=more)).astimezone(ZoneInfo(zone)).toordinal() for more in (0, 1)
             }
             assert [each.day for each in dues] == sorted(dates), start
+
+
+async def test_a_room_costs_its_time_and_gives_back_what_is_left(office: Office) -> None:
+    await good(await office.node.patch(HQ + "/seats/B1", {"kind": "room", "capacity": 4}, office.admin))
+    await office.grant(5)
+    await office.refused(BOOKINGS, office.place(1, 10, "B1"))
+    await office.grant(1.5, unit="room_hour", expires_on=office.day(5))
+    await office.grant(2.5, unit="room_hour", group_id="team")
+
+    async def hours() -> list[float]:
+        return [each["balance"] for each in (await office.get("/api/v1/me/passes"))["balances"][1:]]
+
+    meeting = await office.book(1, 10, "B1", slots=2)
+    assert await hours() == [0, 2]
+    assert (await office.refused(meeting + "/move", {"slots": 5}))["limit"] == 180
+    await office.post(meeting + "/move", {"slots": 4}, office.alice)
+    assert await hours() == [0, 0]
+    await office.go_to(1, 12, 10)
+    await office.post(meeting + "/end", token=office.alice)
+    assert await hours() == [0, 1]
+    await office.post(await office.book(2, 10, "B1") + "/move", {"seat_id": "A1"}, office.alice)
+    assert await office.totals("balance") == [4 + 1]
+
+
+async def test_archiving_keeps_the_totals_and_forgets_the_payment(office: Office) -> None:
+    await office.grant(2)
+    await office.book(1)
+    await office.go_to(60, 10)
+    assert office.node.replica.state.passes.payments == {}
+    assert await office.totals("spent", "balance") == [1, 1]

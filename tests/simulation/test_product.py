@@ -120,3 +120,12 @@ def test_programs_book_while_their_tokens_and_accounts_end() -> None:
         act.operation.kind for act in alone.product.acts if act.operation.outcome and act.operation.outcome.ok
     }
     assert done >= {"book-by-token", "revoke-token", "remove-service", "rewrap", "rotate-key", "renew-key"}
+
+
+def test_passes_add_up_while_they_are_granted_spent_and_expire() -> None:
+    alone = Alone(1, front_desk=True, passes=True)
+    alone.run(20.0)
+    assert alone.parted == ""
+    assert alone.product.complaints(alone.state) == []
+    kinds = {line.kind for line in alone.state.passes.ledger.values()}
+    assert kinds == {"granted", "corrected", "spent", "refunded", "expired"}

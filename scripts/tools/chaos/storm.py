@@ -35,6 +35,7 @@ from scripts.tools.chaos.faults import FAULTS, GROUPS, ONE_MEMBER, Field, Struck
 from scripts.tools.chaos.faults.stage import Stage, keep_mounts_to_ourselves
 from scripts.tools.chaos.packets import HERE, live_apart, spaces_for
 from scripts.tools.chaos.packets import missing as missing_spaces
+from scripts.tools.chaos.passes import PassLoad
 from scripts.tools.chaos.people import SPACE_RULES, Diary, Person, Storm
 from scripts.tools.chaos.report import write_report
 from scripts.tools.chaos.wires import Network, on_wires
@@ -231,6 +232,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             else LibraryPerson(storm, f"lib{number}", direct)
             for number in range(plan.people)
         ]
+        passes = PassLoad(cluster, session, plan.seed)
         sights: list[Sight] = []
         began = time.monotonic()
         async with (
@@ -240,6 +242,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             async with asyncio.TaskGroup() as tasks:
                 for person in people:
                     tasks.create_task(person.work())
+                tasks.create_task(passes.work(storm.stopping))
                 await asyncio.sleep(plan.warm_seconds)
                 before = {node.id: judge.footing(node) for node in cluster}
                 until = time.monotonic() + plan.seconds
@@ -261,6 +264,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         except (AssertionError, TimeoutError) as error:
             wrong.append(f"the members do not agree after the storm: {error}")
         wrong += await judge.last_lists(cluster, storm, session)
+        wrong += await passes.judge()
         wrong += consumers.judge(storm.diary.operations)
         wrong_of_members, held = await judge.judge_members(cluster, before)
         wrong += wrong_of_members
@@ -280,7 +284,12 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             )
         verdict = judge.judge_history(storm.diary.operations)
         verdict.violations += wrong
-        verdict.checked |= {"keys": keys, "looks_back": storm.diary.looks_back, **archive}
+        verdict.checked |= {
+            "keys": keys,
+            "paid_bookings": passes.bookings,
+            "looks_back": storm.diary.looks_back,
+            **archive,
+        }
         storm.diary.calls = calls
     figures = _figures(calls, at.struck) | consumers.figures() | _pace(plan, storm.diary, until)
     figures["memory_mib"] = held

@@ -14,9 +14,10 @@ from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import AccountErased, EraseAccount
 from deskraft.statemachine.booking import decision, deprecated, personal_limits, policies
 from deskraft.statemachine.booking.baskets import rules as baskets
-from deskraft.statemachine.booking.bookings import cancellation
+from deskraft.statemachine.booking.bookings import cancellation, placement
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import claim, confirm
+from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.series import rules as series
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.booking.waitlist.rules import promote
@@ -55,6 +56,21 @@ def busy() -> Settings:
 def with_a_front_desk() -> Settings:
     """The same, with clerks."""
     return replace(busy(), front_desk=True)
+
+
+def with_passes() -> Settings:
+    """The same, with passes."""
+    return replace(busy(), passes=True)
+
+
+def nothing_is_charged(patch: pytest.MonkeyPatch) -> None:
+    """The balance is checked, and stays as it is."""
+    patch.setattr(placement, "charge_new", lambda *_: None)
+
+
+def nothing_is_refunded(patch: pytest.MonkeyPatch) -> None:
+    """A cancelled booking lets go of its pass, which goes nowhere."""
+    patch.setattr(Transaction, "_refund", lambda *_: None)
 
 
 def with_quotas() -> Settings:

@@ -36,6 +36,7 @@ LOSS_SHARE = 0.15  # of the worlds
 FORGETS_SHARE = 0.5  # of the worlds; in the others a run is over before a disk has to forget anybody
 FRONT_DESK_SHARE = 0.5  # of the worlds with the whole product; the others stay as they were
 PROGRAMS_SHARE = 0.25  # of the worlds with the whole product: those with service accounts
+PASSES_SHARE = 0.25  # of the worlds
 QUOTAS_SHARE = 0.5  # the same
 VISITORS_SHARE = 0.3  # of the worlds from FIRST_VISITORS_SEED on
 FACTORS_SHARE = 0.4  # of those with the whole product among them
@@ -78,6 +79,7 @@ class Settings:
     visitors_every_seconds: float | None = None  # how often something of single sign-on happens
     programs: bool = False  # and service accounts
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
+    passes: bool = False  # the annex requires them, unless there are quotas: see `passes`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
     reads_after_answers: bool = False  # every member is read the moment that any has answered a write
     driven: bool = False  # members are scheduled as real ones are: see `driven_member`
@@ -146,5 +148,6 @@ class Settings:
             seconds_per_work=10 ** stream(seed, "speed drawn").uniform(-6, -4),
             programs=stream(seed, "programs drawn").random() < PROGRAMS_SHARE,
             quotas=stream(seed, "quotas drawn").random() < QUOTAS_SHARE,
+            passes=stream(seed, "passes drawn").random() < PASSES_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,
         )

@@ -134,6 +134,7 @@ class World:
                 every,
                 front_desk=self.settings.front_desk,
                 quotas=self.settings.quotas,
+                passes=self.settings.passes,
                 programs=self.settings.programs,
                 second_factors=self.settings.second_factors,
             )

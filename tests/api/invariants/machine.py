@@ -45,6 +45,7 @@ class Invariant(Enum):
     UNCHANGED = "A refused or declined change leaves the booking as it was"
     WAITLIST = "No seat stays free while somebody who may have it waits for it"
     ADMINISTRATOR = "No member's bookings can prevent an administrator's change"
+    PASSES = "granted + corrected = spent + expired + balance, what is spent is what bookings owe, and no balance is negative"
     MANUAL = "A call does what the manual says"
 
 

@@ -18,7 +18,7 @@ STEPS = 80
 BATCH = 10
 
 
-def search(first_seed, batches, *, version=None, found=None, until=lambda: False, shrink=False):
+def search(first_seed, batches, *, version=None, found=None, until=lambda: False, shrink=False, features=()):
     """Run random sequences, and return how often each situation was reached. Raises the first violation, unless `found` collects them."""
     traits = {"version": version, "found": found, "reached": Counter()}
     options = settings(
@@ -28,7 +28,7 @@ def search(first_seed, batches, *, version=None, found=None, until=lambda: False
         suppress_health_check=list(HealthCheck),
     )
     for batch in range(batches):
-        machine = type("BookingMachine", (BookingMachine,), traits)
+        machine = type("BookingMachine", (*features, BookingMachine), traits)
         run_state_machine_as_test(seed(first_seed * 1_000 + batch)(machine), settings=options)
         if until():
             break

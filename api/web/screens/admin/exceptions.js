@@ -47,6 +47,7 @@ async function askForZone(zone, known, groups) {
   const release = numberSetting("release_minutes", known?.release_minutes, { ...time, step: 5 });
   const hidden = switchSetting("hidden", known?.hidden);
   const approval = numberSetting("approval_minutes", known?.approval_minutes, time);
+  const passes = switchSetting("passes_required", known?.passes_required);
   const reserved = el("fieldset", { "aria-label": t("groups") }, release.node, hidden.node);
   const update = () => {
     reserved.hidden = reserved.disabled = !chosen().length;
@@ -65,16 +66,17 @@ async function askForZone(zone, known, groups) {
             groups.map((each, at) => check(each.name, ticks[at])),
           )
         : el("a", { href: href("groups"), text: t("groups") }),
-      el("div", {}, reserved, approval.node),
+      el("div", {}, reserved, approval.node, passes.node),
     ],
     work: async () => ({
       zone,
       groups: chosen(),
       ...(chosen().length ? { release_minutes: release.read(), hidden: hidden.read() } : {}),
       approval_minutes: approval.read(),
+      passes_required: passes.read(),
     }),
   });
-  return rule && (rule.groups.length || rule.approval_minutes ? rule : null);
+  return rule && (rule.groups.length || rule.approval_minutes || rule.passes_required ? rule : null);
 }
 
 /** Who may book in each zone. `read()` gives `zone_rules`. */

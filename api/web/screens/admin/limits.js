@@ -15,6 +15,7 @@ export const LIMITS = {
   longest_minutes: { units: UNITS.time, usual: 8 * HOUR },
   one_seat_at_a_time: {},
   approval_minutes: { units: UNITS.longTime, usual: 24 * HOUR },
+  passes_required: {},
   daily_minutes: { units: UNITS.time, usual: 8 * HOUR, rare: true },
   monthly_minutes: { units: UNITS.time, usual: 80 * HOUR, rare: true },
   daily_bookings: { units: UNITS.bookings, usual: 2, rare: true },

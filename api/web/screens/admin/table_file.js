@@ -9,7 +9,7 @@ const MAX_MAPPED = 200;
 const ACCEPTED = ".csv,.tsv,.txt,.xlsx,text/csv";
 const ENCODINGS = ["utf-8", "utf-16", "windows-1251", "windows-1252", "cp866", "koi8-r", "mac-cyrillic"];
 const ORDERS = ["dmy", "mdy", "ymd"];
-const DATED = ["starts", "ends", "date", "end_date", "first", "last"];
+const DATED = ["starts", "ends", "date", "end_date", "first", "last", "expires_on"];
 const COUNTS = ["added", "changed", "unchanged", "skipped", "as_guests"];
 const FLAGS = ["blocked", "retired"];
 

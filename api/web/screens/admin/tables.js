@@ -15,7 +15,7 @@ const STATUSES = ["confirmed", "completed", "cancelled", "released", "requested"
 
 function importing(spaces) {
   const what = choice(
-    ["people", "seats", "bookings"].map((each) => [each, t(`table.${each}`)]),
+    ["people", "seats", "bookings", "passes"].map((each) => [each, t(`table.${each}`)]),
     "people",
     { name: "what" },
   );
@@ -51,10 +51,12 @@ function importing(spaces) {
       if (!dryRun) lock(false);
     }
   };
+  const isPasses = () => what.value === "passes"; // they have a call of their own, and no jobs
+  const path = () => (isPasses() ? "/api/v1/admin/passes/import" : IMPORT);
   const carryOut = (body) =>
     load(shown, async () => {
       try {
-        finish(job ? await runJob(job, false) : (await ask("POST", IMPORT, { body, slow: true })).body);
+        finish(job ? await runJob(job, false) : (await ask("POST", path(), { body, slow: true })).body);
       } catch (problem) {
         if (problem.code !== "import-refused") throw problem;
         finish(problem.body); // somebody was quicker
@@ -69,9 +71,13 @@ function importing(spaces) {
         ...(space.value && what.value !== "people" ? { space_id: space.value } : {}),
         ...(history.checked && what.value === "bookings" ? { history: true } : {}),
       };
-      const body = isLarge(chosen) ? null : { ...terms, ...(await file.body()) };
-      let found = body && (await ask("POST", `${IMPORT}?dry_run=true`, { body, slow: true })).body;
-      if (mine === latest && (!found || needsJob(found))) {
+      const body = isPasses()
+        ? await file.body()
+        : isLarge(chosen)
+          ? null
+          : { ...terms, ...(await file.body()) };
+      let found = body && (await ask("POST", `${path()}?dry_run=true`, { body, slow: true })).body;
+      if (mine === latest && !isPasses() && (!found || needsJob(found))) {
         job = new ImportJob(chosen, { ...terms, ...file.given() }, stopped);
         found = await runJob(job, true);
       }
@@ -93,7 +99,7 @@ function importing(spaces) {
   const begin = () => {
     forget();
     historyField.hidden = what.value !== "bookings";
-    spaceField.hidden = what.value === "people";
+    spaceField.hidden = what.value === "people" || isPasses();
     hint.textContent = t(`importHint.${what.value}`);
     fill(shown);
   };

@@ -65,6 +65,7 @@ export const whoseText = (rules) =>
         rules.release_minutes && sentenceText("release_minutes", rules.release_minutes, UNITS.longTime),
         rules.hidden && t("isHidden"),
         rules.approval_minutes && t("isApproved"),
+        rules.passes_required && t("rule.passes_required"),
       ]
         .filter(Boolean)
         .join(" · ")

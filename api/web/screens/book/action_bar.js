@@ -155,13 +155,19 @@ export class ActionBar {
       "main",
     );
     const reason = refusal && el("p", { class: "book-note warn", text: reasonOf(refusal) });
+    const cost = this.screen.costLine?.(place.space_id);
     const look = () => {
       const isForOther = Boolean(forWhom?.value);
       go.disabled = Boolean(refusal) && !isForOther;
       if (reason) reason.hidden = isForOther;
       if (again) again.disabled = go.disabled;
+      const { seat_id, starts_at, slots } = place;
+      const whose = moving ? { booking_id: moving.id } : { user_id: forWhom?.value };
+      if (cost) cost.node.hidden = go.disabled;
+      cost?.ask({ seat_id, starts_at, slots, ...whose }, again && again.value !== "1");
     };
     forWhom?.addEventListener("change", look);
+    if (again) again.addEventListener("change", look);
     look();
     const hint =
       !refusal && (isApproved(place, user()) ? say("book.approval") : place.here && say("book.sit-now-hint"));
@@ -175,6 +181,7 @@ export class ActionBar {
       go,
       this.shut("book.dismiss"),
       reason,
+      cost?.node,
       hint && el("p", { class: "book-note", text: hint }),
       besides &&
         el(

@@ -33,6 +33,7 @@ export class Day {
     this.date = answer.date;
     this.index = index;
     this.refusals = answer.refusals ?? [];
+    this.noPass = new Set(answer.no_pass_seats); // desks that the reader cannot pay for
     this.maxMinutes = answer.max_minutes ?? Infinity; // of one booking, by the reader's limits
     const times = answer.slots.map((slot) => slot.starts_at.slice(0, 16));
     const offsets = answer.slots.map((slot) => offsetOf(slot.starts_at));
@@ -78,8 +79,8 @@ export class Day {
     return this.over(row, column, column);
   }
 
-  /** Why the user may not book these slots on any desk: {code, limit, …} as in a problem, {maxMinutes}, or null. */
-  refusal(first, last) {
+  /** Why the user may not book these slots on any desk, or in `row`: {code, limit, …} as in a problem, {maxMinutes}, or null. */
+  refusal(first, last, row = -1) {
     if (this.moving) {
       const [from, to] = this.columns(this.moving) ?? [0, -1];
       const gains = (at) => at >= first && at <= last && (at < from || at > to);
@@ -89,6 +90,7 @@ export class Day {
       const found = this.refusals[column];
       if (found && (column === first || PER_SLOT.includes(found.code))) return found;
     }
+    if (this.noPass.has(this.rows[row]?.seat.id)) return { code: "no-pass" };
     const isTooLong = (last - first + 1) * this.space.slot_minutes > this.maxMinutes;
     return isTooLong ? { maxMinutes: this.maxMinutes } : null;
   }
@@ -169,7 +171,7 @@ export class Day {
 
   /** How a seat is at some hours as a whole: the worst of its cells. */
   over(row, first, last) {
-    if (this.isVacant(row, first, last)) return this.refusal(first, last) ? "blocked" : "free";
+    if (this.isVacant(row, first, last)) return this.refusal(first, last, row) ? "blocked" : "free";
     return WORST_FIRST.find((state) => this.has(row, first, last, state)) ?? "closed";
   }
 
@@ -236,9 +238,11 @@ export class Day {
     const limited = this.slots.map(
       (_, at) =>
         this.refusals[at]?.code !== other.refusals[at]?.code ||
+        this.noPass.size !== other.noPass.size ||
         (at === this.ahead && this.maxMinutes !== other.maxMinutes),
     );
     this.refusals = other.refusals;
+    this.noPass = other.noPass;
     this.maxMinutes = other.maxMinutes;
     const changed = [];
     for (const [row, mine] of this.rows.entries()) {

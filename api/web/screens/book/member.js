@@ -1,5 +1,6 @@
 // The parts of the booking screen that only members need. They come with others.js, which keeps a first visit small.
 
+import { costLine } from "../passes/cost.js";
 import { Company } from "./company.js";
 import { joinWaitlist, showMoving, showOwn, takeUsual } from "./own_booking.js";
 import { Preferences } from "./preferences.js";
@@ -12,6 +13,7 @@ async function attach(screen) {
   screen.company = new Company(screen);
   stage.node.after(screen.company.node);
   screen.company.read(0);
+  screen.costLine = costLine;
   screen.preferences = await Preferences.read();
   if (selection.cells && bar.mode === "choice" && !screen.gone) selection.choose(selection.cells);
 }

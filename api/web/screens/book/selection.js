@@ -90,7 +90,7 @@ export class Selection {
         repeat,
         whom,
         besides: actions.moving || whom ? null : this.besides(cells),
-        refusal: day.refusal(cells.first, cells.last),
+        refusal: day.refusal(cells.first, cells.last, cells.row),
       });
     } else if (actions.moving && late.book) late.book.showMoving(bar, actions.moving);
     else bar.hide();

@@ -90,6 +90,7 @@ function head(view) {
       { class: "acts" },
       press("desk.book", "main", "plus", async () => view.day && bookFor(view)),
       press("desk.plans.title", "quiet", "calendar", async () => view.day && openPlans(view)),
+      el("a", { class: "button quiet", href: "#/desk/passes", text: say("passes.title") }),
       press("mine.print", "quiet", "print", async () => window.print()),
       press("history.csv", "quiet", "download", async () => save(view)),
       press("door.setup", "quiet", "seat", async () => go("door/setup", { space: view.space?.id })),

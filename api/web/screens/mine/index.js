@@ -15,6 +15,7 @@ import { hash } from "../../lib/route.js";
 import { nameOf, user } from "../../lib/session.js";
 import { dateOf, nearMoment } from "../../lib/time.js";
 import { empty, problemText, toast } from "../../lib/ui.js";
+import { passesLink } from "../passes/cost.js";
 import { openAway } from "./away.js";
 import { keepMine, keptMine, loadMine, nextMoment, represented } from "./data.js";
 import { dayTitle } from "./labels.js";
@@ -57,7 +58,12 @@ function show(container) {
   const week = el("a", { class: "button quiet", href: hash("mine/week"), text: say("mine.week") });
   const whose = el("span", {});
   container.append(
-    el("header", { class: "view-head" }, view.title, el("div", { class: "acts" }, week, away, print, whose)),
+    el(
+      "header",
+      { class: "view-head" },
+      view.title,
+      el("div", { class: "acts" }, week, passesLink(), away, print, whose),
+    ),
     view.body,
   );
   represented().then(

@@ -14,6 +14,7 @@ import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
 import { TIME_LIMITS } from "../book/day.js";
+import { costLine } from "../passes/cost.js";
 import { durationText, slotsOf } from "./labels.js";
 
 const MAX_SLOTS = 12; // offered in the list of durations; a longer booking keeps what it has
@@ -71,6 +72,7 @@ export function openMove(booking, done, series = null) {
   form.choices = el("div", { class: "choices" }, placeholder(2));
   form.notice = el("div", { role: "status" });
   form.summary = el("p", { class: "becomes", "aria-live": "polite" });
+  form.cost = costLine(booking.space_id);
   const content = el(
     "div",
     { class: "move" },
@@ -79,6 +81,7 @@ export function openMove(booking, done, series = null) {
     form.notice,
     form.choices,
     form.summary,
+    form.cost?.node,
   );
   const opened = dialog({
     title: say("mine.moveTitle"),
@@ -240,6 +243,8 @@ function drawSummary(form) {
   const same =
     place && ["seat_id", "starts_at", "ends_at"].every((each) => place[each] === form.booking[each]);
   form.confirm.disabled = !place || same;
+  const { seat_id, starts_at } = (!same && place) || {};
+  form.cost?.ask({ seat_id, starts_at, slots: form.slots, booking_id: form.booking.id });
   form.summary.textContent = !place
     ? ""
     : same

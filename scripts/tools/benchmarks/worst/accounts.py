@@ -28,6 +28,7 @@ from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetr
 from deskraft.statemachine.delivery.sinks.model import CreateWebhook
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk
 from deskraft.statemachine.spaces.pictures.model import PutPicture
+from scripts.tools.benchmarks.worst import passes
 from scripts.tools.benchmarks.worst.office import (
     ADMIN,
     MEMBER,
@@ -58,6 +59,7 @@ def fill(office: Office) -> Office:
     _add_members(office)
     _add_logs(office)
     _add_sinks(office)
+    passes.fill(office)
     return office
 
 

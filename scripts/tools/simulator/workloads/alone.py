@@ -40,6 +40,7 @@ class Alone:
         *,
         front_desk: bool = False,
         quotas: bool = False,
+        passes: bool = False,
         programs: bool = False,
         second_factors: bool = False,
     ) -> None:
@@ -60,6 +61,7 @@ class Alone:
             ACT_SECONDS,
             front_desk=front_desk,
             quotas=quotas,
+            passes=passes,
             programs=programs,
             second_factors=second_factors,
         )

@@ -25,6 +25,7 @@ from deskraft.statemachine.state import State
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.workloads import factors
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
+from scripts.tools.simulator.workloads.passes import pass_complaints, pass_keeper
 from scripts.tools.simulator.workloads.people import (
     ANNEX,
     CLERKS,
@@ -57,6 +58,7 @@ GRACE_MINUTES = 3
 COLLEAGUES_SHARE = 0.3  # of what regulars do where there are clerks
 FACTOR_SHARE = 0.4  # of what everybody does where there are second factors
 QUOTA_SHARE = 0.4  # of what administrators do where there are quotas
+PASSES_SHARE = 0.6  # of what administrators do where there are passes
 PROGRAMS_SHARE = 0.6  # of the head's turns, where there are service accounts
 STAFF_SHARE = 0.25  # of what administrators do where there are clerks
 FURNISH_SHARE = 0.15  # of what is left after zones
@@ -88,12 +90,14 @@ class Product:
         quotas: bool = False,
         programs: bool = False,
         second_factors: bool = False,
+        passes: bool = False,
     ) -> None:
         self._world = world
         self._every_seconds = every_seconds
         self._rng = stream(world.seed, "product")
         self._clerks = CLERKS if front_desk else ()
         self._quotas = quotas
+        self._passes = passes and not quotas  # whose own limits would replace the policy
         self._programs = programs
         self._second_factors = second_factors
         self._people = {user_id: Person(user_id) for user_id in (HEAD, DEPUTY, *REGULARS, *self._clerks)}
@@ -164,6 +168,8 @@ class Product:
             chosen = clerk(name, state, REGULARS, dice)
         elif self._programs and person.id == HEAD and state.version > 1 and dice.random() < PROGRAMS_SHARE:
             person, chosen = program(person, name, state, dice)
+        elif self._passes and state.version > 2 and dice.random() < PASSES_SHARE:
+            chosen = pass_keeper(name, state, REGULARS, dice)
         elif self._quotas and dice.random() < QUOTA_SHARE:
             chosen = quota_keeper(person.id, name, state, REGULARS, dice)
         elif self._clerks and dice.random() < STAFF_SHARE:
@@ -183,7 +189,7 @@ class Product:
         self._do(person, name, *chosen, listed)
 
     def _do(self, person: Person, name: str, kind: str, command: Command, listed: tuple[str, ...]) -> None:
-        command = dated(command) if self._quotas else command
+        command = dated(command) if self._quotas or self._passes else command
         operation = Operation(name, kind, command, self._world.now, again=FINAL)
         operation.user = person.id
         logging_in = kind == "log-in"
@@ -219,6 +225,7 @@ class Product:
         return [
             *complaints(self.acts, state, bookings),
             *token_complaints(self.acts, state),
+            *(pass_complaints(self.acts, state, REGULARS) if self._passes else ()),
             *factors.complaints([act.operation for act in self.acts]),
             *factors.policy_complaints([act.operation for act in self.acts], state),
         ]

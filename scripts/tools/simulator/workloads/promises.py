@@ -114,6 +114,7 @@ class Replay:
         self._zones: dict[str, str] = {}  # of each seat
         self._large: set[str] = set()  # seats with that field set
         self._kept: dict[str, tuple[str, ...]] = {}  # zones, and for which groups they are
+        self._is_paid = False  # the feed has no balances, so who may be served is not known then
         self._asked: set[str] = set()  # zones where staff has to approve bookings
         self._closed: list[Range] = []
         self._out: dict[str, tuple[Range, ...]] = {}  # by seat
@@ -172,6 +173,7 @@ class Replay:
                 if not event.rules.seat_fields:
                     self._large.clear()
                 self._asked = {each.zone for each in event.rules.zones if each.approval_minutes}
+                self._is_paid = event.rules.policy.passes_required
                 self._closed = [
                     (opening_of(day), opening_of(day) + 12 * HOURS) for day in closed_days(event.rules)
                 ]
@@ -422,6 +424,7 @@ class Replay:
         for other in self._line.values():
             if (
                 other.place_in_line < waiter.place_in_line
+                and not self._is_paid
                 and other.user_id != ERASED
                 and _wish(other) == _wish(waiter)
                 and other.conditions == waiter.conditions
@@ -442,7 +445,7 @@ class Replay:
 
     def _nobody_waits_in_vain(self, place: EventPosition) -> None:
         """After an entry: nobody waits for one seat that they could have."""
-        for waiter in self._line.values():
+        for waiter in () if self._is_paid else self._line.values():
             seat_id, start, end = _wish(waiter)
             if not seat_id or waiter.user_id == ERASED or start * CELL_MS <= self._now_ms:
                 continue

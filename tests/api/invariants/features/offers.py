@@ -70,7 +70,7 @@ class Offers(Machine):
             for seat in view["seats"]:
                 wish = Wish(owner, owner, Place(space, seat["id"], start, end), here=here)
                 is_free = seat["id"] in running["free"] if here else seat["slots"][number] == "free"
-                if is_free and not refusal:
+                if is_free and not refusal and seat["id"] not in view.get("no_pass_seats", ()):
                     offers.append(wish)
                 else:
                     self.require(self.refusals(wish), Invariant.MANUAL, "slot-withheld", wish)

@@ -1,0 +1,101 @@
+"""The worst cases of passes: as many groups and expiry dates as a member may have, and ledgers at their limits."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine import limits
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
+from deskraft.statemachine.accounts.users.rules import put_groups
+from deskraft.statemachine.booking.passes.model import (
+    AccountKey,
+    Adjustment,
+    AdjustPasses,
+    LedgerLine,
+    Lot,
+    PassAccount,
+)
+from deskraft.statemachine.booking.series.model import BookSeries
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.store.timers import LOT_DUE
+from scripts.tools.benchmarks.worst.office import (
+    EMPTY_DAY,
+    GENEROUS,
+    MEMBER,
+    REGULAR,
+    SPACE,
+    Office,
+    cell,
+    date_of,
+)
+from scripts.tools.benchmarks.worst.registry import command, read, timer
+
+TEAM = AccountKey("", "g0", "day")
+
+
+def _give(office: Office, key: AccountKey, expires_ms: int) -> None:
+    lots = tuple(Lot(1, day + 1, expires_ms + day) for day in range(limits.MAX_PASS_LOTS))
+    office.state.passes.put_account(PassAccount(key, 1, granted=len(lots), lots=lots))
+
+
+def fill(office: Office) -> None:
+    """Balances of many people, and a full ledger whose newest lines are what `MEMBER` spent of a group's passes."""
+    passes = office.state.passes
+    keys = [AccountKey(each, "", "day") for each in office.people]
+    for number, key in enumerate(keys, 1):
+        passes.put_account(PassAccount(key, number, granted=1, lots=(Lot(1),)))
+    count = office.size.table(limits.MAX_LEDGER_LINES)
+    own = office.size.table(limits.MAX_LEDGER_LINES_PER_HOLDER)
+    for number in range(1, count + 1):
+        key = TEAM if number > count - own else keys[number % len(keys)]
+        passes.add_line(
+            LedgerLine(number, office.now_ms, key, "spent", -1, 1, 0, key.user_id or MEMBER, "b0", SPACE, 1)
+        )
+
+
+@command(AdjustPasses, "for a large group whose members wait")
+def _grant_to_group(_: Office) -> Command:
+    return AdjustPasses((Adjustment("grant", TEAM, Lot(1)),))
+
+
+@command(AdjustPasses, "import")
+def _import(office: Office) -> Command:
+    people = office.people[: office.size.request(limits.MAX_IMPORTED)]
+    return AdjustPasses(tuple(Adjustment("set", AccountKey(each, "", "day"), Lot(10)) for each in people))
+
+
+@command(BookSeries, "paid from many groups", by=REGULAR)
+def _paid_series(office: Office) -> Command:
+    state, groups = office.state, office.groups[: limits.MAX_GROUPS_PER_USER]
+    put_groups(state, ApplyContext(state.index, office.now_ms), REGULAR, tuple(sorted(groups)))
+    policy = OwnPolicy(SPACE, replace(GENEROUS, passes_required=True))
+    state.accounts.put_own_limits(OwnLimits(REGULAR, (policy,)))
+    for group_id in groups:
+        _give(office, AccountKey("", group_id, "day"), 2 * office.now_ms)
+    weeks = range(office.size.request(limits.MAX_SERIES_BOOKINGS))
+    items = tuple(office.want(f"paid{week}", 0, cell(EMPTY_DAY + 7 * week), 7 * 24) for week in weeks)
+    return BookSeries("paid", "FREQ=WEEKLY", items, whole=True)
+
+
+@command(DeleteAccount, "with a full ledger")
+def _erase_spender(_: Office) -> Command:
+    return DeleteAccount(MEMBER)
+
+
+@timer(LOT_DUE, "passes expire")
+def _expire(office: Office) -> None:
+    for user_id in office.people[: office.size.request(2 * limits.MAX_DUE_PER_ENTRY)]:
+        _give(office, AccountKey(user_id, "", "day"), office.now_ms - limits.MAX_PASS_LOTS)
+
+
+read("/api/v1/me/passes", "?limit=200", by=MEMBER)
+read(
+    "/api/v1/spaces/{space_id}/cost",
+    f"?seat_id=s0&starts_at={date_of(EMPTY_DAY)}T00:00:00Z&slots=168",
+    by=MEMBER,
+)
+for _route in ("/api/v1/admin/passes", "/api/v1/admin/passes/ledger"):
+    read(_route, "?limit=200")
+    read(_route, "?format=csv")

@@ -1,0 +1,136 @@
+"""Passes during a storm: somebody who is staff grants a team passes, spends them and gets them back, through any node.
+
+Whatever became of each request, the balance and the bookings must agree in the end.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import random
+import time
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+from typing import Any
+
+import aiohttp
+
+from scripts.tools.chaos.people import FIRST_DAY, SPACE_RULES
+from scripts.tools.cluster.arena import new_key
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
+from scripts.tools.cluster.raw import PASSWORD, Raw, Said
+
+PAID_SPACE = "paid"
+PASSES, TEAM, CASHIER = "/api/v1/admin/passes", "team", "cashier"
+DAYS = 20
+RETRY_SECONDS = 10.0  # less than any run keeps a key
+PAUSE_SECONDS = 0.3
+
+
+def complaints(
+    balance: Mapping[str, Any], bookings: Sequence[Mapping[str, Any]], least: int, most: int
+) -> list[str]:
+    """What is wrong with a team's desk days, given all of its bookings and how many passes it was granted at least and at most."""
+    days = {(each["user_id"], each["starts_at"][:10]) for each in bookings if each["status"] == "confirmed"}
+    left = sum(lot["amount"] for lot in balance["lots"])
+    rules = {
+        "do not add up": balance["granted"] + balance["corrected"]
+        == balance["spent"] + balance["expired"] + left,
+        "are negative": balance["balance"] >= 0,
+        f"paid for other than the {len(days)} days that are booked": balance["spent"] == len(days),
+        f"were not granted {least} to {most} times": least <= balance["granted"] <= most,
+    }
+    return [f"the passes {fault}: {dict(balance)}" for fault, holds in rules.items() if not holds]
+
+
+class PassLoad:
+    """`work` during the storm, then `judge`."""
+
+    def __init__(self, cluster: ProcessCluster, session: aiohttp.ClientSession, seed: int) -> None:
+        self._cluster, self._rng = cluster, random.Random(f"passes {seed}")
+        self._admin, self._cashier = Raw(session), Raw(session)
+        self._least = self._most = 0
+        self.bookings = 0
+
+    async def _send(self, who: Raw, path: str, body: Any, method: str = "POST") -> Said | None:
+        """None: the outcome is not known."""
+        key, until = new_key(), time.monotonic() + RETRY_SECONDS
+        while time.monotonic() < until:
+            with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError, ValueError):
+                said = await who.ask(self._rng.choice(list(self._cluster)), method, path, body, key=key)
+                if said.status < 300 or (said.status in (409, 422) and said.code != "not-yet"):
+                    return said
+                if said.status == 401 and who.token:
+                    who.token = ""
+                    return None
+            await asyncio.sleep(PAUSE_SECONDS)
+        return None
+
+    async def _log_in(self, who: Raw, login: str = CASHIER, password: str = PASSWORD) -> bool:
+        who.token = ""
+        said = await self._send(who, "/api/v1/auth/login", {"login": login, "password": password})
+        who.token = said.body.get("access_token", "") if said else ""
+        return bool(who.token)
+
+    async def _set_up(self) -> bool:
+        made = await self._send(
+            self._cashier, "/api/v1/auth/register", {"login": CASHIER, "password": PASSWORD}
+        )
+        if (
+            made is None
+            or made.status != 201
+            or not await self._log_in(self._admin, ADMIN_LOGIN, ADMIN_PASSWORD)
+        ):
+            return False
+        steps = (
+            ("spaces", SPACE_RULES | {"id": PAID_SPACE, "name": "Paid", "seats": [{"id": "P1"}]}, "POST"),
+            (f"spaces/{PAID_SPACE}", {"policy": {"passes_required": True}}, "PATCH"),
+            ("groups", {"id": TEAM, "name": TEAM}, "POST"),
+            (f"groups/{TEAM}/members", {"add": [made.body["id"]]}, "POST"),
+            (f"users/{made.body['id']}/staff", {"staff_of": [PAID_SPACE]}, "POST"),
+        )
+        for path, body, method in steps:
+            if (said := await self._send(self._admin, f"/api/v1/admin/{path}", body, method)) is None:
+                return False
+            assert said.status < 300, said
+        return True
+
+    async def work(self, stopping: asyncio.Event) -> None:
+        """Grant, book and cancel until the storm is over."""
+        if not await self._set_up():
+            return
+        rng, live = self._rng, list[str]()
+        while not stopping.is_set():
+            await asyncio.sleep(PAUSE_SECONDS)
+            if not (self._cashier.token or await self._log_in(self._cashier)):
+                continue
+            if not self._least or rng.random() < 0.1:
+                self._most += 1
+                said = await self._send(self._cashier, PASSES, {"group_id": TEAM, "unit": "day", "amount": 1})
+                self._least += said is not None and said.status == 201
+            elif live and rng.random() < 0.4:
+                await self._send(
+                    self._cashier, f"/api/v1/bookings/{live.pop(rng.randrange(len(live)))}/cancel", {}
+                )
+            else:
+                start = f"{FIRST_DAY + timedelta(rng.randrange(DAYS))}T{rng.randrange(24):02}:00:00Z"
+                said = await self._send(
+                    self._cashier,
+                    "/api/v1/bookings",
+                    {"space_id": PAID_SPACE, "seat_id": "P1", "starts_at": start},
+                )
+                if said is not None and said.status == 201:
+                    live.append(said.body["id"])
+                    self.bookings += 1
+
+    async def judge(self) -> list[str]:
+        """Once the members agree again."""
+        if not self._least:
+            return []
+        try:
+            assert await self._log_in(self._cashier), "no log-in"
+            node = await self._cluster.wait_for_leader()
+            (balance,) = (await self._cashier.get(node, PASSES)).body["items"]
+            return complaints(balance, await self._cashier.all_bookings(node), self._least, self._most)
+        except (AssertionError, KeyError, ValueError, aiohttp.ClientError, OSError) as error:
+            return [f"the passes cannot be read after the storm: {error!r}"]

@@ -1,0 +1,41 @@
+"""The random sequences again, in spaces that require passes; and defects that they must find."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.booking.bookings import cancellation, placement
+from deskraft.statemachine.booking.moves import relocation
+from deskraft.statemachine.booking.passes.transaction import Transaction
+from scripts.tools.seeds import FIXED_SEED, seed_of_run
+from tests.api.invariants.features.passes import Passes
+from tests.api.invariants.runs import search
+
+SITUATIONS = ("no-pass", "paid for a move", "passes of a cancelled booking", "passes of a released booking")
+
+
+def test_passes_add_up():
+    reached = search(FIXED_SEED, batches=1, features=(Passes,))
+    assert not [each for each in SITUATIONS if not reached[each]]
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(3600)
+def test_passes_add_up_in_many_sequences():
+    reached = search(seed_of_run(), batches=40, shrink=True, features=(Passes,))
+    assert not [each for each in (*SITUATIONS, "passes expired") if reached[each] < 3]
+
+
+@pytest.mark.parametrize(
+    ("owner", "name"),
+    [
+        (placement, "charge_new"),
+        pytest.param(cancellation, "charge_ended", marks=pytest.mark.nightly),
+        pytest.param(relocation, "charge_change", marks=pytest.mark.nightly),
+        pytest.param(Transaction, "_refund", marks=pytest.mark.nightly),
+    ],
+)
+def test_a_forgotten_step_is_found(monkeypatch, owner, name):
+    monkeypatch.setattr(owner, name, lambda *_, **__: None)
+    with pytest.raises(AssertionError, match="spent-differs"):
+        search(FIXED_SEED, batches=10, features=(Passes,))

@@ -1,0 +1,74 @@
+"""Passes on real nodes: a race for the last one, and the leader's death amid grants and bookings."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from functools import partial
+
+import pytest
+
+from scripts.tools.chaos.passes import PASSES, TEAM, complaints
+from scripts.tools.cluster.arena import new_key, place, read, running_arena
+
+
+@pytest.mark.timeout(180)
+async def test_the_last_pass_has_one_winner_and_a_failover_loses_none(tmp_path) -> None:
+    async with running_arena(tmp_path) as arena:
+        admin, people = arena.admin, arena.people
+        required = {"policy": {"passes_required": True}}
+        said = await arena.send(admin, "/api/v1/admin/spaces/hq", required, method="PATCH")
+        assert said.status == 200, said
+        await arena.send(admin, "/api/v1/admin/groups", {"id": TEAM, "name": TEAM})
+        await arena.send(
+            admin, f"/api/v1/admin/groups/{TEAM}/members", {"add": [each.user_id for each in people]}
+        )
+        one, key = {"group_id": TEAM, "unit": "day", "amount": 1}, new_key()
+        await arena.at_once(
+            *(partial(arena.send, admin, PASSES, one, via=node, key=key) for node in arena.nodes)
+        )
+
+        wishes = [(people[number % len(people)], place(arena.fresh_day())) for number in range(100)]
+        answers = await arena.at_once(*(partial(arena.book, *wish) for wish in wishes))
+        assert Counter(each.code or each.status for each in answers) == {201: 1, "no-pass": 99}
+
+        async def settle(person, path, body, delay):
+            await asyncio.sleep(delay)
+            arena.note(person, await person.settle(arena.nodes, path, body, new_key(), rng=arena.rng))
+
+        await arena.send(admin, PASSES, one | {"amount": 20})
+        leader = await arena.cluster.wait_for_leader()
+        async with asyncio.TaskGroup() as tasks:
+            for number in range(50):
+                delay = number * 0.004
+                tasks.create_task(
+                    settle(people[number % len(people)], "/api/v1/bookings", place(arena.fresh_day()), delay)
+                )
+                if number % 5 == 0:
+                    tasks.create_task(settle(admin, PASSES, one, delay))
+            await asyncio.sleep(0.1)
+            leader.kill()
+        leader.start()
+        await arena.cluster.wait_until_ready()
+        for node in arena.nodes:
+            (balance,) = (await read(admin, node, PASSES))["items"]
+            bookings = [each for person in people for each in await person.all_bookings(node)]
+            assert complaints(balance, bookings, 31, 31) == []
+            assert len(bookings) >= 21
+
+
+@pytest.mark.parametrize(
+    ("change", "says"),
+    [
+        ({"spent": 0, "balance": 2, "lots": [{"amount": 2}]}, "paid for other than"),
+        ({"granted": 3, "balance": 2, "lots": [{"amount": 2}]}, "were not granted"),
+        ({"expired": 1}, "do not add up"),
+        ({"corrected": -2, "balance": -1, "lots": [{"amount": -1}]}, "are negative"),
+    ],
+)
+def test_the_checker_finds_a_planted_fault(change, says) -> None:
+    balance = {"granted": 2, "corrected": 0, "spent": 1, "expired": 0, "balance": 1, "lots": [{"amount": 1}]}
+    bookings = [{"user_id": "ann", "starts_at": "2026-12-01T10:00:00Z", "status": "confirmed"}]
+    assert complaints(balance, bookings, 2, 2) == []
+    (found,) = complaints(balance | change, bookings, 2, 2)
+    assert says in found
