@@ -60,6 +60,7 @@ from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
+_EVERYBODY = ""  # in `ApplyContext.deferred_users`
 # of policy; the others may be over when a place is free
 _NEVER: tuple[Code, ...] = (
     "beyond-horizon",
@@ -278,15 +279,22 @@ def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
 
 
 def serve_members(tables: Tables, context: ApplyContext, group_id: str) -> None:
-    """Retry the waitlist entries of a group's members in queue order, after the group has got passes."""
-    waitlist, name = tables.waitlist, f"group {group_id}"
-    if not waitlist.by_user or name in context.deferred_users:
+    """Retry the waitlist entries of a group's members in queue order, after the group has got passes.
+
+    When the budget does not allow that, all waitlists are left to later entries, which costs the same for any number of groups.
+    """
+    waitlist = tables.waitlist
+    if not waitlist.by_user or _EVERYBODY in context.deferred_users:
         return
-    if context.exhausted:
-        context.deferred_users.add(name)
     members = tables.accounts.members.get(group_id, {})
-    waiters = [waitlist.by_id[each] for user_id in members for each in waitlist.by_user.get(user_id, ())]
-    context.work += len(members) // 8 + len(waiters)
+    theirs = [waitlist.by_user[each] for each in members if each in waitlist.by_user]
+    context.work += len(members) // 8 + 4 * sum(map(len, theirs))
+    if context.exhausted:
+        context.deferred_users.add(_EVERYBODY)
+        for space_id in sorted(waitlist.queues):
+            rechecks.defer_space(tables, context, space_id)
+        return
+    waiters = [waitlist.by_id[each] for ids in theirs for each in ids]
     for each in sorted(waiters, key=lambda each: each.place_in_line):
         if (waiter := waitlist.by_id.get(each.id)) is not None and waiter.status == "waiting":
             serve(tables, context, waiter)

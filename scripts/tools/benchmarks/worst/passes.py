@@ -56,7 +56,10 @@ def fill(office: Office) -> None:
 
 
 @command(AdjustPasses, "for a large group whose members wait")
-def _grant_to_group(_: Office) -> Command:
+def _grant_to_group(office: Office) -> Command:
+    context = ApplyContext(office.state.index, office.now_ms)
+    for user_id in list(office.state.waitlist.by_user)[: limits.MAX_GROUP_MEMBERS]:
+        put_groups(office.state, context, user_id, (TEAM.group_id,))
     return AdjustPasses((Adjustment("grant", TEAM, Lot(1)),))
 
 
@@ -76,7 +79,7 @@ def _paid_series(office: Office) -> Command:
         _give(office, AccountKey("", group_id, "day"), 2 * office.now_ms)
     weeks = range(office.size.request(limits.MAX_SERIES_BOOKINGS))
     items = tuple(office.want(f"paid{week}", 0, cell(EMPTY_DAY + 7 * week), 7 * 24) for week in weeks)
-    return BookSeries("paid", "FREQ=WEEKLY", items, whole=True)
+    return BookSeries(series_id="paid", rule="FREQ=WEEKLY", items=items, whole=True)
 
 
 @command(DeleteAccount, "with a full ledger")
