@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.bookings.placement import (
     validate_slots,
 )
 from deskraft.statemachine.booking.passes.charging import payer_for
+from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.policies import DECISION_VERSION, Breach, covers
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
@@ -51,6 +52,7 @@ def decide(
     any_seat: bool = False,
     exempt: bool = False,
     asker_id: str = "",
+    trial: Transaction | None = None,
 ) -> Denial | None:
     """Why the actor may not book a place, or None. The actor "" is an anonymous reader.
 
@@ -58,6 +60,7 @@ def decide(
     there. `beside`: the places that the same command books before it. `any_seat`: the desk stands for all desks, and the caller asks
     `seat_breach` and a `Payer` about each. `exempt`: the actor is known to be an administrator, and the caller sees to the passes.
     `asker_id`: who gets the answer, when not the actor.
+    `trial`: has paid for the places `beside`, and pays for this one.
     """
     fault = (
         validate_placement(tables, context, want, begun=begun)
@@ -76,7 +79,9 @@ def decide(
         return misfit
     user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     payer = (
-        None if any_seat or exempt else payer_for(tables, context, actor_id, user_id, want, leaving, beside)
+        None
+        if any_seat or exempt
+        else payer_for(tables, context, actor_id, user_id, want, leaving, trial or beside)
     )
     if exempt or (actor_id and policies.is_administrator(tables, actor_id)):
         return None if payer is None else payer.breach(want.seat_id)

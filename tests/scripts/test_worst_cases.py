@@ -29,6 +29,7 @@ MAX_LINES_A_TURN = 100_000
 
 # The total work of these is a product: of waiters or a request's items, and their members' bookings. The benchmark measures them.
 NOT_LINEAR = {
+    "AdjustPasses for a large group whose members wait",
     "AnswerSeries",
     "BookSeries in a batch",
     "CancelSeries",

@@ -76,7 +76,7 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
     longest = count if minutes is None else minutes // space.slot_minutes
     payer = payer_for(state, context, reader_id, reader_id, trial_place(state, space, start_cell, 1))
     unpaid = [seat.id for seat in space.seats if payer.breach(seat.id)] if payer else []
-    no_pass = payer and payer.breach_of_all(seat.id for seat in space.seats)
+    no_pass = payer.breach_of_all(seat.id for seat in space.seats) if payer else None
 
     def decide(first: int, slots: int) -> decision.Denial | None:
         want = trial_place(state, space, start_cell + first * space.slot_cells, slots)

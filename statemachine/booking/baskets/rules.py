@@ -21,6 +21,7 @@ from deskraft.statemachine.booking.bookings.placement import (
     end_of,
 )
 from deskraft.statemachine.booking.offers import alternatives_to
+from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -52,8 +53,9 @@ def book_all(
     tables: Tables, context: ApplyContext, user_id: str, items: tuple[BookSeat, ...], for_user_id: str = ""
 ) -> Outcome:
     """Take all places, or none and say why. `for_user_id`: whose they will be, if not the user's."""
+    trial = Transaction(tables, context)
     denials = [
-        decision.decide(tables, context, user_id, item, for_user_id, beside=items[:place])
+        decision.decide(tables, context, user_id, item, for_user_id, beside=items[:place], trial=trial)
         for place, item in enumerate(items)
     ]
     faults = [each[0] if each is not None and each[1] is None else None for each in denials]

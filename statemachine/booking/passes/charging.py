@@ -27,7 +27,8 @@ TRIAL_WORK = 15
 class Payer:
     """Whether one user can pay for one time, seat by seat. The arguments are those of `decision.decide`.
 
-    An answer is kept, so make a new one after anything was booked.
+    An answer is kept, so make a new one after anything was booked. `beside` may be a trial transaction that has paid for
+    the earlier places of a basket; it then pays for this one too, so ask about one seat only.
     """
 
     def __init__(
@@ -38,10 +39,11 @@ class Payer:
         user_id: str,
         want: BookSeat,
         leaving: Booking | None = None,
-        beside: Sequence[BookSeat] = (),
+        beside: Sequence[BookSeat] | Transaction = (),
     ) -> None:
         self._tables, self._context, self._actor_id, self._user_id = tables, context, actor_id, user_id
-        self._want, self._leaving, self._beside = want, leaving, beside
+        self._want, self._leaving = want, leaving
+        self._trial, self._beside = (beside, ()) if isinstance(beside, Transaction) else (None, beside)
         self.tariff = Tariff(tables, user_id, want.space_id)
         self._known: dict[object, Breach | None] = {}
 
@@ -53,7 +55,9 @@ class Payer:
         # A change may need approval in some zones only.
         alike = unit, self._leaving and policies.zone_name(self._tables, self._want.space_id, seat_id)
         if alike not in self._known:
-            self._known[alike] = breach_of(self.try_to_pay(Transaction(self._tables, self._context), seat_id))
+            self._known[alike] = breach_of(
+                self.try_to_pay(self._trial or Transaction(self._tables, self._context), seat_id)
+            )
         return self._known[alike]
 
     def breach_of_all(self, seat_ids: Iterable[str]) -> Breach | None:
@@ -88,7 +92,7 @@ def payer_for(
     user_id: str,
     want: BookSeat,
     leaving: Booking | None = None,
-    beside: Sequence[BookSeat] = (),
+    beside: Sequence[BookSeat] | Transaction = (),
 ) -> Payer | None:
     """None when the user needs no pass anywhere in the space."""
     if not prices.is_required_somewhere(tables, user_id, want.space_id):

@@ -137,19 +137,19 @@ class Transaction:
         rooms = [each for each in every if each.unit == "room_hour"]
         minutes = max((each.end_cell - each.start_cell for each in rooms), default=0) * CELL_MINUTES
         more = minutes - sum(each.lot.amount for each in hours)
-        shortfall = self._shortfall(user_id, "day", len(unpaid)) or self._shortfall(
-            user_id, "room_hour", more
-        )
-        if shortfall is not None:
-            return shortfall
+        needs: dict[Unit, int] = {"day": len(unpaid), "room_hour": more}
+        usable = {unit: self.usable(user_id, unit) for unit, needed in needs.items() if needed > 0}
+        for unit, accounts in usable.items():
+            if (available := sum(each.balance for each in accounts)) < needs[unit]:
+                return Shortfall(unit, needs[unit], available)
         # During an erasure the ledger must not name the user again.
         named = self._tables.accounts.users[user_id].login_key
         facts = {"user_id": user_id, "booking_id": booking_id} if named else {}
         for space_id, day in unpaid:
-            paid += self._spend(user_id, "day", 1, space_id, day, facts)
+            paid += self._spend(usable["day"], 1, space_id, day, facts)
             self._new_days[user_id, space_id, day] = paid[-1]
         if more > 0:
-            hours += self._spend(user_id, "room_hour", more, rooms[0].space_id, 0, facts)
+            hours += self._spend(usable["room_hour"], more, rooms[0].space_id, 0, facts)
         spare += _split_off(hours, -more)
         for each in spare:
             self._refund(each, facts)
@@ -159,21 +159,15 @@ class Transaction:
     def _sharing(self, user_id: str, space_id: str, day: int) -> dict[str, Paid]:
         return self._store.paid_days.get((user_id, space_id, day), {})
 
-    def _shortfall(self, user_id: str, unit: Unit, needed: int) -> Shortfall | None:
-        if needed <= 0:
-            return None
-        available = sum(each.balance for each in self.usable(user_id, unit))
-        return Shortfall(unit, needed, available) if available < needed else None
-
     def _spend(
-        self, user_id: str, unit: Unit, amount: int, space_id: str, day: int, facts: dict[str, str]
+        self, accounts: list[PassAccount], amount: int, space_id: str, day: int, facts: dict[str, str]
     ) -> Iterator[Paid]:
-        """Earliest expiry first; of equals, the user's own."""
+        """Earliest expiry first; of equals, the user's own. `accounts` is kept up to date."""
         while amount:
-            accounts = (each for each in self.usable(user_id, unit) if each.lots)
-            account = min(accounts, key=lambda each: each.lots[0].expires_ms)
+            _, at = min((each.lots[0].expires_ms, at) for at, each in enumerate(accounts) if each.lots)
+            account = accounts[at]
             lot = replace(account.lots[0], amount=min(amount, account.lots[0].amount))
-            self.take(account, lot, "spent", space_id=space_id, day=day, **facts)
+            accounts[at] = self.take(account, lot, "spent", space_id=space_id, day=day, **facts)
             amount -= lot.amount
             yield Paid(account.key, account.number, lot, space_id, day)
 

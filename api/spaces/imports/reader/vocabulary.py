@@ -172,7 +172,7 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
     "hours": {"closed": "closed, закрыто, выходной, geschlossen, -, –, —"},
 }  # fmt: skip
 
-Kind = Literal["flag", "booking", "usable", "role", "attribute", "hours"]
+Kind = Literal["flag", "booking", "pass_unit", "usable", "role", "attribute", "hours"]
 
 _FILLER = re.compile(r"[\s_\-.:*'’\"\ufeff\u200b]")
 

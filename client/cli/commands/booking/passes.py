@@ -61,21 +61,25 @@ def show() -> None:
 @passes.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("seat", type=completion.SEAT)
-@click.argument("date", metavar="DATE", type=click.DateTime(["%Y-%m-%d"]))
-@click.argument("time", metavar="TIME", type=click.DateTime(["%H:%M"]))
+@click.argument("date", type=completion.DATE)
+@click.argument("time", type=completion.TIME_OR_RANGE)
 @click.option("--slots", type=click.IntRange(min=1), default=1, help="How many slots in a row.")
 @context.everywhere
-def cost(space_id: str, seat: str, date: datetime, time: datetime, slots: int) -> None:
+def cost(space_id: str, seat: str, date: str, time: str, slots: int) -> None:
     """Show what a booking would cost you.
 
     \b
     Example:
       deskraft passes cost hq A1 2026-12-01 10:00 --slots 2
     """
+    try:
+        start = datetime.fromisoformat(f"{date}T{time}")
+    except ValueError:
+        raise click.UsageError("give a date such as 2026-12-01 and a time such as 10:00") from None
 
     async def work(client: Client) -> CostView:
         zone = ZoneInfo((await client.space(space_id)).timezone)
-        return await client.passes.cost(space_id, seat, datetime.combine(date, time.time(), zone), slots)
+        return await client.passes.cost(space_id, seat, start.replace(tzinfo=zone), slots)
 
     found = context.run(work, hints.advise)
     text = "It needs no pass."
@@ -92,9 +96,7 @@ def _adjustment(name: str, explanation: str) -> None:
     @click.option(
         "--expires", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help="The last day to spend them."
     )
-    @click.option(
-        "--reason", default="", required=name == "correct", help="For the ledger; the holder sees it."
-    )
+    @click.option("--reason", required=name == "correct", help="For the ledger; the holder sees it.")
     @context.writing
     def adjust(
         amount: float,
@@ -102,7 +104,7 @@ def _adjustment(name: str, explanation: str) -> None:
         group_id: str | None,
         unit: Any,
         expires: datetime | None,
-        reason: str,
+        reason: str | None,
     ) -> None:
         if (login is None) == (group_id is None):
             raise click.UsageError("give --user or --group")
@@ -111,7 +113,7 @@ def _adjustment(name: str, explanation: str) -> None:
             send = client.passes.grant if name == "grant" else client.passes.correct
             holder = await _holder(client, login, group_id)
             return await send(
-                amount, unit, expires_on=expires.date() if expires else "", reason=reason, **holder
+                amount, unit, expires_on=expires.date() if expires else "", reason=reason or "", **holder
             )
 
         line = context.run(work, hints.advise)

@@ -65,7 +65,7 @@ def _grant_to_group(office: Office) -> Command:
 
 @command(AdjustPasses, "import")
 def _import(office: Office) -> Command:
-    people = office.people[: office.size.request(limits.MAX_IMPORTED)]
+    people = office.people[-office.size.request(limits.MAX_IMPORTED) :]
     return AdjustPasses(tuple(Adjustment("set", AccountKey(each, "", "day"), Lot(10)) for each in people))
 
 

@@ -1,0 +1,45 @@
+"""`deskraft passes …`: what is sent, and what is said."""
+
+from __future__ import annotations
+
+from tests.client.fake import FakeNode, ok
+from tests.client.test_cli import Shell, shell
+from tests.client.test_spaces import SPACE, good
+from tests.client.test_users import deskraft
+
+__all__ = ["deskraft", "shell"]
+
+ALL = "/api/v1/admin/passes"
+HOLDER = {"user": None, "group": {"id": "team", "name": "Team"}, "unit": "room_hour", "balance": 6.5}
+LINE = (
+    HOLDER
+    | {"number": 2, "at": "2026-12-01T07:00:00Z", "kind": "corrected", "amount": -1.5, "reason": "typo"}
+    | dict.fromkeys(("expires_on", "booking_id", "space_id", "date", "by"))
+)
+BALANCE = HOLDER | {"granted": 8, "corrected": -1.5, "spent": 0, "expired": 0}
+BALANCE["lots"] = [{"amount": 6.5, "expires_on": "2027-03-31"}]
+
+
+def test_a_grant_and_a_negative_correction(deskraft: Shell, node: FakeNode) -> None:
+    for path in ALL, f"{ALL}/corrections":
+        node.on(f"POST {path}", ok(LINE, 201))
+    good(deskraft("passes", "grant", "8", "--group", "team", "--expires", "2027-03-31"))
+    sent = {"amount": 8, "unit": "day", "group_id": "team", "expires_on": "2027-03-31"}
+    assert node.asked(f"POST {ALL}")[0].body == sent
+    correct = "passes", "correct", "-1.5", "--group", "team", "--unit", "room_hour"
+    assert deskraft(*correct).exit_code == deskraft("passes", "grant", "1").exit_code == 2
+    assert good(deskraft(*correct, "--reason", "typo")) == "team now has 6.5 room hours (-1.5).\n"
+    assert node.asked(f"POST {ALL}/corrections")[0].body["amount"] == -1.5
+
+
+def test_balances_the_ledger_and_a_cost(deskraft: Shell, node: FakeNode) -> None:
+    node.on("GET /api/v1/me/passes", ok({"balances": [BALANCE], "ledger": [LINE], "next": None}))
+    shown = good(deskraft("passes", "show"))
+    assert "6.5 after 2027-03-31" in shown and "typo" in shown
+    node.on(f"GET {ALL}/ledger", ok({"items": [LINE], "next": "2"}))
+    assert "--output" in good(deskraft("passes", "ledger"))
+    node.on("GET /api/v1/spaces", ok({"items": [SPACE], "next": None}))
+    node.on("GET /api/v1/spaces/hq", ok(SPACE))
+    node.on("GET /api/v1/spaces/hq/cost", ok({"unit": "day", "amount": 1, "balance": 3, "affordable": True}))
+    said = good(deskraft("passes", "cost", "hq", "A1", "2026-12-01", "10:00"))
+    assert said == "It costs 1 desk day. You have 3.\n"
