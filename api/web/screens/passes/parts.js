@@ -41,7 +41,7 @@ const item = (data, title, details, beside) =>
   );
 
 /** `named`: say whose it is, also when it is no group's. */
-export const balanceRow = (balance, named, beside = null) =>
+export const balanceRow = (balance, named, ...beside) =>
   item(
     { balance: balance.unit },
     amountText(balance.balance, balance.unit),

@@ -27,6 +27,11 @@ function amountOf(input, unit) {
   return amount;
 }
 
+async function memberId(picker) {
+  const found = await picker.read();
+  return "id" in found ? found.id : "";
+}
+
 /** Administrators may choose any group; staff those that have had passes. */
 async function knownGroups(balances) {
   if (user()?.role === "admin") return (await ask("GET", "/api/v1/admin/groups")).body.items;
@@ -68,7 +73,7 @@ async function grant(balances) {
       field(say("passes.note"), reason, say("passes.reasonHint")),
     ],
     work: async () => {
-      const whose = holder.value ? { group_id: holder.value } : { user_id: (await picker.read()).id };
+      const whose = holder.value ? { group_id: holder.value } : { user_id: await memberId(picker) };
       const terms = { unit: unit.value, amount: amountOf(amount, unit.value), reason: reason.value };
       return (await ask("POST", ALL, { body: { ...whose, ...terms, expires_on: expires.value || null } }))
         .body;
@@ -139,9 +144,9 @@ function show(container) {
       title: say("passes.find"),
       send: say("passes.find"),
       content: picker.node,
-      work: picker.read,
+      work: () => memberId(picker),
     });
-    if (found) await only({ user_id: found.id });
+    if (found) await only({ user_id: found });
   };
   const row = (each) => {
     const label = `${say("passes.correct")}: ${holderText(each)}`;
@@ -173,7 +178,10 @@ function show(container) {
           ),
         balances.length
           ? pagedCard(say("passes.balances"), paths[0], held, ({ items }) => items.map(row))
-          : empty(say(filter.user_id ? "passes.noneOfPerson" : "passes.noneYet"), !filter.user_id && setUp),
+          : empty(
+              say(filter.user_id ? "passes.noneOfPerson" : "passes.noneYet"),
+              (!filter.user_id && setUp) || null,
+            ),
         ledger.items.length > 0 && [
           pagedCard(say("passes.ledger"), paths[1], ledger, ({ items }) =>
             items.map((each) => lineRow(each, true)),
