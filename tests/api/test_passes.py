@@ -348,3 +348,11 @@ async def test_archiving_keeps_the_totals_and_forgets_the_payment(office: Office
     await office.go_to(60, 10)
     assert office.node.replica.state.passes.payments == {}
     assert await office.totals("spent", "balance") == [1, 1]
+
+
+async def test_seats_of_a_hidden_zone_are_not_named(office: Office) -> None:
+    await office.post(GROUPS, {"id": "others", "name": "Others"}, status=201)
+    await good(await office.node.patch(HQ + "/seats/A2", {"zone": "loft"}, office.admin))
+    await office.set(zone_rules=[{"zone": "loft", "groups": ["others"], "hidden": True}])
+    day = await office.get(f"/api/v1/spaces/hq/availability?date={office.day(2)}")
+    assert day["no_pass_seats"] == ["A1", "A3", "B1"]

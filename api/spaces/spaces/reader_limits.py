@@ -12,6 +12,7 @@ from datetime import date
 from deskraft.api.core.content import Content, KeptAnswers
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, window_of, zone_of
+from deskraft.api.core.serializers import seats_shown
 from deskraft.statemachine.booking import decision, personal_limits, policies
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
@@ -75,8 +76,9 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
     )
     longest = count if minutes is None else minutes // space.slot_minutes
     payer = payer_for(state, context, reader_id, reader_id, trial_place(state, space, start_cell, 1))
-    unpaid = [seat.id for seat in space.seats if payer.breach(seat.id)] if payer else []
-    no_pass = payer.breach_of_all(seat.id for seat in space.seats) if payer else None
+    shown = [seat.id for seat in seats_shown(state, space, reader_id)] if payer else []
+    unpaid = [each for each in shown if payer and payer.breach(each)]
+    no_pass = payer.breach_of_all(shown) if payer else None
 
     def decide(first: int, slots: int) -> decision.Denial | None:
         want = trial_place(state, space, start_cell + first * space.slot_cells, slots)
