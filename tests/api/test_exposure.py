@@ -176,6 +176,7 @@ async def test_a_guessed_hidden_seat_gets_the_answer_of_an_unknown_one(node: Nod
         wish = {"space_id": "hq", "seat_id": seat_id, "starts_at": time}
         requests = (
             ("/api/v1/bookings", wish),
+            ("/api/v1/bookings", wish | {"attendees": [{"name": "Vera"}]}),
             ("/api/v1/waitlist", wish),
             ("/api/v1/bookings/basket", {"items": [wish]}),
             (f"/api/v1/bookings/{own['id']}/move", {"seat_id": seat_id, "starts_at": time}),

@@ -16,6 +16,8 @@ from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.front_desk.rules import book_for
+from deskraft.statemachine.booking.hidden_seats import conceal
+from deskraft.statemachine.booking.policies import may_act_for
 from deskraft.statemachine.booking.rooms import notices
 from deskraft.statemachine.booking.rooms.limits import capacity_of
 from deskraft.statemachine.booking.rooms.model import (
@@ -51,8 +53,11 @@ def book_room(tables: Tables, context: ApplyContext, envelope: Envelope, command
     request, invitees = command.request, command.invitations.invitees
     want, actor_id = request.want, envelope.scope
     organiser_id = "" if request.guest else request.user_id or actor_id
-    fault = missing_place(tables, want.space_id, want.seat_id) or _why_not_invited(
-        tables, context, command.invitations, organiser_id, None
+    may_act = may_act_for(tables, actor_id, organiser_id, want.space_id)
+    fault = (
+        missing_place(tables, want.space_id, want.seat_id)
+        or conceal(tables, None, want, actor_id, organiser_id if may_act else actor_id)
+        or _why_not_invited(tables, context, command.invitations, organiser_id, None)
     )
     if fault is not None:
         return context.refuse(fault)
