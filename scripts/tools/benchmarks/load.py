@@ -192,7 +192,7 @@ class _Connection:
             link = self.link = _Link(self)
             try:
                 async with asyncio.timeout(TLS_CONNECT_SECONDS if self._load.tls else CONNECT_SECONDS):
-                    await loop.create_connection(lambda link=link: link, host, port, ssl=self._load.tls)  # type: ignore[misc]
+                    await loop.create_connection(lambda link=link: link, host, port, ssl=self._load.tls)
             except (OSError, TimeoutError):
                 if self.link is not link or link.transport is not None:
                     return  # it was connected and lost again, which has been dealt with
