@@ -52,7 +52,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             await common.audit(nodes, world)
     measured = {(system.name, seats): rounds for system, seats, _, rounds in turns}
     print("", *_table(measured), sep="\n", flush=True)
-    figures = {}
+    figures: dict[str, float] = {}
     for prefix, name in zip(("office", "office.against"), (paired.OURS, *chosen.against), strict=False):
         for seats in OFFICE_SEATS:
             rounds = measured[name, seats]
