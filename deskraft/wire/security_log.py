@@ -14,7 +14,7 @@ Chain = Annotated[str, known("admin", "account", "overflow", "anonymous")]
 class SecurityRecordView(Struct, frozen=True):
     """`what` happened to `subject`, by `actor`, `count` times. Empty texts: there is none, or it is erased or not yours to see.
 
-    `id` is that of its event. The logins are looked up when it is read, and no hash covers them. `token`: the access token that was used.
+    `id` is that of its event. Logins and names are looked up when it is read, and no hash covers them. `token`: the access token that was used.
     """
 
     number: int

@@ -122,7 +122,7 @@ async def test_all_spaces_are_searched(node: Node) -> None:
         ("", "invalid-parameter"),
         ("time=10:00&part=day", "invalid-parameter"),
         ("part=day&slots=2", "invalid-parameter"),
-        ("time=10&space_id=hq", "invalid-parameter"),
+        ("time=10:0&space_id=hq", "invalid-parameter"),
         ("time=10:00&slots=0", "invalid-parameter"),
         ("time=10:00&space_id=none", "unknown-space"),
         ("part=none&space_id=hq", "invalid-body"),

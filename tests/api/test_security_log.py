@@ -106,7 +106,12 @@ async def test_tampering_shows_and_erasure_and_expiry_do_not(node: Node) -> None
     for at in range(len(records)):
         assert verify(records[:at] + records[at + 1 :], [receipt], receipt.at).problems, at
     assert verify([], [receipt], receipt.at).problems
-    for name in set(SecurityRecordView.__struct_fields__) - {"actor_login", "subject_login"}:
+    for name in set(SecurityRecordView.__struct_fields__) - {
+        "actor_login",
+        "subject_login",
+        "actor_display_name",
+        "subject_display_name",
+    }:
         value = getattr(records[1], name)
         step: Any = {str: "x", int: 1}.get(type(value), timedelta(milliseconds=1))
         assert verify([records[0], replace(records[1], **{name: value + step})], [], receipt.at).problems, (

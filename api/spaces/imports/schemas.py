@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from msgspec import Meta, field
+from msgspec import UNSET, Meta, UnsetType, field
 
 from deskraft.api.core.bodies import Body, Name
 from deskraft.api.core.problems import Refusal
@@ -20,7 +20,11 @@ MAX_MAPPED_COLUMNS = 200  # in `columns` of an import
 
 Text = Annotated[
     str,
-    Meta(description="CSV that is decoded already; instead of `file`.", examples=["login\nada\n"]),
+    Meta(
+        max_length=MAX_IMPORT_BYTES,
+        description="CSV that is decoded already; instead of `file`.",
+        examples=["login\nada\n"],
+    ),
 ]
 File = Annotated[
     bytes, Meta(description="A CSV file in any common encoding, or an .xlsx workbook, in base64.")
@@ -55,7 +59,7 @@ class ImportBody(Body, frozen=True, omit_defaults=True):
     """A table of people, seats or bookings, as `file` or as `csv`."""
 
     what: Literal["people", "seats", "bookings"]
-    csv: Text | None = None
+    csv: Text | UnsetType = UNSET
     space_id: OneSpace = None
     file: File | None = None
     columns: Columns = field(default_factory=dict)
@@ -116,7 +120,7 @@ class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
 
 def source_of(body: ImportBody | BalancesBody | ClosuresBody) -> bytes | str:
     """The table that a body has. Raises `Refusal` unless it has exactly one."""
-    sources = [each for each in (body.file, body.csv) if each is not None]
+    sources = [each for each in (body.file, body.csv) if isinstance(each, bytes | str)]
     if len(sources) != 1:
         raise Refusal("invalid-body", errors=[("/csv", "or a file is needed, and not both")])
     return sources[0]
