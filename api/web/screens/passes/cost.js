@@ -51,7 +51,7 @@ export function costLine(spaceId) {
 export function passesLink() {
   const link = el("a", {
     class: "button quiet",
-    href: hash("passes"),
+    href: hash("mine/passes"),
     text: say("passes.mine"),
     hidden: true,
   });

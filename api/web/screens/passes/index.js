@@ -34,4 +34,4 @@ function show(container) {
   return followOwn(["deskraft.booking", "deskraft.passes"], draw);
 }
 
-export default { path: "passes", title: "passes.mine", needs: "user", hidden: true, show };
+export default { path: "mine/passes", title: "passes.mine", needs: "user", hidden: true, show };
