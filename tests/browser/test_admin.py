@@ -285,7 +285,7 @@ async def test_a_file_is_checked_and_imported_and_saved_again(
         await form.locator("[name=file]").set_input_files(file)  # type: ignore[arg-type]  # one of its forms
         await form.get_by_role("button", name="Check the file").click()
 
-    await form.get_by_label("What").select_option("bookings")
+    await form.get_by_label("Data").select_option("bookings")
     await form.get_by_label("Space").select_option("files")
     day = f"{in_days(2):%Y-%m-%d}"
     row = f"{day} 10:00,{day} 11:00,Vera\n"

@@ -70,7 +70,7 @@ async def test_a_booking_is_given_back_and_taken_back(
     await booked(node, bob, "A1", MONDAY, 11)
     await page.get_by_role("button", name=names["back"]).click()
     await expect(page.get_by_role("alert")).to_contain_text(
-        {"ru": "место уже заняли", "en": "somebody has taken the seat"}[language]
+        {"ru": "место уже заняли", "en": "someone else has booked"}[language]
     )
     await expect(
         page.get_by_role("link", name={"ru": "Забронировать место", "en": "Book a desk"}[language])

@@ -153,7 +153,7 @@ async def test_a_colleague_books_and_tends_what_there_is(node: Node, open_page: 
     page = await own_screen(node, open_page, "account")
     card = page.locator("section.deputies")
     await expect(card).to_contain_text("You can book for: bob")
-    await card.get_by_label("Login").fill("bob")
+    await card.get_by_label("Username").fill("bob")
     await card.get_by_role("button", name="Add").click()
     await expect(card.get_by_role("button", name="Remove: bob")).to_be_visible()
     await assert_accessible(page)

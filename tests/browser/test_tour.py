@@ -18,7 +18,7 @@ async def test_who_is_new_is_shown_around(node: Node, replica: FakeReplica, open
     page = await open_page(str(node.client.make_url("/")))
     await page.get_by_role("button", name="Show me").click()
     for number in range(1, HINTS + 1):
-        hint = page.get_by_role("region", name=f"Hint {number} of {HINTS}")
+        hint = page.get_by_role("region", name=f"Tip {number} of {HINTS}")
         await expect(hint).to_be_visible()
         await expect(page.locator(".tour-at")).to_be_in_viewport()
         await assert_accessible(page)
