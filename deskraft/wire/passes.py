@@ -7,10 +7,11 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct
 
 from deskraft.wire.bookings import PersonView
-from deskraft.wire.fields import Instant
+from deskraft.wire.fields import Instant, known
 from deskraft.wire.groups import GroupNameView
 
-PassUnit = Literal["day", "room_hour"]
+PassUnit = Literal["day", "room_hour"]  # in requests
+KnownUnit = Annotated[str, known("day", "room_hour")]
 Amount = int | float
 
 
@@ -26,7 +27,7 @@ class BalanceView(Struct, frozen=True):
 
     user: PersonView | None
     group: GroupNameView | None
-    unit: PassUnit
+    unit: KnownUnit
     balance: Amount
     granted: Amount
     corrected: Amount
@@ -40,8 +41,8 @@ class LedgerLineView(Struct, frozen=True):
 
     number: int
     at: Instant
-    kind: Annotated[str, Meta(description="granted, corrected, spent, refunded or expired; an open set.")]
-    unit: PassUnit
+    kind: Annotated[str, known("granted", "corrected", "spent", "refunded", "expired")]
+    unit: KnownUnit
     amount: Amount
     balance: Amount
     user: Annotated[PersonView | None, Meta(description="The holder, or who spent a group's pass.")]
@@ -79,7 +80,7 @@ class LedgerView(Struct, frozen=True):
 class CostView(Struct, frozen=True):
     """What a booking, or a change of one, would cost now."""
 
-    unit: Annotated[PassUnit | None, Meta(description="Null: no pass is needed.")]
+    unit: Annotated[KnownUnit | None, Meta(description="Null: no pass is needed.")]
     amount: Annotated[Amount, Meta(description="0 on a date that is paid already; negative for a refund.")]
     balance: Annotated[
         Amount, Meta(description="Before the booking, with the passes of the person's groups.")

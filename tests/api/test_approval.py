@@ -77,7 +77,14 @@ async def test_a_zone_can_ask_for_it_alone(node: Node) -> None:
     await ask_first(node, zone_rules=[{"zone": "rooms", "groups": [], "approval_minutes": 60}])
     space = await (await node.get("/api/v1/spaces/hq")).json()
     assert space["zone_rules"] == [
-        {"zone": "rooms", "groups": [], "release_minutes": 0, "hidden": False, "approval_minutes": 60}
+        {
+            "zone": "rooms",
+            "groups": [],
+            "release_minutes": 0,
+            "hidden": False,
+            "approval_minutes": 60,
+            "passes_required": False,
+        }
     ]
     alice = await node.user()
     assert (await booked(node, alice))["status"] == "requested"

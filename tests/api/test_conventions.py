@@ -28,6 +28,7 @@ QUERIES = {
     "/api/v1/spaces/{space_id}/day": "?date=2026-12-01",
     "/api/v1/spaces/{space_id}/people": "?date=2026-12-01",
     "/api/v1/spaces/{space_id}/seats/{seat_id}/day": "?date=2026-12-01",
+    "/api/v1/spaces/{space_id}/cost": "?seat_id=A1&starts_at=2026-12-01T07:00:00Z",
     "/api/v1/suggestions": "?date=2026-12-01&time=10:00",
     "/api/v1/admin/reports/occupancy": "?space_id=hq&from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/reports/bookings": "?from=2026-12-01&to=2026-12-01",
@@ -194,14 +195,16 @@ async def test_pages_lead_to_each_other(node: Node) -> None:
         assert (await node.post(BOOKINGS, body, token)).status == 201
     for number in range(4):
         await node.tokens("alice")
-        await node.register(f"user{number}")
+        grant = {"user_id": await node.register(f"user{number}"), "unit": "day", "amount": 1}
+        assert (await node.post("/api/v1/admin/passes", grant, admin)).status == 201
         assert (await node.patch(HQ, {"name": f"Name {number}"}, admin)).status == 200
-    # thousands; test_outbox.py; test_moves.py; test_people.py
+    # thousands; test_outbox.py; test_moves.py; test_people.py; test_passes.py
     elsewhere = (
         "/api/v1/me/export",
         "/api/v1/admin/sinks/{sink_id}/dead-letters",
         "/api/v1/series",
         "/api/v1/admin/users/{user_id}/bookings",
+        "/api/v1/me/passes",
     )
     paged = [call for call in API_CALLS if call.paged and call.path not in elsewhere]
     assert len(paged) >= 4

@@ -94,7 +94,14 @@ async def test_a_zone_is_kept_for_its_group(node: Node) -> None:
         assert day["seats"][0]["slots"][0] == state
     await good(await book(node, alice), 201)
     assert (await space(node))["zone_rules"] == [
-        {"zone": "attic", "groups": NAMES, "release_minutes": 0, "hidden": False, "approval_minutes": 0}
+        {
+            "zone": "attic",
+            "groups": NAMES,
+            "release_minutes": 0,
+            "hidden": False,
+            "approval_minutes": 0,
+            "passes_required": False,
+        }
     ]
     await expect_problem(await node.delete(f"{GROUPS}/founders", admin), 409, "group-in-use")
     rules = [{"zone": "attic", "groups": ["none"]}]

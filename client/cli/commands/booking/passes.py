@@ -174,7 +174,7 @@ async def _holder(client: Client, login: str | None, group_id: str | None) -> di
 
 
 def _amount(amount: float, unit: str) -> str:
-    return f"{amount:g} {_UNITS[unit]}{'' if amount == 1 else 's'}"
+    return f"{amount:g} {_UNITS.get(unit, unit)}{'' if amount == 1 else 's'}"
 
 
 def _whose(item: BalanceView | LedgerLineView) -> str:
