@@ -55,6 +55,9 @@ MAX_ASSIGNMENTS = 50_000
 MAX_ASSIGNMENTS_PER_SPACE = 5_000  # the same
 MAX_ASSIGNMENTS_PER_SEAT = 14  # fixed desks that are not over: too-many-assignments
 MAX_ASSIGNMENTS_PER_USER = 500  # fixed desks, ended ones too: too-many-assignments
+MAX_IMPORT_BOOKINGS_EXAMINED = (
+    10_000  # coming bookings of the seats in one import of fixed desks: too-many-affected
+)
 MAX_RELEASED_DAYS = 400  # of a fixed desk that are given away, from today on: too-many-releases
 MAX_COMING_RELEASES = 120  # separate ranges of those days: too-many-releases
 MAX_RELEASES = 2_000  # the same with past ones: too-many-releases

@@ -241,6 +241,7 @@ SINCE: dict[str, int] = {
     "picture_parts": 3,
     "GiveUpSegment": 3,
     "archive_lost": 3,
+    "ImportAssignments": 3,
     "AssignSeat": 3,
     "EndAssignment": 3,
     "ReleaseDays": 3,

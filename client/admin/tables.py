@@ -18,7 +18,7 @@ class Tables(ImportJobs):
 
     async def import_table(
         self,
-        what: Literal["people", "seats", "bookings"],
+        what: Literal["people", "seats", "bookings", "assignments"],
         csv: str | bytes,
         *,
         space_id: str | None = None,
@@ -31,8 +31,9 @@ class Tables(ImportJobs):
         """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id`: whose seats and bookings they are, whatever
         the table says. `history`: also import the bookings that have begun.
 
-        Up to 1,000 rows and 1 MiB are imported all or none. A larger table becomes a job, which is validated whole and then applied in
-        parts; `progress` gets its state a few times a second. If its node is lost, it resumes on another. After any other interruption,
+        Up to 1,000 rows and 1 MiB are imported all or none. A larger table, except of assignments, becomes a job, which is validated
+        whole and then applied in parts;
+        `progress` gets its state a few times a second. If its node is lost, it resumes on another. After any other interruption,
         call this again: nothing is imported twice.
 
         Raises Refused: "import-refused" with `problem.lines`. A dry run answers with the same lines, and a `preview` of the rows.
@@ -43,23 +44,26 @@ class Tables(ImportJobs):
         if history:
             terms["history"] = True
         data = csv.encode() if isinstance(csv, str) else csv
-        if not is_large(data):
+        has_jobs = what != "assignments"
+        if not (has_jobs and is_large(data)):
             query = {"dry_run": "true"} if dry_run else None
             try:
                 found = await self.send(
                     "POST", _IMPORT, terms | table_body(csv, options), Imported, query=query, key=key
                 )
-                if not needs_job(found.lines):
+                if not (has_jobs and needs_job(found.lines)):
                     return found
             except Refused as refused:
-                if refused.code != "body-too-large" and not needs_job(refused.problem.lines):
+                if not has_jobs or (
+                    refused.code != "body-too-large" and not needs_job(refused.problem.lines)
+                ):
                     raise
         terms |= options_body(options) | ({"encoding": "utf-8"} if isinstance(csv, str) else {})
         return await self._import_as_job(terms | {"dry_run": dry_run}, data, progress)
 
     async def export_table(
         self,
-        what: Literal["people", "seats", "bookings", "closures"],
+        what: Literal["people", "seats", "bookings", "closures", "assignments"],
         *,
         space_id: str = "",
         first: str = "",

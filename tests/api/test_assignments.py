@@ -207,3 +207,32 @@ async def test_a_fixed_desk_follows_its_seat_and_time_zone(office: Office) -> No
     assert (await office.states(), await office.states(WEDNESDAY)) == ({"taken"}, {"free"})
     await good(await node.patch(HQ + "/seats/A1", {"retired": True}, admin))
     assert (await office.read(ASSIGNMENTS, admin))["items"] == []
+
+
+async def test_import_and_export(office: Office) -> None:
+    node, admin = office.node, await office.node.admin()
+
+    async def send(table: str, query: str = "") -> Any:
+        body = {"what": "assignments", "csv": table, "space_id": "hq"}
+        return await node.post("/api/v1/admin/import" + query, body, admin)
+
+    head = "Стол;Логин;С;По;Дни недели;released\n"
+    await booked(node, office.bob)
+    wrong = f"A1;alice;{TUESDAY};;;\nA2;bob;;;пн-ср;\nA2;alice;;;ср;\nA3;bob;;;never;\n"
+    lines = (await good(await send(head + wrong, "?dry_run=true")))["lines"]
+    assert [each["code"] for each in lines] == ["seat-taken", "seat-assigned", "invalid-weekday"]
+    await expect_problem(await send(head + wrong), 422, "import-refused")
+    assert (await office.read(ASSIGNMENTS, admin))["items"] == []
+    table = (
+        head
+        + f"A1;alice;{TUESDAY};31.12.2026;пт - вт;{TUESDAY}\nA2;bob;;;;\nA3;bob;2020-01-01;2020-02-01;;\n"
+    )
+    assert [(await good(await send(table)))["added"] for _ in range(2)] == [2, 0]
+    exported = await (await node.get("/api/v1/admin/export?what=assignments", admin)).text()
+    assert f"hq,A1,alice,{TUESDAY},2026-12-31,mon tue fri sat sun,{TUESDAY}/{TUESDAY},active" in exported
+    assert (await good(await send(exported)))["unchanged"] == 2
+    rows = f"seat,starts_at,ends_at,login\nA2,{TUESDAY} 12:00,{TUESDAY} 13:00,alice\n"
+    answer = await node.post(
+        "/api/v1/admin/import", {"what": "bookings", "csv": rows, "space_id": "hq"}, admin
+    )
+    assert (await expect_problem(answer, 422, "import-refused"))["lines"][0]["code"] == "seat-taken"

@@ -27,6 +27,7 @@ from deskraft.api.spaces.spaces.admin import affected_refusal, consent_of
 from deskraft.api.spaces.spaces.lookup import known_seat_id
 from deskraft.api.spaces.spaces.schemas import ConsentBody
 from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.assignments.admission import bookings_in_the_way
 from deskraft.statemachine.booking.assignments.days import weekdays_between
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
@@ -38,7 +39,6 @@ from deskraft.statemachine.booking.assignments.model import (
     ReclaimDays,
     ReleaseDays,
 )
-from deskraft.statemachine.booking.assignments.rules import bookings_in_the_way
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import MAX_RELEASED_DAYS
 from deskraft.statemachine.outcomes import Outcome

@@ -13,6 +13,7 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.assignments import tables as assignments
 from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, choice
 from deskraft.api.core.local_time import first_instant, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
@@ -43,6 +44,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {
     "bookings": (
         "space_id", "seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "created_at", "id",
     ),
+    "assignments": assignments.COLUMNS,
     "closures": ("space_id", "first", "last", "opens", "closes", "reason"),
 }  # fmt: skip
 """The columns of each table."""
@@ -58,7 +60,7 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/admin/export",
-    "Export people, seats, bookings or closures as CSV or .xlsx",
+    "Export people, seats, bookings, closures or fixed desks as CSV or .xlsx",
     {200: str},
     query=(WHAT, SPACE, FROM, TO, STATUS, SEARCH, ROLE, BLOCKED, FORMAT, DELIMITER),
     problems=("forbidden", "unknown-space", "report-too-large"),
@@ -176,4 +178,10 @@ def _yes(true: bool) -> str:
     return "yes" if true else "no"
 
 
-_ROWS = {"people": _people, "seats": _seats, "bookings": _bookings, "closures": _closures}
+_ROWS = {
+    "people": _people,
+    "seats": _seats,
+    "bookings": _bookings,
+    "closures": _closures,
+    "assignments": assignments.exported_rows,
+}

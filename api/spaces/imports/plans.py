@@ -14,6 +14,7 @@ from deskraft.api.core.problems import KINDS
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened
 from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.spaces.imports.model import ImportCommand, Imported
 from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED
 from deskraft.wire.problems import LineView
@@ -124,7 +125,7 @@ class Ledger:
 class Plan:
     """The command for some rows. It must not be proposed if the ledger has errors."""
 
-    command: ImportCommand
+    command: ImportCommand | ImportAssignments
     ledger: Ledger
 
 

@@ -35,6 +35,7 @@ from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.seats import plan_seats
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.node.replica import Replica
+from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.booking.bookings.placement import end_of
 from deskraft.statemachine.booking.front_desk.model import BookFor
@@ -77,7 +78,7 @@ class Entry(msgspec.Struct, gc=False):
     action: str = ADDED
 
 
-def fits_one_entry(command: ImportCommand) -> bool:
+def fits_one_entry(command: ImportCommand | ImportAssignments) -> bool:
     """Whether the log takes a command of this size."""
     return len(msgspec.msgpack.encode(command)) <= MAX_COMMAND_BYTES - _ENVELOPE_BYTES
 

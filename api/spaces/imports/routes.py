@@ -14,6 +14,7 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import MAX_RESOLUTIONS, execute_resolved, refusal_of, require_admin
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.assignments.tables import plan_assignments
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import KINDS, Refusal
 from deskraft.api.core.responses import json_answer
@@ -37,6 +38,8 @@ from deskraft.api.spaces.imports.schemas import (
 )
 from deskraft.api.spaces.imports.seats import plan_seats
 from deskraft.api.spaces.spaces.admin import DRY_RUN
+from deskraft.statemachine.booking.assignments import importing
+from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.imports import rules as imports
@@ -62,7 +65,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/admin/import",
-    "Import people, seats or bookings",
+    "Import people, seats, bookings or fixed desks",
     {200: ImportView},
     body=ImportBody,
     max_body_bytes=MAX_IMPORT_BYTES,
@@ -73,7 +76,7 @@ CALLS = Routes()
 async def import_table(context: RequestContext, body: ImportBody) -> web.Response:
     """Imports all rows or none. The answer says how the file was read; a dry run also shows the first rows as they would be stored.
     An import never makes an administrator or staff, and does not change an existing account. More than 1,000 rows or 1 MiB need an
-    import job.
+    import job; `assignments` have none, so split such a file.
     """
     await require_admin(context)
     dry_run = context.query.get("dry_run") == "true"
@@ -92,7 +95,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         return json_answer(plans[0].ledger.preview(table, imports.summary(actions), actions), context.index)
     fresh = True
 
-    def command(state: State) -> ImportCommand:
+    def command(state: State) -> ImportCommand | ImportAssignments:
         nonlocal fresh
         if not fresh:
             plans[0] = _plan(state, body, rows, Directory(body.space_id), now_ms)
@@ -152,7 +155,7 @@ async def _with_history(
     )
 
 
-def _bounded(command: ImportCommand) -> ImportCommand:
+def _bounded(command: ImportCommand | ImportAssignments) -> ImportCommand | ImportAssignments:
     if not fits_one_entry(command):
         raise Refusal(
             "body-too-large", "There is too much text in the table for one request: send it as an import job."
@@ -190,13 +193,15 @@ async def read_table(body: ImportBody | BalancesBody | ClosuresBody, what: What)
     return await asyncio.to_thread(read)
 
 
-def judge(context: RequestContext, command: ImportCommand) -> list[str]:
+def judge(context: RequestContext, command: ImportCommand | ImportAssignments) -> list[str]:
     """What the state machine would do with each item of a command now: an action, or the code of a refusal."""
     state = context.services.replica.state
     if isinstance(command, ImportPeople):
         return imports.judge_people(state, command)
     if isinstance(command, ImportSeats):
         return imports.judge_seats(state, command)
+    if isinstance(command, ImportAssignments):
+        return importing.judge(state, ApplyContext(state.index, context.services.replica.now_ms()), command)
     actions = imports.judge_bookings(
         state, ApplyContext(state.index, context.services.replica.now_ms()), command
     )
@@ -210,6 +215,8 @@ def _plan(state: State, body: ImportBody, rows: list[Row], directory: Directory,
         return plan_people(state, rows, now_ms)
     if body.what == "seats":
         return plan_seats(state, rows, directory)
+    if body.what == "assignments":
+        return plan_assignments(state, rows, directory, now_ms)
     return plan_bookings(state, rows, directory, now_ms)
 
 

@@ -58,7 +58,7 @@ Language = Literal["en", "ru"]
 class ImportBody(Body, frozen=True, omit_defaults=True):
     """A table of people, seats or bookings, as `file` or as `csv`."""
 
-    what: Literal["people", "seats", "bookings"]
+    what: Literal["people", "seats", "bookings", "assignments"]
     csv: Text | UnsetType = UNSET
     space_id: OneSpace = None
     file: File | None = None

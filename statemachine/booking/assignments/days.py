@@ -6,6 +6,7 @@ from bisect import bisect_left
 from operator import itemgetter
 
 from deskraft.statemachine.booking.assignments.model import Assignment, DayRanges, NewAssignment
+from deskraft.statemachine.limits import MAX_COMING_RELEASES, MAX_RELEASED_DAYS
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, day_start, offset_at
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Offsets
@@ -32,6 +33,24 @@ def share_a_day(one: Assignment | NewAssignment, other: Assignment | NewAssignme
     """Whether both have some date from today on. A date that was given away counts: it can be taken back."""
     first, last = max(one.first_day, other.first_day, today), min(one.last_day, other.last_day)
     return bool(one.weekdays & other.weekdays & weekdays_between(first, last))
+
+
+def touches(new: NewAssignment, offsets: Offsets, start_cell: int, end_cell: int) -> bool:
+    """Whether a new assignment has a date on which some of these cells lie."""
+    first, last = (
+        max(new.first_day, day_at(offsets, start_cell)),
+        min(new.last_day, day_at(offsets, end_cell - 1)),
+    )
+    dates = (day for day in range(first, last + 1) if new.weekdays & weekday_bit(day))
+    return first <= last and any(not within(new.released, day, day) for day in dates)
+
+
+def are_too_many(coming: DayRanges) -> bool:
+    """Whether more is given away ahead than an assignment may store."""
+    return (
+        len(coming) > MAX_COMING_RELEASES
+        or sum(last - first + 1 for first, last in coming) > MAX_RELEASED_DAYS
+    )
 
 
 def reach_of(assignment: Assignment) -> int:

@@ -42,7 +42,7 @@ class AssignmentZone(Record, frozen=True):
 
 
 class NewAssignment(Record, frozen=True):
-    """An assignment as staff describes it."""
+    """An assignment as staff describes it. Only an imported one has `released` dates."""
 
     id: str
     space_id: str
@@ -51,6 +51,7 @@ class NewAssignment(Record, frozen=True):
     first_day: int
     last_day: int
     weekdays: int
+    released: DayRanges = ()
 
 
 class AssignSeat(Record, frozen=True, tag=320):
@@ -88,6 +89,14 @@ class ReclaimDays(Record, frozen=True, tag=323):
     last_day: int
 
 
+class ImportAssignments(Record, frozen=True, tag=324):
+    """Make all of these assignments, or none. `zones` are those of their spaces, at the revisions `base_revisions`."""
+
+    items: tuple[NewAssignment, ...]
+    zones: tuple[AssignmentZone, ...]
+    base_revisions: tuple[str, ...]
+
+
 class AssignmentChanged(Record, frozen=True, tag="assignment-changed"):
     """A fixed desk was assigned, shortened or ended, or its `days` were given away or taken back. `assignment` has no released dates."""
 
@@ -98,5 +107,5 @@ class AssignmentChanged(Record, frozen=True, tag="assignment-changed"):
     days: DayRanges = ()
 
 
-AssignmentCommand = AssignSeat | EndAssignment | ReleaseDays | ReclaimDays
+AssignmentCommand = AssignSeat | EndAssignment | ReleaseDays | ReclaimDays | ImportAssignments
 AssignmentEvent = AssignmentChanged

@@ -12,28 +12,19 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.accounts.users.rules import is_blocked, is_erased
 from deskraft.statemachine.booking import policies
-from deskraft.statemachine.booking.assignments import days, ending
+from deskraft.statemachine.booking.assignments import days, ending, importing
+from deskraft.statemachine.booking.assignments.admission import add, bookings_in_the_way, why_not_assign
 from deskraft.statemachine.booking.assignments.model import (
-    EVERY_WEEKDAY,
     NO_END,
     Assignment,
-    AssignmentZone,
     AssignSeat,
     EndAssignment,
-    NewAssignment,
+    ImportAssignments,
     ReclaimDays,
     ReleaseDays,
 )
-from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.limits import (
-    MAX_ASSIGNMENTS,
-    MAX_ASSIGNMENTS_PER_SEAT,
-    MAX_ASSIGNMENTS_PER_SPACE,
-    MAX_ASSIGNMENTS_PER_USER,
-    MAX_COMING_RELEASES,
     MAX_REASON_CHARS,
     MAX_RELEASED_DAYS,
     MAX_RELEASES,
@@ -42,14 +33,11 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.imports.rules import ADDED, summary
 from deskraft.statemachine.spaces.spaces import rules as spaces
-from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, are_offsets_sound, day_start
-from deskraft.statemachine.spaces.spaces.model import Offsets
+from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound, day_start
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.validation import is_id
-
-BOOKING_WORK = 8  # of testing one booking against an assignment
 
 
 @rule(AssignSeat, bulk=True)
@@ -59,7 +47,12 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     new, consent = command.new, command.consent
     if not policies.is_staff(tables, actor_id, new.space_id):
         return context.refuse("forbidden")
-    if not are_offsets_sound(command.offsets) or consent.review or len(consent.reason) > MAX_REASON_CHARS:
+    if (
+        not are_offsets_sound(command.offsets)
+        or consent.review
+        or new.released
+        or len(consent.reason) > MAX_REASON_CHARS
+    ):
         return context.refuse("malformed")
     space = tables.spaces.by_id.get(new.space_id)
     if space is not None and space.revision != command.base_revision:
@@ -76,97 +69,31 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return Outcome("ok", context.index, position, assignment)
 
 
-def why_not_assign(
-    tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets
-) -> Code | None:
-    """Why nobody can make this assignment, whatever bookings there are; None when staff can."""
-    store, now_ms = tables.assignments, context.now_ms
-    if not (
-        is_id(new.id)
-        and new.seat_id
-        and EPOCH_DAY < new.first_day <= new.last_day <= NO_END
-        and 0 < new.weekdays <= EVERY_WEEKDAY
-    ):
-        return "malformed"
-    if (missing := missing_place(tables, new.space_id, new.seat_id)) is not None:
-        return missing
-    if tables.spaces.is_room(new.space_id, new.seat_id):
-        return "not-a-desk"
-    holder = tables.accounts.users.get(new.user_id)
-    if holder is None or is_erased(holder):
-        return "user-not-found"
-    if is_blocked(tables, holder.id):
-        return "person-blocked"
-    today = days.day_at(offsets, now_ms // CELL_MS)
-    if not days.share_a_day(new, new, today):
-        return "past"
-    if new.id in store.by_id:
-        return "duplicate-id"
-    of_seat = list(store.reaching(new.space_id, new.seat_id, now_ms // CELL_MS))
-    context.work += len(of_seat) * ending.ROW_WORK
-    if any(days.share_a_day(new, each, today) for each in of_seat):
-        return "seat-assigned"
-    if (
-        len(of_seat) >= MAX_ASSIGNMENTS_PER_SEAT
-        or len(store.by_user.get(holder.id, ())) >= MAX_ASSIGNMENTS_PER_USER
-        or (_is_full(tables, new.space_id) and _oldest_ended(tables, context, new.space_id) is None)
-    ):
-        return "too-many-assignments"
-    return None
-
-
-def bookings_in_the_way(
-    tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets
-) -> list[Booking]:
-    """The live bookings that a new assignment would overlap, by their start."""
-    assignment = _record_of(context, new)
-    live = spaces.live_bookings_of_seat(tables, new.space_id, new.seat_id, context.now_ms)
-    context.work += len(live) * BOOKING_WORK
-    touched = (
-        each for each in live if days.Period(offsets, each.start_cell, each.end_cell).held_by(assignment)
-    )
-    return sorted(touched, key=lambda each: each.start_cell)
-
-
-def add(
-    tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets, actor_id: str
-) -> tuple[Assignment, int]:
-    """Store an assignment that `why_not_assign` allows; with the position of its event."""
-    store, space_id = tables.assignments, new.space_id
-    if _is_full(tables, space_id) and (oldest := _oldest_ended(tables, context, space_id)) is not None:
-        store.drop(oldest)
-    if space_id not in store.zones:
-        store.put_zone(AssignmentZone(space_id, offsets))
-        tables.spaces.put_rules(spaces.rules_of(tables, space_id))  # offers to the waitlist read them
-    ending.follow_zone(tables, context, (space_id,), offsets)
-    tables.never_booked.note_booking(space_id, new.seat_id)
-    assignment = _record_of(context, new)
-    store.put(assignment)
-    return assignment, ending.announce(context, "created", assignment, actor_id)
-
-
-def _record_of(context: ApplyContext, new: NewAssignment) -> Assignment:
-    dates = new.first_day, new.last_day, new.weekdays
-    return Assignment(
-        new.id, new.space_id, new.seat_id, new.user_id, *dates, context.now_ms // CELL_MS, context.revision
-    )
-
-
-def _is_full(tables: Tables, space_id: str) -> bool:
-    store = tables.assignments
-    return (
-        len(store.by_id) >= MAX_ASSIGNMENTS
-        or len(store.by_space.get(space_id, ())) >= MAX_ASSIGNMENTS_PER_SPACE
-    )
-
-
-def _oldest_ended(tables: Tables, context: ApplyContext, space_id: str) -> Assignment | None:
-    store = tables.assignments
-    for assignment_id in store.by_space.get(space_id, ()):
-        context.work += 1
-        if store.is_over(store.by_id[assignment_id], context.now_ms):
-            return store.by_id[assignment_id]
-    return None
+@rule(ImportAssignments, admin=True, bulk=True)
+def import_assignments(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportAssignments
+) -> Outcome:
+    """Make all of these assignments, or none. One that there is already stays as it is."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not importing.is_sound(command):
+        return context.refuse("malformed")
+    for zone, revision in zip(command.zones, command.base_revisions, strict=True):
+        space = tables.spaces.by_id.get(zone.space_id)
+        if space is None or space.revision != revision:
+            return context.refuse("rules-changed")
+    words, position = importing.judge(tables, context, command), len(context.events)
+    found = summary(words)
+    if found.refused:
+        return context.refuse("import-refused", details=found)
+    offsets = {each.space_id: each.offsets for each in command.zones}
+    for new, word in zip(command.items, words, strict=True):
+        if word == ADDED:
+            add(tables, context, new, offsets[new.space_id], actor_id)
+    if found.added:
+        audit.record(
+            tables, context.index, position, actor_id, "assignments-imported", "", f"{found.added} added"
+        )
+    return Outcome("ok", context.index, position, found)
 
 
 def assignment_for(tables: Tables, user_id: str, space_id: str, assignment_id: str) -> Assignment | None:
@@ -286,10 +213,7 @@ def _set_released(
     if after.released == before.released:
         return _answer(tables, context, len(context.events), before)
     coming = days.within(after.released, store.today(after.space_id, context.now_ms), NO_END)
-    if len(after.released) > MAX_RELEASES or (
-        len(coming) > MAX_COMING_RELEASES
-        or sum(last - first + 1 for first, last in coming) > MAX_RELEASED_DAYS
-    ):
+    if len(after.released) > MAX_RELEASES or days.are_too_many(coming):
         return context.refuse("too-many-releases")
     after = replace(after, revision=context.revision)
     store.put(after)

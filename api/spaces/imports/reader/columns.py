@@ -16,12 +16,14 @@ _NEEDED: Mapping[What, tuple[tuple[str, ...], ...]] = {
     "seats": (("seat", "label"),),
     "bookings": (("seat",), ("starts", "date"), ("ends", "end_date", "time")),
     "passes": (("login", "group"), ("amount",)),
+    "assignments": (("seat",), ("login",)),
     "closures": (("first",),),
 }
 # Headings whose meaning depends on the others: if a table has one heading of each of the first lists, the fields prefer the second.
 _IN_CONTEXT: Mapping[What, tuple[tuple[tuple[str, ...], Mapping[str, str]], ...]] = {
     "people": (),
     "passes": (),
+    "assignments": (),
     "seats": (  # LibreBooking's "Location"
         (("планировщик", "имя"), {"zone": "место"}),
         (("terminplan",), {"zone": "position"}),

@@ -19,7 +19,7 @@ from functools import cache, lru_cache
 from importlib.resources import files
 from typing import Literal
 
-What = Literal["people", "seats", "bookings", "closures", "passes"]
+What = Literal["people", "seats", "bookings", "closures", "passes", "assignments"]
 
 _SPACE = (
     "space_id, space, coworking, schedule, area, коворкинг, пространство, площадка, планировщик, корпус, "
@@ -118,6 +118,16 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "amount": "amount, balance, количество, остаток, anzahl, guthaben",
         "expires_on": "expires_on, expires, expiry, valid until, действует до, срок действия, gültig bis",
     },
+    "assignments": {
+        "space": _SPACE,
+        "seat": _SEAT,
+        "login": f"{_LOGIN}, user, holder, member, name, пользователь, резидент, сотрудник, фио, benutzer",
+        "from": f"from, first day, первый день, erster tag, {_FIRST_DATE}, {FROM}",
+        "until": f"until, last day, последний день, letzter tag, {_LAST_DATE}, {UNTIL}",
+        "weekdays": "weekdays, days, дни недели, дни, wochentage, tage",
+        "released": "released, given away, отданные дни, freigegeben",
+        "status": _STATUS,
+    },
     "closures": {
         "space": _SPACE,
         "first": f"first, first day, первый день, erster tag, {_FIRST_DATE}, {DATE}, dates, даты, период, {FROM}",
@@ -156,6 +166,15 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
         "day": "day, days, desk day, desk days, день, дни, дней, tag, tage",
         "room_hour": "room_hour, room hours, hour, hours, час, часы, часов, часы переговорных, stunde, stunden",
     },
+    "weekday": {
+        "mon": "mon, monday, пн, понедельник, mo, montag",
+        "tue": "tue, tuesday, вт, вторник, di, dienstag",
+        "wed": "wed, wednesday, ср, среда, mi, mittwoch",
+        "thu": "thu, thursday, чт, четверг, do, donnerstag",
+        "fri": "fri, friday, пт, пятница, fr, freitag",
+        "sat": "sat, saturday, сб, суббота, sa, samstag",
+        "sun": "sun, sunday, вс, воскресенье, so, sonntag",
+    },
     "usable": {
         "yes": "active, available, enabled, активен, активна, активно, активный, доступен, доступно, работает, aktiv, verfügbar",
         "no": "inactive, blocked, disabled, suspended, deleted, pending, hidden, unavailable, retired, archived, неактивен, "
@@ -172,7 +191,7 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
     "hours": {"closed": "closed, закрыто, выходной, geschlossen, -, –, —"},
 }  # fmt: skip
 
-Kind = Literal["flag", "booking", "pass_unit", "usable", "role", "attribute", "hours"]
+Kind = Literal["flag", "weekday", "booking", "pass_unit", "usable", "role", "attribute", "hours"]
 
 _FILLER = re.compile(r"[\s_\-.:*'’\"\ufeff\u200b]")
 

@@ -15,7 +15,7 @@ const STATUSES = ["confirmed", "completed", "cancelled", "released", "requested"
 
 function importing(spaces) {
   const what = choice(
-    ["people", "seats", "bookings", "passes"].map((each) => [each, t(`table.${each}`)]),
+    ["people", "seats", "bookings", "assignments", "passes"].map((each) => [each, t(`table.${each}`)]),
     "people",
     { name: "what" },
   );
@@ -71,13 +71,14 @@ function importing(spaces) {
         ...(space.value && what.value !== "people" ? { space_id: space.value } : {}),
         ...(history.checked && what.value === "bookings" ? { history: true } : {}),
       };
+      const hasJobs = !isPasses() && what.value !== "assignments";
       const body = isPasses()
         ? await file.body()
-        : isLarge(chosen)
+        : hasJobs && isLarge(chosen)
           ? null
           : { ...terms, ...(await file.body()) };
       let found = body && (await ask("POST", `${path()}?dry_run=true`, { body, slow: true })).body;
-      if (mine === latest && !isPasses() && (!found || needsJob(found))) {
+      if (mine === latest && hasJobs && (!found || needsJob(found))) {
         job = new ImportJob(chosen, { ...terms, ...file.given() }, stopped);
         found = await runJob(job, true);
       }
@@ -127,7 +128,7 @@ function importing(spaces) {
 
 function exporting(spaces) {
   const what = choice(
-    ["people", "seats", "bookings", "closures"].map((each) => [each, t(`table.${each}`)]),
+    ["people", "seats", "bookings", "assignments", "closures"].map((each) => [each, t(`table.${each}`)]),
     "bookings",
   );
   const space = choice([["", t("all")], ...spaces], "");

@@ -17,7 +17,13 @@ import { weekdayOf } from "./date_picker.js";
 import { Day, opensThrough, placesOf, withNight } from "./day.js";
 import * as requests from "./requests.js";
 
-const TYPES = ["deskraft.booking", "deskraft.seat", "deskraft.space", "deskraft.waitlist"];
+const TYPES = [
+  "deskraft.booking",
+  "deskraft.seat",
+  "deskraft.space",
+  "deskraft.waitlist",
+  "deskraft.assignment",
+];
 const DEBOUNCE_MS = 250; // changes of a space come in groups
 const JITTER_MS = 15_000; // when a slot begins, not all pages ask at the same moment
 const HISTORY_DAYS = 14; // habits are found in them; no booking is that long
@@ -119,7 +125,7 @@ export class DayFeed {
     if (type === "deskraft.waitlist.promoted" && isOwn)
       toast(say("book.promoted", { what: screen.what(data) }));
     if (Number(event.id.split(".")[0]) <= screen.day.index) return;
-    if (type.startsWith("deskraft.space.") || /^deskraft\.seat\.(revised|deleted)$/.test(type)) {
+    if (/^deskraft\.(space|assignment|seat\.(?!state))/.test(type)) {
       if (data.space_id === screen.space.id) this.reload(DEBOUNCE_MS, "space", () => this.loadSpace());
       return;
     }

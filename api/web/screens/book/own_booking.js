@@ -15,7 +15,17 @@ export const post = async (kind, id, action, body = {}) =>
 /** "For Ada" when a booking or a waitlist entry is for someone whom the user represents; else undefined. */
 export const forOther = (screen, { user_id: id = "" }) => screen.preferences?.forOther(id);
 
-export function showOwn(screen, booking) {
+/** The user's own time that is no booking is their fixed desk. */
+function showFixed({ bar, day }, row) {
+  const [seat, text] = [day.rows[row].seat.label, say("assignments.yours")];
+  const link = el("a", { class: "button main", href: hash("mine"), text: say("assignments.giveAway") });
+  bar.show("own", bar.title(seat, text), link, bar.shut("book.close"));
+  bar.tell(`${text}: ${seat}`);
+  bar.read();
+}
+
+export function showOwn(screen, booking, row) {
+  if (!booking) return showFixed(screen, row);
   const { bar } = screen;
   const whose = say(booking.status === "requested" ? "book.own-asked" : "book.own");
   const isRunning = booking.status === "confirmed" && Date.parse(booking.starts_at) <= Date.now();

@@ -170,11 +170,11 @@ export class Selection {
     const { actions, bar, day, feed } = this.screen;
     if (actions.sending) return;
     const state = day.state(row, column);
-    const booking = state === "mine" && feed.bookingAt(row, column);
-    if (!booking && !["taken", "closed", "reserved"].includes(state)) return;
+    if (!["mine", "taken", "closed", "reserved"].includes(state)) return;
     this.release();
-    if (booking) {
-      busy(null, async () => (await memberParts()).showOwn(this.screen, booking));
+    if (state === "mine") {
+      const booking = feed.bookingAt(row, column);
+      busy(null, async () => (await memberParts()).showOwn(this.screen, booking, row));
       return;
     }
     const seat = day.rows[row].seat.label;

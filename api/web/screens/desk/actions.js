@@ -10,6 +10,7 @@ import { choice, field, form } from "../admin/forms.js";
 import { slotsOf } from "../mine/labels.js";
 import { openMove } from "../mine/move.js";
 import { extend, hasSlotsLeft, leaveEarly } from "../mine/running.js";
+import { assignmentDeeds } from "./assignments.js";
 import { seriesAnswers } from "./plans.js";
 
 const EARLY_MS = 15 * 60_000; // before the start, from when on one can check in: the state machine's own rule
@@ -53,6 +54,7 @@ export function deeds(view, item) {
   const now = Date.now();
   const [from, to] = [item.starts_at, item.ends_at].map((each) => Date.parse(each));
   if (!isLive(item) || to <= now) return [];
+  if (item.assignment_id) return assignmentDeeds(view, item);
   const begun = from <= now;
   const answers = [
     { name: "approve", kind: "main", act: () => approve(view, item) },

@@ -17,6 +17,7 @@ import { Day } from "../book/day.js";
 import { saveTable } from "../history/csv.js";
 import { dayTitle } from "../mine/labels.js";
 import { deeds, nameOf, tended } from "./actions.js";
+import { openAssignments } from "./assignments.js";
 import { bookFor } from "./new_booking.js";
 import { openPlans } from "./plans.js";
 import { seatsAndHours } from "./seats.js";
@@ -26,6 +27,7 @@ const MINUTE_MS = 60_000; // then somebody is late, or an hour is over
 const LAYOUTS = ["seats", "list"];
 const STATES = {
   here: ["good", "✓"],
+  fixed: ["good", "●"],
   late: ["warn", "!"],
   confirmed: ["", "●"],
   completed: ["", "✓"],
@@ -61,7 +63,10 @@ async function show(container, parameters) {
     clearTimeout(timers.soon);
     timers.soon = setTimeout(view.again, RELOAD_MS);
   };
-  const stops = [follow(["deskraft.booking", "deskraft.space", "deskraft.seat"], soon), onReset(soon)];
+  const stops = [
+    follow(["deskraft.booking", "deskraft.space", "deskraft.seat", "deskraft.assignment"], soon),
+    onReset(soon),
+  ];
   await read(view);
   return () => {
     view.turn = -1;
@@ -91,6 +96,7 @@ function head(view) {
       press("desk.book", "main", "plus", async () => view.day && bookFor(view)),
       press("desk.plans.title", "quiet", "calendar", async () => view.day && openPlans(view)),
       el("a", { class: "button quiet", href: "#/desk/passes", text: say("passes.title") }),
+      press("assignments.title", "quiet", "seat", async () => view.day && openAssignments(view)),
       press("mine.print", "quiet", "print", async () => window.print()),
       press("history.csv", "quiet", "download", async () => save(view)),
       press("door.setup", "quiet", "seat", async () => go("door/setup", { space: view.space?.id })),
@@ -237,7 +243,8 @@ function toAnswer(view) {
 }
 
 /** How it stands with a booking now. */
-function stateOf({ status, checked_in: here, starts_at: from }) {
+function stateOf({ status, checked_in: here, starts_at: from, assignment_id: fixed }) {
+  if (fixed) return "fixed";
   if (status !== "confirmed") return status;
   if (here) return "here";
   return Date.parse(from) <= Date.now() ? "late" : status;

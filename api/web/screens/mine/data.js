@@ -35,10 +35,14 @@ export const represented = async () => (await ask("GET", "/api/v1/me/deputies"))
  */
 export async function loadMine(whose = "") {
   const forWhom = whose && `user_id=${encodeURIComponent(whose)}`;
-  const [upcoming, series, waitlist] = await Promise.all([
+  const [upcoming, series, waitlist, assignments] = await Promise.all([
     allPages(`/api/v1/bookings?when=upcoming${forWhom && `&${forWhom}`}`),
     allPages(`/api/v1/series?when=upcoming${forWhom && `&${forWhom}`}`),
     ask("GET", `/api/v1/waitlist${forWhom && `?${forWhom}`}`),
+    // During an upgrade a node may not know this call yet.
+    ask("GET", `/api/v1/assignments${forWhom && `?${forWhom}`}`).catch((problem) => {
+      if (problem.status !== 404) throw problem;
+    }),
     spaces(),
   ]);
   const bookings = upcoming.items
@@ -49,6 +53,7 @@ export async function loadMine(whose = "") {
     );
   const data = {
     bookings,
+    assignments: assignments?.body.items ?? [],
     cut: upcoming.cut,
     series: new Map(),
     checkedIn: new Set(),
@@ -77,7 +82,7 @@ export function keptMine(user) {
   if (kept?.user !== user) return null;
   const bookings = kept.bookings.filter((each) => Date.parse(each.ends_at) > Date.now());
   const starts = new Map(bookings.map((each) => [each.id, Date.parse(each.starts_at)]));
-  const unknown = { series: new Map(), checkedIn: new Set(), waiting: [], cut: false };
+  const unknown = { series: new Map(), checkedIn: new Set(), waiting: [], assignments: [], cut: false };
   return { user, at: kept.at, data: { ...unknown, bookings, starts } };
 }
 

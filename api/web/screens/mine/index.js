@@ -16,6 +16,7 @@ import { nameOf, user } from "../../lib/session.js";
 import { dateOf, nearMoment } from "../../lib/time.js";
 import { empty, problemText, toast } from "../../lib/ui.js";
 import { passesLink } from "../passes/cost.js";
+import { assignmentsSection } from "./assignments.js";
 import { openAway } from "./away.js";
 import { keepMine, keptMine, loadMine, nextMoment, represented } from "./data.js";
 import { dayTitle } from "./labels.js";
@@ -84,7 +85,7 @@ function show(container) {
     draw(view);
   }
   const stops = [
-    followOwn(["deskraft.booking", "deskraft.waitlist"], soon),
+    followOwn(["deskraft.booking", "deskraft.waitlist", "deskraft.assignment"], soon),
     onReset(soon),
     onConnection((connection) => {
       if (view.offline && connection === "live") soon();
@@ -149,7 +150,9 @@ function draw(view) {
   const held = heldFocus(view);
   const { bookings, waiting } = view.data;
   clear(view.body);
-  if (!bookings.length && !waiting.length) {
+  const { assignments } = view.data;
+  if (assignments.length) view.body.append(assignmentsSection(view, assignments));
+  else if (!bookings.length && !waiting.length) {
     view.body.append(
       empty(say("mine.empty"), el("a", { class: "button main", href: hash("book"), text: say("mine.book") })),
     );

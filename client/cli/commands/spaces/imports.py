@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
     from deskraft.client.models import Imported
 
-TABLES = ("people", "seats", "bookings", "closures")
+TABLES = ("people", "seats", "bookings", "closures", "assignments")
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 @click.command(name="import")
-@click.argument("what", type=click.Choice(["people", "seats", "bookings", "passes"]))
+@click.argument("what", type=click.Choice(["people", "seats", "bookings", "assignments", "passes"]))
 @click.argument("file", type=_FILE)
 @click.option(
     "--space",
@@ -42,14 +42,14 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 @table_reading.reading_options
 @context.writing
 def import_(
-    what: Literal["people", "seats", "bookings", "passes"],
+    what: Literal["people", "seats", "bookings", "assignments", "passes"],
     file: Path,
     space_id: str | None,
     dry_run: bool,
     history: bool,
     **given: Any,
 ) -> None:
-    """Import people, seats, bookings or passes from a CSV or .xlsx file.
+    """Import people, seats, bookings and more from CSV or .xlsx.
 
     For administrators. Nothing is imported unless every row is valid. It takes what `deskraft export --table` writes, what LibreBooking
     and MRBS export, and your own tables with headings in English, Russian or German, with up to 250,000 rows.

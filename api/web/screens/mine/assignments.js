@@ -1,0 +1,126 @@
+// A member's fixed desks in My bookings. Giving days away and taking them back is shared with the front desk.
+
+import { ask } from "../../lib/api.js";
+import { chip } from "../../lib/components.js";
+import { el } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { labelOf, spaceOf } from "../../lib/spaces.js";
+import { dayName, daysAfter, inWords, today } from "../../lib/time.js";
+import { toast } from "../../lib/ui.js";
+import { button, field, form } from "../admin/forms.js";
+
+export const WEEKDAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+const A_MONDAY = "2024-01-01";
+
+export const words = (key, values) => say(`assignments.${key}`, values);
+
+export const pathOf = ({ space_id: space, id = "" }) =>
+  `/api/v1/spaces/${encodeURIComponent(space)}/assignments${id && `/${encodeURIComponent(id)}`}`;
+
+export const weekdayName = (name) =>
+  inWords(daysAfter(A_MONDAY, WEEKDAYS.indexOf(name)), { weekday: "short" });
+
+export const dateInput = (name, value, more = {}) =>
+  el("input", { type: "date", name, value, required: true, max: "2100-12-31", ...more });
+
+const todayIn = (assignment) => today(spaceOf(assignment.space_id)?.timezone ?? "UTC");
+const datesText = ({ first, last }) =>
+  first === last ? dayName(first) : `${dayName(first)} – ${dayName(last)}`;
+
+/** "Mon, Tue · from 1 Dec · until 31 Mar". */
+export function termsText(assignment) {
+  const { weekdays, from, until } = assignment;
+  return [
+    weekdays.length === WEEKDAYS.length ? words("everyDay") : weekdays.map(weekdayName).join(", "),
+    from > todayIn(assignment) && words("since", { date: dayName(from) }),
+    until ? words("until", { date: dayName(until) }) : words("noEnd"),
+  ]
+    .filter(Boolean)
+    .join(" · ");
+}
+
+/** Ask which days to give away, and do it. */
+export async function giveAway(assignment, date = "") {
+  const min = [todayIn(assignment), assignment.from].sort()[1];
+  const limits = assignment.until ? { min, max: assignment.until } : { min };
+  const [first, last] = ["first", "last"].map((name) => dateInput(name, date || min, limits));
+  first.addEventListener("input", () => {
+    last.min = first.value;
+    if (last.value < first.value) last.value = first.value;
+  });
+  const dates = () => ({ first: first.value, last: last.value });
+  const given = await form({
+    title: words("giveAway"),
+    content: [
+      el("p", { text: words("giveAwayHint", { seat: labelOf(assignment.space_id, assignment.seat_id) }) }),
+      el("div", { class: "desk-pair" }, field(say("mine.awayFrom"), first), field(say("mine.awayTo"), last)),
+    ],
+    send: words("giveAway"),
+    work: () => ask("POST", `${pathOf(assignment)}/release`, { body: dates() }),
+  });
+  if (given) toast(words("givenAway", { dates: datesText(dates()) }));
+}
+
+/** A range that was given away, cut into runs that are free and runs that are booked. */
+function runsOf({ first, last, booked }) {
+  const runs = [];
+  for (let day = first; day <= last; day = daysAfter(day, 1)) {
+    const isBooked = booked.includes(day);
+    if (runs.at(-1)?.isBooked === isBooked) runs.at(-1).last = day;
+    else runs.push({ first: day, last: day, isBooked });
+  }
+  return runs;
+}
+
+/** The days that are given away; `again` is called after some were taken back. */
+export function releasedList(assignment, again) {
+  const row = ({ first, last, isBooked }) => {
+    const dates = datesText({ first, last });
+    const takeBack = async () => {
+      await ask("POST", `${pathOf(assignment)}/reclaim`, { body: { first, last } }).finally(again);
+      toast(words("takenBack", { dates }));
+    };
+    return el(
+      "div",
+      { class: "assignment-days", data: { released: first } },
+      el("span", { text: words("givenAway", { dates }) }),
+      isBooked
+        ? chip("", "●", words("booked"))
+        : button(words("takeBack"), takeBack, "", {
+            data: { act: "reclaim" },
+            "aria-label": `${words("takeBack")}: ${dates}`,
+          }),
+    );
+  };
+  return assignment.released.flatMap(runsOf).map(row);
+}
+
+export function assignmentsSection(view, assignments) {
+  const row = (each) =>
+    el(
+      "li",
+      { class: "card assignment", data: { booking: each.id, assignment: each.id } },
+      el(
+        "div",
+        { class: "assignment-days" },
+        el(
+          "div",
+          {},
+          el("strong", {
+            text: `${labelOf(each.space_id, each.seat_id)} · ${spaceOf(each.space_id)?.name ?? ""}`,
+          }),
+          el("div", { class: "quiet", text: termsText(each) }),
+        ),
+        button(words("giveAway"), () => giveAway(each).finally(view.reload), "", {
+          data: { act: "release" },
+        }),
+      ),
+      releasedList(each, view.reload),
+    );
+  return el(
+    "section",
+    { "aria-labelledby": "assignments" },
+    el("h2", { id: "assignments", text: words(assignments.length > 1 ? "title" : "one") }),
+    el("ul", { class: "assignments" }, assignments.map(row)),
+  );
+}

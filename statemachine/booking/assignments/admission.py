@@ -1,0 +1,149 @@
+"""Whether a new assignment can be made, which bookings are in its way, and storing it."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from deskraft.statemachine.accounts.users.rules import is_blocked, is_erased
+from deskraft.statemachine.booking.assignments import days, ending
+from deskraft.statemachine.booking.assignments.model import (
+    EVERY_WEEKDAY,
+    NO_END,
+    Assignment,
+    AssignmentZone,
+    NewAssignment,
+)
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.placement import missing_place
+from deskraft.statemachine.limits import (
+    MAX_ASSIGNMENTS,
+    MAX_ASSIGNMENTS_PER_SEAT,
+    MAX_ASSIGNMENTS_PER_SPACE,
+    MAX_ASSIGNMENTS_PER_USER,
+)
+from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces import rules as spaces
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
+from deskraft.statemachine.spaces.spaces.model import Offsets
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_id
+
+BOOKING_WORK = 3  # of testing one booking against an assignment
+
+
+class Batch:
+    """The assignments that the same command makes before the one that is judged."""
+
+    def __init__(self) -> None:
+        self.by_seat: dict[tuple[str, str], list[NewAssignment]] = {}
+        self.by_user = Counter[str]()
+
+    def add(self, new: NewAssignment) -> None:
+        """One more."""
+        self.by_seat.setdefault((new.space_id, new.seat_id), []).append(new)
+        self.by_user[new.user_id] += 1
+
+
+def why_not_assign(
+    tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets, batch: Batch | None = None
+) -> Code | None:
+    """Why nobody can make this assignment, whatever bookings there are; None when staff can."""
+    store, now_ms = tables.assignments, context.now_ms
+    if not (
+        is_id(new.id)
+        and new.seat_id
+        and EPOCH_DAY < new.first_day <= new.last_day <= NO_END
+        and 0 < new.weekdays <= EVERY_WEEKDAY
+        and all(new.first_day <= first <= last <= new.last_day for first, last in new.released)
+    ):
+        return "malformed"
+    if (missing := missing_place(tables, new.space_id, new.seat_id)) is not None:
+        return missing
+    if tables.spaces.is_room(new.space_id, new.seat_id):
+        return "not-a-desk"
+    holder = tables.accounts.users.get(new.user_id)
+    if holder is None or is_erased(holder):
+        return "user-not-found"
+    if is_blocked(tables, holder.id):
+        return "person-blocked"
+    today = days.day_at(offsets, now_ms // CELL_MS)
+    if not days.share_a_day(new, new, today):
+        return "past"
+    if days.are_too_many(new.released):
+        return "too-many-releases"
+    if new.id in store.by_id:
+        return "duplicate-id"
+    batch = batch or Batch()
+    of_seat: list[Assignment | NewAssignment] = [
+        *store.reaching(new.space_id, new.seat_id, now_ms // CELL_MS),
+        *batch.by_seat.get((new.space_id, new.seat_id), ()),
+    ]
+    context.work += len(of_seat) * ending.ROW_WORK
+    if any(days.share_a_day(new, each, today) for each in of_seat):
+        return "seat-assigned"
+    if (
+        len(of_seat) >= MAX_ASSIGNMENTS_PER_SEAT
+        or len(store.by_user.get(holder.id, ())) + batch.by_user[holder.id] >= MAX_ASSIGNMENTS_PER_USER
+        or (_is_full(tables, new.space_id) and _oldest_ended(tables, context, new.space_id) is None)
+    ):
+        return "too-many-assignments"
+    return None
+
+
+def bookings_in_the_way(
+    tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets
+) -> list[Booking]:
+    """The live bookings that a new assignment would overlap, by their start."""
+    live = spaces.live_bookings_of_seat(tables, new.space_id, new.seat_id, context.now_ms)
+    context.work += len(live) * BOOKING_WORK
+    touched = (each for each in live if days.touches(new, offsets, each.start_cell, each.end_cell))
+    return sorted(touched, key=lambda each: each.start_cell)
+
+
+def add(
+    tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets, actor_id: str
+) -> tuple[Assignment, int]:
+    """Store an assignment that `why_not_assign` allows; with the position of its event."""
+    store, space_id = tables.assignments, new.space_id
+    if _is_full(tables, space_id) and (oldest := _oldest_ended(tables, context, space_id)) is not None:
+        store.drop(oldest)
+    if space_id not in store.zones:
+        store.put_zone(AssignmentZone(space_id, offsets))
+        tables.spaces.put_rules(spaces.rules_of(tables, space_id))  # offers to the waitlist read them
+    ending.follow_zone(tables, context, (space_id,), offsets)
+    tables.never_booked.note_booking(space_id, new.seat_id)
+    assignment = _record_of(context, new)
+    store.put(assignment)
+    return assignment, ending.announce(context, "created", assignment, actor_id)
+
+
+def _record_of(context: ApplyContext, new: NewAssignment) -> Assignment:
+    dates = new.first_day, new.last_day, new.weekdays
+    return Assignment(
+        new.id,
+        new.space_id,
+        new.seat_id,
+        new.user_id,
+        *dates,
+        context.now_ms // CELL_MS,
+        context.revision,
+        released=new.released,
+    )
+
+
+def _is_full(tables: Tables, space_id: str) -> bool:
+    store = tables.assignments
+    return (
+        len(store.by_id) >= MAX_ASSIGNMENTS
+        or len(store.by_space.get(space_id, ())) >= MAX_ASSIGNMENTS_PER_SPACE
+    )
+
+
+def _oldest_ended(tables: Tables, context: ApplyContext, space_id: str) -> Assignment | None:
+    store = tables.assignments
+    for assignment_id in store.by_space.get(space_id, ()):
+        context.work += 1
+        if store.is_over(store.by_id[assignment_id], context.now_ms):
+            return store.by_id[assignment_id]
+    return None

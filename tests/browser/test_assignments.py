@@ -1,0 +1,65 @@
+"""Fixed desks on the page: staff assigns and ends one, and its holder gives days away."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.async_api import expect
+
+from tests.api.conftest import PASSWORD, Node
+from tests.browser.conftest import OpenPage
+from tests.browser.owners import TUESDAY, set_clock
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.test_desk import at_the_desk
+
+
+@pytest.mark.parametrize(
+    ("language", "device"), [("en", "desktop"), pytest.param("ru", "phone", marks=pytest.mark.nightly)]
+)
+async def test_a_fixed_desk(node: Node, open_page: OpenPage, language: str, device: str) -> None:
+    async def inspect(shown):
+        await assert_accessible(shown)
+        await assert_no_sideways_scroll(shown)
+
+    url = str(node.client.make_url("/").with_host("127.0.0.1"))
+    page = await at_the_desk(node, open_page, language=language, device=device)
+    await page.goto(url + "#/desk?space=hq&as=list")
+    await expect(page.locator("[data-booking]")).to_have_count(3)
+    await page.get_by_role("button", name="Fixed desks" if language == "en" else "Закреплённые места").click()
+    await page.locator("[data-act=assign]").click()
+    form = page.locator("dialog[open]").last
+    await form.locator("[name=who]").fill("bob")
+    await form.locator("[name=seat]").select_option("A3")
+    await form.locator("[name=weekday][value=sun]").uncheck()
+    await inspect(page)
+    await form.locator("button.main").click()
+    await expect(form.locator("[data-booking]")).to_contain_text("carol")
+    await form.locator("[value=cancel]").check()
+    await inspect(page)
+    await form.locator("button.main").click()
+    await expect(page.locator("[data-assignment]")).to_contain_text("bob")
+    await inspect(page)
+    await page.keyboard.press("Escape")
+    holder_row = page.locator("[data-state=fixed]")
+    await expect(holder_row).to_contain_text("bob")
+    await inspect(page)
+
+    own = await open_page("about:blank", language=language, device=device)
+    await set_clock(own, node)
+    await own.goto(url)
+    await log_in(own, "bob", PASSWORD)
+    await own.goto(url + "#/mine")
+    await own.locator("[data-act=release]").click()
+    await own.locator("dialog [name=first]").fill(TUESDAY)
+    await own.locator("dialog button.main").click()
+    await expect(own.locator(f"[data-released='{TUESDAY}']")).to_be_visible()
+    await inspect(own)
+    await own.locator("[data-act=reclaim]").click()
+    await expect(own.locator("[data-released]")).to_have_count(0)
+    await own.goto(url + f"#/book?space=hq&date={TUESDAY}")
+    mine = own.locator(".book-stage [data-state=mine]:visible")
+    await mine.first.click()
+    await expect(own.locator(".book-bar a.main")).to_have_attribute("href", "#/mine")
+
+    await holder_row.locator("[data-act=end]").click()
+    await form.locator("button.danger").click()
+    await expect(mine).to_have_count(0)
