@@ -41,6 +41,7 @@ from deskraft.api.auth.signing_keys import SigningRing
 from deskraft.api.auth.tokens import AccessTokens, BrowserCookies, MemberTokens, RefreshTokens
 from deskraft.api.booking import (
     approval,
+    assignments,
     baskets,
     checkin,
     front_desk,
@@ -50,7 +51,6 @@ from deskraft.api.booking import (
     waitlist,
     who_is_in,
 )
-from deskraft.api.booking.assignments import routes as assignments
 from deskraft.api.booking.bookings import routes as bookings
 from deskraft.api.booking.bookings import short_routes
 from deskraft.api.booking.passes import imports as pass_imports

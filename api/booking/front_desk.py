@@ -12,7 +12,7 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
-from deskraft.api.booking.assignments.views import Presence, presences
+from deskraft.api.core.assignments import Presence, presences
 from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, open_cells, zone_of

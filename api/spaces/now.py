@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.assignments.views import presences
+from deskraft.api.core.assignments import presences
 from deskraft.api.core.local_time import instant_of_cell, local_date, window_of, zone_of
 from deskraft.api.core.problems import Refusal
 from deskraft.api.core.responses import json_answer

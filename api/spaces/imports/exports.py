@@ -13,7 +13,6 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.assignments import tables as assignments
 from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, choice
 from deskraft.api.core.local_time import first_instant, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
@@ -22,6 +21,7 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import status_at
 from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, XLSX_TYPE, table_answer
 from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
+from deskraft.api.spaces.imports import assignments
 from deskraft.api.spaces.imports.directory import seats_of
 from deskraft.api.spaces.imports.seats import cells_of
 from deskraft.node.archive.reader import scan

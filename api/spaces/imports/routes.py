@@ -14,11 +14,11 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import MAX_RESOLUTIONS, execute_resolved, refusal_of, require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.assignments.tables import plan_assignments
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import KINDS, Refusal
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes
+from deskraft.api.spaces.imports.assignments import plan_assignments
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.people import plan_people

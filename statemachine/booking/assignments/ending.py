@@ -101,8 +101,7 @@ def forget_holder(tables: Tables, context: ApplyContext, user_id: str) -> None:
             end_now(tables, context, anonymous, ERASED)
             ended.setdefault(each.space_id, []).append(anonymous)
     for space_id, of_space in ended.items():
-        if context.exhausted:
+        if len(of_space) > 1:  # one pass over the waitlist for all of them
             rechecks.defer_space(tables, context, space_id)
-            continue
-        for each in of_space:
-            offer_freed(tables, context, each, context.now_ms // CELL_MS)
+        else:
+            offer_freed(tables, context, of_space[0], context.now_ms // CELL_MS)

@@ -61,6 +61,17 @@ export async function giveAway(assignment, date = "") {
   if (given) toast(words("givenAway", { dates: datesText(dates()) }));
 }
 
+/** Give away the days that these fixed desks still have between two dates. */
+export async function releaseAll(assignments, from, last) {
+  for (const each of assignments) {
+    const first = [from, todayIn(each)].sort()[1];
+    if (first > last) continue;
+    await ask("POST", `${pathOf(each)}/release`, { body: { first, last } }).catch((problem) => {
+      if (problem.code !== "not-assigned") throw problem;
+    });
+  }
+}
+
 /** A range that was given away, cut into runs that are free and runs that are booked. */
 function runsOf({ first, last, booked }) {
   const runs = [];

@@ -5,9 +5,10 @@ import { labelled } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { dialog, problemText, toast } from "../../lib/ui.js";
+import { releaseAll } from "./assignments.js";
 
-/** Open the dialog; `done` is called when something was given up. */
-export function openAway(done) {
+/** Open the dialog; `done` is called when something was given up. The days of the user's `assignments` are given away. */
+export function openAway(done, assignments = []) {
   const day = () => el("input", { type: "date", required: true, max: "2100-12-31" });
   const [first, last] = [day(), day()];
   const notice = el("p", { class: "problem", role: "alert" });
@@ -18,6 +19,7 @@ export function openAway(done) {
       "div",
       { class: "stack" },
       el("p", { text: say("mine.awayHint") }),
+      assignments.length > 0 && el("p", { text: say("assignments.awayHint") }),
       el("div", { class: "row" }, labelled(say("mine.awayFrom"), first), labelled(say("mine.awayTo"), last)),
       notice,
     ),
@@ -37,6 +39,7 @@ export function openAway(done) {
       const { body } = await ask("POST", "/api/v1/bookings/cancel-days", {
         body: { first: first.value, last: last.value },
       });
+      await releaseAll(assignments, first.value, last.value);
       const kept = body.kept.length;
       toast(
         say("mine.cancelledMany", { count: body.cancelled.length }) +

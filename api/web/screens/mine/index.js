@@ -54,7 +54,7 @@ function show(container) {
     type: "button",
     class: "quiet",
     text: say("mine.away"),
-    on: { click: () => openAway(() => reload(view)) },
+    on: { click: () => openAway(() => reload(view), view.data?.assignments) },
   });
   const week = el("a", { class: "button quiet", href: hash("mine/week"), text: say("mine.week") });
   const whose = el("span", {});

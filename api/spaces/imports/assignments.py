@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Iterable
 from datetime import date
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.assignments.views import assignment_view, date_text, weekday_names
+from deskraft.api.core.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.core.local_time import local_date, parse_date, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.uuid7 import uuid7

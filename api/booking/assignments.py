@@ -11,8 +11,8 @@ from msgspec import Meta, field
 from deskraft.api.auth.handlers import execute_resolved, path_id_or_empty, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
-from deskraft.api.booking.assignments.views import assignment_view, weekday_bits
 from deskraft.api.booking.bookings.routes import OF_PERSON
+from deskraft.api.core.assignments import assignment_view, weekday_bits
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.endpoint import WHEN
 from deskraft.api.core.json_encoding import pre_encoded
