@@ -31,9 +31,11 @@ MAX_LINES_A_TURN = 100_000
 NOT_LINEAR = {
     "AdjustPasses for a large group whose members wait",
     "AnswerSeries",
+    "AssignSeat",
     "BookSeries in a batch",
     "CancelSeries",
     "ChangeGroup",
+    "DeleteAccount with fixed desks",
     "ProviderLogIn",
     "ReviseSpace shortens the hours",
     "timer deferred waiters",

@@ -45,6 +45,8 @@ READS_AFTER_ANSWERS_SHARE = 0.3  # of the worlds from the next seed on; lower on
 FIRST_READS_AFTER_ANSWERS_SEED = 8_000_000
 DRIVEN_SHARE = 0.5  # of the worlds from the next seed on; lower ones are recorded without
 FIRST_DRIVEN_SEED = 9_000_000
+FIXED_DESKS_SHARE = 0.3  # of the worlds from the next seed on
+FIRST_FIXED_DESKS_SEED = 10_000_000
 ARCHIVES_SHARE = 0.4  # of the worlds; the others stay as they were
 PRODUCT_SHARE = 0.5  # of the seeds, those in whose worlds the whole product is used
 
@@ -80,6 +82,7 @@ class Settings:
     programs: bool = False  # and service accounts
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
     passes: bool = False  # the annex requires them, unless there are quotas: see `passes`
+    fixed_desks: bool = False  # they have fixed desks: see `assignments`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
     reads_after_answers: bool = False  # every member is read the moment that any has answered a write
     driven: bool = False  # members are scheduled as real ones are: see `driven_member`
@@ -149,5 +152,7 @@ class Settings:
             programs=stream(seed, "programs drawn").random() < PROGRAMS_SHARE,
             quotas=stream(seed, "quotas drawn").random() < QUOTAS_SHARE,
             passes=stream(seed, "passes drawn").random() < PASSES_SHARE,
+            fixed_desks=seed >= FIRST_FIXED_DESKS_SEED
+            and stream(seed, "fixed desks drawn").random() < FIXED_DESKS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,
         )

@@ -136,6 +136,7 @@ class World:
                 quotas=self.settings.quotas,
                 passes=self.settings.passes,
                 programs=self.settings.programs,
+                fixed_desks=self.settings.fixed_desks,
                 second_factors=self.settings.second_factors,
             )
         )

@@ -11,7 +11,7 @@ from tests.api.invariants.runs import search
 SITUATIONS = (
     *("seat-taken", "reserved", "closed", "too-late-to-book", "too-long", "too-many-that-day"),
     *("shortened", "extended while running", "ended early", "cancelled after use", "day booked at the seat"),
-    *("basket booked", "series booked", "series moved", "imported"),
+    *("fixed desk refused", "basket booked", "series booked", "series moved", "imported"),
     *("alternative offered", "suggestion offered", "slot offered"),
     *("request approved", "request declined", "change approved", "change declined"),
     *(

@@ -19,6 +19,7 @@ PLACEHOLDERS = {
     "group_id": "g0",
     "booking_id": "b0",
     "series_id": f"series-{MEMBER}",
+    "assignment_id": "fixed0",
     "waiting_id": "w0",
     "sink_id": "hook0",
     "webhook_id": "hook0",

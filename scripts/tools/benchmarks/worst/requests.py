@@ -17,6 +17,7 @@ from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.raft.digest_history import DigestHistory
 from deskraft.node.replica import Replica
 from scripts.tools.benchmarks.worst.accounts import SECRET, add_requests
+from scripts.tools.benchmarks.worst.assignments import assign_every_desk
 from scripts.tools.benchmarks.worst.meters import Meter, Work
 from scripts.tools.benchmarks.worst.office import Office
 from scripts.tools.benchmarks.worst.reads import PLACEHOLDERS
@@ -48,6 +49,7 @@ class _TurnSelector(selectors.DefaultSelector):
 def measure(cases: Iterable[RequestCase], office: Office, meter: Meter) -> dict[str, Work]:
     """Send each request once, so that no cache has its answer. It changes the office."""
     add_requests(office, office.now_ms + DAY_MS, office.size.waiters)
+    assign_every_desk(office)
     selector = _TurnSelector(meter)
     with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(selector)) as runner:
         return runner.run(_send_all(cases, office, meter, selector))

@@ -15,6 +15,7 @@ from deskraft.demo import say
 from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
     account_commands,
     accounts,
+    assignments,
     booking_commands,
     entries,
     operation_commands,

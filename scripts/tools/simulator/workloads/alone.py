@@ -42,6 +42,7 @@ class Alone:
         quotas: bool = False,
         passes: bool = False,
         programs: bool = False,
+        fixed_desks: bool = False,
         second_factors: bool = False,
     ) -> None:
         self.seed = seed
@@ -63,6 +64,7 @@ class Alone:
             quotas=quotas,
             passes=passes,
             programs=programs,
+            fixed_desks=fixed_desks,
             second_factors=second_factors,
         )
 

@@ -22,8 +22,9 @@ from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION
 from deskraft.statemachine.spaces.spaces.model import CreateSpace, NewSpace, Seat
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.workloads import factors
+from scripts.tools.simulator.workloads import assignments, factors
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
 from scripts.tools.simulator.workloads.passes import pass_complaints, pass_keeper
 from scripts.tools.simulator.workloads.people import (
@@ -56,6 +57,7 @@ if TYPE_CHECKING:
 REGULARS = ("r1", "r2", "r3", "r4")
 GRACE_MINUTES = 3
 COLLEAGUES_SHARE = 0.3  # of what regulars do where there are clerks
+FIXED_DESKS_SHARE = 0.3  # of what everybody does where there are fixed desks
 FACTOR_SHARE = 0.4  # of what everybody does where there are second factors
 QUOTA_SHARE = 0.4  # of what administrators do where there are quotas
 PASSES_SHARE = 0.6  # of what administrators do where there are passes
@@ -89,6 +91,7 @@ class Product:
         front_desk: bool = False,
         quotas: bool = False,
         programs: bool = False,
+        fixed_desks: bool = False,
         second_factors: bool = False,
         passes: bool = False,
     ) -> None:
@@ -99,6 +102,7 @@ class Product:
         self._quotas = quotas
         self._passes = passes and not quotas  # whose own limits would replace the policy
         self._programs = programs
+        self._fixed_desks = fixed_desks
         self._second_factors = second_factors
         self._people = {user_id: Person(user_id) for user_id in (HEAD, DEPUTY, *REGULARS, *self._clerks)}
         self.acts: list[Act] = []
@@ -157,6 +161,8 @@ class Product:
             chosen = factors.with_proof(chosen, state, dice)
         elif self._second_factors and state.version > 1 and dice.random() < FACTOR_SHARE:
             chosen = factors.next_act(person.id, name, state, REGULARS, dice)
+        elif self._fixed_desks and state.version >= SINCE["AssignSeat"] and dice.random() < FIXED_DESKS_SHARE:
+            chosen = assignments.next_act(person.id, name, state, REGULARS, dice)
         elif person.id in REGULARS and self._clerks and dice.random() < COLLEAGUES_SHARE:
             chosen = colleague(person, name, state, REGULARS, dice)
         elif person.id in REGULARS:
@@ -224,6 +230,7 @@ class Product:
         bookings = {*state.bookings.by_id, *pending, *stored}
         return [
             *complaints(self.acts, state, bookings),
+            *(assignments.complaints(state) if self._fixed_desks else ()),
             *token_complaints(self.acts, state),
             *(pass_complaints(self.acts, state, REGULARS) if self._passes else ()),
             *factors.complaints([act.operation for act in self.acts]),

@@ -1,6 +1,7 @@
 """One module for each feature: its random steps and its checks."""
 
 from tests.api.invariants.features.approval import Approval
+from tests.api.invariants.features.assignments import Assignments
 from tests.api.invariants.features.bookings import Bookings
 from tests.api.invariants.features.changes import Changes
 from tests.api.invariants.features.checkin import CheckIn
@@ -13,6 +14,6 @@ from tests.api.invariants.features.waitlist import Waitlist
 
 
 class BookingMachine(
-    Approval, Waitlist, CheckIn, Changes, Bookings, Several, Offers, Evasion, Settings, Clock
+    Approval, Assignments, Waitlist, CheckIn, Changes, Bookings, Several, Offers, Evasion, Settings, Clock
 ):
     """All features together. A change is checked from the last to the first; `Approval` is first, as the others read its records."""

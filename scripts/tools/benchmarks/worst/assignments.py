@@ -1,0 +1,127 @@
+"""Worst cases of fixed desks."""
+
+from __future__ import annotations
+
+from itertools import accumulate
+
+from deskraft.statemachine import limits
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.booking.assignments.admission import add, bookings_in_the_way
+from deskraft.statemachine.booking.assignments.model import (
+    EVERY_WEEKDAY,
+    NO_END,
+    AssignmentZone,
+    AssignSeat,
+    DayRanges,
+    EndAssignment,
+    ImportAssignments,
+    NewAssignment,
+    ReclaimDays,
+    ReleaseDays,
+)
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent
+from deskraft.statemachine.spaces.spaces.rules import live_bookings_of_seat, token_of
+from scripts.tools.benchmarks.worst.office import (
+    ADMIN,
+    EMPTY_DAY,
+    MEMBER,
+    REGULAR,
+    SPACE,
+    Office,
+    cell,
+    date_of,
+)
+from scripts.tools.benchmarks.worst.registry import command, read
+
+UTC = ((0, 0),)
+FIRST = date_of(0).toordinal()
+FIXED_DESK = "fixed0"
+
+
+def _new(
+    seat: int, user_id: str, first: int = FIRST, last: int = NO_END, released: DayRanges = ()
+) -> NewAssignment:
+    return NewAssignment(f"fixed{seat}", SPACE, f"s{seat}", user_id, first, last, EVERY_WEEKDAY, released)
+
+
+def _store(office: Office, new: NewAssignment) -> None:
+    add(office.state, ApplyContext(office.state.index, office.now_ms), new, UTC, ADMIN)
+
+
+def assign_every_desk(office: Office) -> None:
+    """From the first empty day on, each with some days given away. The first is the member's, with as many as it may have."""
+    first = FIRST + EMPTY_DAY
+    released = tuple(
+        (first + 2 * at + 1,) * 2 for at in range(office.size.request(limits.MAX_COMING_RELEASES))
+    )
+    for seat in range(office.size.seats):
+        _store(
+            office,
+            _new(
+                seat,
+                office.people[-seat] if seat else MEMBER,
+                first,
+                released=released[:4] if seat else released,
+            ),
+        )
+
+
+@command(AssignSeat)
+def _assign(office: Office) -> Command:
+    """Over a desk with hundreds of bookings, of which as many are cancelled as one command may."""
+    days = max(1, office.size.request(limits.MAX_AFFECTED) // 24)
+    new = _new(office.size.seats - 2, REGULAR, last=FIRST + days)
+    touched = bookings_in_the_way(office.state, ApplyContext(0, office.now_ms), new, UTC)
+    return AssignSeat(new, office.space.revision, UTC, ChangeConsent(token_of(touched), "cancel", ""))
+
+
+@command(EndAssignment)
+def _end(office: Office) -> Command:
+    _store(office, _new(0, MEMBER))
+    return EndAssignment(SPACE, FIXED_DESK)
+
+
+@command(ReleaseDays, by=MEMBER)
+def _release(office: Office) -> Command:
+    _store(office, _new(0, MEMBER))
+    return ReleaseDays(SPACE, FIXED_DESK, FIRST, FIRST + limits.MAX_RELEASED_DAYS - 1)
+
+
+@command(ReclaimDays, by=MEMBER)
+def _reclaim(office: Office) -> Command:
+    dates = FIRST + EMPTY_DAY, FIRST + EMPTY_DAY + limits.MAX_RELEASED_DAYS - 1
+    _store(office, _new(0, MEMBER, released=(dates,)))
+    return ReclaimDays(SPACE, FIXED_DESK, *dates)
+
+
+@command(ImportAssignments)
+def _import(office: Office) -> Command:
+    """As many desks as have the bookings that one import examines."""
+    examined = accumulate(
+        len(live_bookings_of_seat(office.state, SPACE, seat.id, office.now_ms)) for seat in office.space.seats
+    )
+    count = min(limits.MAX_IMPORTED, sum(each <= limits.MAX_IMPORT_BOOKINGS_EXAMINED for each in examined))
+    items = tuple(_new(seat, office.people[seat], FIRST + EMPTY_DAY) for seat in range(count))
+    return ImportAssignments(items, (AssignmentZone(SPACE, UTC),), (office.space.revision,))
+
+
+@command(JoinWaitlist, "where every desk is fixed", by=REGULAR)
+def _join(office: Office) -> Command:
+    assign_every_desk(office)
+    return JoinWaitlist("new", office.want("new", None, cell(EMPTY_DAY)))
+
+
+@command(DeleteAccount, "with fixed desks")
+def _erase(office: Office) -> Command:
+    for seat in range(min(office.size.seats, limits.MAX_ASSIGNMENTS_PER_USER)):
+        _store(office, _new(seat, office.people[-1]))
+    return DeleteAccount(office.people[-1])
+
+
+read("/api/v1/assignments", by=MEMBER)
+read("/api/v1/spaces/{space_id}/assignments")
+read("/api/v1/spaces/{space_id}/assignments/{assignment_id}", by=MEMBER)
+read("/api/v1/spaces/{space_id}/availability", f"?date={date_of(EMPTY_DAY + 2)}", by=MEMBER)

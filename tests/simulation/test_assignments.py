@@ -1,0 +1,46 @@
+"""Fixed desks under faults, and the judge of them."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.booking.assignments import rules
+from deskraft.statemachine.store.occupancy import Occupancy
+from scripts.tools.simulator.workloads.alone import Alone
+from scripts.tools.simulator.workloads.assignments import complaints
+from scripts.tools.simulator.world import Settings, World
+
+KINDS = {"assign", "unassign", "release", "reclaim", "book-studio", "join-studio", "cancel-studio"}
+
+
+def alone() -> Alone:
+    world = Alone(1, fixed_desks=True)
+    world.run(30.0)
+    return world
+
+
+def test_everything_happens_and_no_fixed_desk_is_booked() -> None:
+    world = alone()
+    outcomes = {(act.operation.kind, act.operation.outcome.code) for act in world.product.acts}
+    assert {(kind, "ok") for kind in KINDS} | {("reclaim", "day-booked")} <= outcomes
+    assert (complaints(world.state), world.parted) == ([], "")
+
+
+def test_a_booking_on_a_fixed_desk_is_found(monkeypatch) -> None:
+    monkeypatch.setattr(Occupancy, "is_blocked", Occupancy.out_of_service)
+    assert "are booked" in complaints(alone().state)[0]
+
+
+def test_a_booked_day_that_is_taken_back_is_found(monkeypatch) -> None:
+    monkeypatch.setattr(rules, "booked_days", lambda *_: [])
+    assert "are booked" in complaints(alone().state)[0]
+
+
+@pytest.mark.nightly
+def test_under_faults() -> None:
+    settings = Settings(
+        fault_seconds=10.0, calm_seconds=12.0, operation_every_seconds=0.5, product_every_seconds=0.03, fixed_desks=True
+    )  # fmt: skip
+    world = World(1, settings)
+    world.run()
+    assert "assign" in {act.operation.kind for act in world.product.acts if act.operation.outcome.ok}
