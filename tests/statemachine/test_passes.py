@@ -1,0 +1,52 @@
+"""Passes in the log: one entry with many takers, and commands that no node sends. `tests/api/test_passes.py` has the rest."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
+from deskraft.statemachine.versions import VERSION
+from scripts.tools.model.builders import FREE_CELL, World
+from scripts.tools.model.passes import violations
+from tests.statemachine.test_groups import change, sound, zoned
+
+TEAM = AccountKey("", "founders", "day")
+
+
+def selling() -> World:
+    world = zoned()
+    world.state.version = VERSION
+    assert world.set_rules(SpaceRules("hq", policy=Policy(passes_required=True))).ok
+    return world
+
+
+def test_of_two_bookings_in_one_entry_the_first_gets_the_last_pass() -> None:
+    world = selling()
+    assert change(world, "ann bob").ok
+    expiring = Lot(3, 740_000, world.now_ms + 10**9)
+    for item in Adjustment("grant", TEAM, expiring), Adjustment("correct", TEAM, Lot(-2), "typo"):
+        assert world.do(AdjustPasses((item,)), session="s-root").ok
+    wishes = [
+        (world.booking(user, seat, FREE_CELL), f"s-{user}") for user, seat in (("ann", "A1"), ("bob", "A2"))
+    ]
+    outcomes = world.batch(*(world.envelope(want, session=session) for want, session in wishes))
+    assert [each.code for each in outcomes] == ["ok", "no-pass"]
+    assert world.cancel("ann").ok
+    assert world.do(AdjustPasses((Adjustment("set", TEAM, Lot(4)),)), session="s-root").ok
+    assert world.state.passes.accounts[TEAM].balance == 5
+    assert violations(world.state) == []
+    sound(world)
+
+
+@pytest.mark.parametrize(
+    "item",
+    [
+        Adjustment("grant", TEAM, Lot(-1)),
+        Adjustment("correct", TEAM, Lot(1)),
+        Adjustment("grant", TEAM, Lot(1, 740_000)),
+        Adjustment("grant", AccountKey("ann", "founders", "day"), Lot(1)),
+    ],
+)
+def test_malformed_adjustments(item: Adjustment) -> None:
+    assert selling().do(AdjustPasses((item,)), session="s-root").code == "malformed"
