@@ -13,12 +13,22 @@ from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from tests.integration.test_backup import booked, deskraft
 
+INVITATIONS = "/api/v1/admin/invitations"
+TOKEN = {"name": "Script", "scopes": ["bookings:read"]}
+
 
 async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) -> None:
     home = tmp_path / "home"
     home.mkdir()
     async with running_cluster(tmp_path) as cluster:
         before = await booked(cluster)
+        async with Client(cluster.urls) as client:
+            await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            await client.send("POST", INVITATIONS, {}, dict)
+            token = await client.send("POST", "/api/v1/me/tokens", TOKEN, dict)
+        bearer = {"Authorization": f"Bearer {token['token']}"}
+        async with cluster.session.get(f"{cluster.urls[0]}/api/v1/me", headers=bearer) as answer:
+            assert answer.status == 200
 
         async def raised() -> bool:
             return any("event=version-raised" in node.tail() for node in cluster)
@@ -46,6 +56,7 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
 
         code, said = await deskraft(cluster, *recover, home=home)  # looks, and changes nothing
         assert code == 1 and f"ends with entry {index} " in said and "LOST: what n2 and n3" in said, said
+        assert "ENDED: all sessions, access tokens" in said and "invitations" in said, said
         assert [folder.name for folder in (tmp_path / "data").iterdir()] == ["n1"]
         code, said = await deskraft(cluster, *recover, "--yes", "--json", home=home)
         assert code == 0, said
@@ -67,6 +78,9 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
             page = await client.people.audit_page(limit=100)
             (record,) = [each for each in page.items if each.what == "cluster-recovered"]
             assert f"from n1, entry {index} " in record.detail and record.actor_login is None
+            assert (await client.send("GET", INVITATIONS, None, dict))["items"] == []
+        async with cluster.session.get(f"{cluster.urls[0]}/api/v1/me", headers=bearer) as answer:
+            assert answer.status == 401
 
         # The disk of n2 is found after all.
         dead = lost[0]
