@@ -17,7 +17,7 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, lo
 NOW = f"{MONDAY}T10:20:00+03:00"
 WORDS: dict[str, Any] = {
     "en": {"free": "Free", "taken": "Taken until 12:00", "off": "disconnected"},
-    "ru": {"free": "Свободно", "taken": "Занято до 12:00", "off": "выключен"},
+    "ru": {"free": "Свободно", "taken": "Занято до 12:00", "off": "отключён"},
 }
 
 
