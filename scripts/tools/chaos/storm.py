@@ -29,6 +29,7 @@ from typing import Any, NamedTuple
 import aiohttp
 
 from scripts.tools.chaos import judge, recorded, records, scaled, targets
+from scripts.tools.chaos.assignments import racing
 from scripts.tools.chaos.clients import LibraryPerson, RawPerson
 from scripts.tools.chaos.consumers import CATCH_UP_SECONDS, Receiver, consuming
 from scripts.tools.chaos.faults import FAULTS, GROUPS, ONE_MEMBER, Field, Struck, named, possible, stage_for
@@ -239,7 +240,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             _doing(_watch(cluster, at, sights)),
             consuming(cluster, urls, receiver, plan.seed) as consumers,
         ):
-            async with asyncio.TaskGroup() as tasks:
+            async with racing(cluster, plan.seconds, at.wrong), asyncio.TaskGroup() as tasks:
                 for person in people:
                     tasks.create_task(person.work())
                 tasks.create_task(passes.work(storm.stopping))

@@ -1,0 +1,110 @@
+"""Fixed desks during a storm: day after day is given away, and then taken back and booked at the same moment. At most one of the two may win."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable
+from contextlib import asynccontextmanager
+from datetime import UTC, date, datetime, time, timedelta
+from typing import Literal, NamedTuple
+
+from deskraft import AsyncClient
+from deskraft.client.errors import DeskraftError, Refused
+from deskraft.statemachine.versions import SINCE
+from scripts.tools.chaos.people import FIRST_DAY, FIXED_SPACE
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
+
+SEAT = "F1"
+MAX_RACES = 100  # below the limit of separate ranges that are given away
+
+Result = Literal["ok", "refused", "unknown"]
+
+
+class Race(NamedTuple):
+    """What the three requests for one date were answered."""
+
+    day: date
+    release: Result
+    reclaim: Result
+    book: Result
+
+
+def complaints(race: Race, *, is_held: bool, is_booked: bool) -> list[str]:
+    """Where the final state of a date contradicts itself or the answers."""
+    faults = {
+        "is held and booked": is_held and is_booked,
+        "was taken back, and is not held": race.release == race.reclaim == "ok" and not is_held,
+        "was given away for good, and is held": (race.release, race.reclaim) == ("ok", "refused") and is_held,
+        "lost its booking": race.book == "ok" and not is_booked,
+        "has a booking that was refused": race.book == "refused" and is_booked,
+    }
+    return [f"the fixed desk on {race.day} {fault}" for fault, is_so in faults.items() if is_so]
+
+
+async def _result(request: Awaitable[object]) -> Result:
+    try:
+        await request
+    except Refused as refused:  # other refusals may follow an attempt that was carried out
+        return "refused" if refused.code in ("seat-taken", "day-booked") else "unknown"
+    except DeskraftError:
+        return "unknown"
+    return "ok"
+
+
+class Races:
+    """The administrator is both the holder and the rival: a fixed desk is refused to everybody."""
+
+    def __init__(self, client: AsyncClient, assignment_id: str) -> None:
+        self._client, self._id = client, assignment_id
+        self.done: list[Race] = []
+
+    async def run(self, pause_seconds: float) -> None:
+        """Until it is cancelled."""
+        client = self._client
+        for number in range(MAX_RACES):
+            day = FIRST_DAY + timedelta(number)
+            terms = FIXED_SPACE, self._id, day.isoformat()
+            release = await _result(client.assignments.release(*terms))
+            starts_at = datetime.combine(day, time(10), UTC)
+            rivals = [client.assignments.reclaim(*terms), client.book(FIXED_SPACE, SEAT, starts_at)]
+            order = -1 if number % 2 else 1
+            reclaim, book = (await asyncio.gather(*map(_result, rivals[::order])))[::order]
+            self.done.append(Race(day, release, reclaim, book))
+            await asyncio.sleep(pause_seconds)
+
+    async def judge(self) -> list[str]:
+        """Compare the answers with what the cluster has now."""
+        released = (await self._client.assignments.get(FIXED_SPACE, self._id)).released
+        booked = {
+            each.starts_at.date()
+            async for each in self._client.history()
+            if each.space_id == FIXED_SPACE and each.status == "confirmed"
+        }
+        wrong = []
+        for race in self.done:
+            is_held = not any(each.first <= race.day.isoformat() <= each.last for each in released)
+            wrong += complaints(race, is_held=is_held, is_booked=race.day in booked)
+        return wrong
+
+
+@asynccontextmanager
+async def racing(cluster: ProcessCluster, seconds: float, wrong: list[str]) -> AsyncIterator[None]:
+    """Race while the body runs, which takes about `seconds`; then add the complaints to `wrong`."""
+    await cluster.wait_for_version(SINCE["AssignSeat"])
+    async with AsyncClient(cluster.urls) as client:
+        await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        await client.premises.create(
+            FIXED_SPACE, name="Fixed", timezone="UTC", opens="08:00", closes="20:00", slot_minutes=60, seats=[SEAT]
+        )  # fmt: skip
+        made = await client.assignments.assign(
+            FIXED_SPACE, SEAT, (await client.me()).id, FIRST_DAY.isoformat()
+        )
+        races = Races(client, made.id)
+        task = asyncio.create_task(races.run(max(0.2, seconds / MAX_RACES)))
+        try:
+            yield
+        finally:
+            task.cancel()
+            (end,) = await asyncio.gather(task, return_exceptions=True)
+        wrong += [f"the races for a fixed desk ended: {end!r}"] if isinstance(end, Exception) else []
+        wrong += await races.judge()
