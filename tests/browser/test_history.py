@@ -100,7 +100,7 @@ async def test_the_file_has_what_the_filters_leave(node: Node, open_page: OpenPa
     first = await booked(node, alice, "A1", MONDAY, 10, 2)
     await booked(node, alice, "A2", TUESDAY, 10)
     page = await own_screen(node, open_page, "history")
-    await page.get_by_label("To").fill(MONDAY)
+    await page.get_by_label("To", exact=True).fill(MONDAY)
     await expect(page.locator("details[data-booking]")).to_have_count(1)
     text = await downloaded(page, "Download CSV")
     assert text.startswith("\ufeffSpace,Seat,")
@@ -146,7 +146,7 @@ async def test_the_calendars_address_is_served_until_it_is_revoked(
     text = await (await node.get(urlsplit(of_seat).path)).text()
     assert "Desk A1" in text and booking["id"] not in text
     await assert_accessible(page)
-    await page.get_by_role("button", name="Delete address: My bookings").click()
+    await page.get_by_role("button", name="Delete link: My bookings").click()
     await page.get_by_role("dialog").get_by_role("button", name="Delete link").click()
     await expect(page.locator("[data-calendar]")).to_have_count(1)
     assert [(await node.get(urlsplit(each).path)).status for each in (second, of_seat)] == [404, 200]

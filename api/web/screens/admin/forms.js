@@ -103,7 +103,7 @@ export function clockInput(value, label, more = {}) {
     const [first, last] = input.value.split(/[-–—]/);
     const fields = [...(input.form?.querySelectorAll("input.clock") ?? [])];
     const next = last && fields[fields.indexOf(input) + 1];
-    if (next) next.value = clockOf(last);
+    if (next instanceof HTMLInputElement) next.value = clockOf(last);
     input.value = clockOf(next ? first : input.value);
   });
   // The browser would say it in its own language.
