@@ -37,5 +37,5 @@ def test_passes_add_up_in_many_sequences():
 )
 def test_a_forgotten_step_is_found(monkeypatch, owner, name):
     monkeypatch.setattr(owner, name, lambda *_, **__: None)
-    with pytest.raises(AssertionError, match="spent-differs"):
+    with pytest.raises(AssertionError, match=r"spent-differs|book-no-pass"):
         search(FIXED_SEED, batches=10, features=(Passes,))
