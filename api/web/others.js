@@ -25,6 +25,7 @@ import mine from "./screens/mine/index.js";
 import ownWeek from "./screens/mine/week.js";
 import passes from "./screens/passes/index.js";
 import passesDesk from "./screens/passes/staff.js";
+import rooms from "./screens/rooms/index.js";
 import tour from "./screens/tour/index.js";
 import week from "./screens/week/index.js";
 
@@ -36,6 +37,7 @@ late.book = book;
 prepareHandOver();
 offerSetup();
 deliver([
+  rooms,
   mine,
   history,
   desk,

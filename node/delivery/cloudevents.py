@@ -562,10 +562,12 @@ def _attendee_notified(event: AttendeeNotified) -> EventStory:
 
 
 def _attendee_declined(event: AttendeeDeclined) -> EventStory:
-    """For the organiser."""
+    """For the organiser, whom `user_id` names; a guest has no `attendee_id`."""
+    organiser_id = None if event.booking.user_id in NOBODY else event.booking.user_id
+    data = {**_attendance(event), "user_id": organiser_id, "attendee_id": event.user_id or None}
     users, spaces = _owners(event.booking.user_id), (event.booking.space_id,)
     subject = f"bookings/{event.booking.id}"
-    return EventStory("deskraft.meeting.declined", subject, event.at_ms, _attendance(event), users, spaces)
+    return EventStory("deskraft.meeting.declined", subject, event.at_ms, data, users, spaces)
 
 
 def _attendance(event: AttendeeNotified | AttendeeDeclined) -> Data:

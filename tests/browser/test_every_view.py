@@ -23,7 +23,7 @@ from tests.browser.world import World
 MAX_TABS = 60
 VIEWS = Path(__file__).resolve().parents[2] / "api" / "web" / "screens"
 PATH = re.compile(r'^(?:export default \{)?\s*path: "(\w[\w/-]*)"', re.MULTILINE)
-SPACE_TABS = ("seats", "plan", "hours", "days", "rules", "general")
+SPACE_TABS = ("seats", "plan", "hours", "days", "rules", "rooms", "general")
 WORDS = {
     "ru": {"mine": "Мои брони", "history": "История", "cancelled": "отменена"},
     "en": {"mine": "My bookings", "history": "History", "cancelled": "cancelled"},

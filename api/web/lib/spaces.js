@@ -43,9 +43,10 @@ export const longestMinutes = ({ policy }) =>
       .filter(Boolean),
   );
 
-/** The policy of a space for a user's group, or else for everybody; null for its staff. */
-export function policyOf(space, who) {
+/** The policy of a space for a user's group, or else for everybody, or that of a room; null for its staff. */
+export function policyOf(space, who, seat) {
   if (!space || who?.role === "admin" || who?.staff_of.includes(space.id)) return null;
+  if (seat?.capacity) return space.room_policy ?? {};
   const mine = (each) => who?.groups.some((group) => group.id === each.group.id);
   return space.group_policies.find(mine)?.policy || space.policy;
 }
@@ -56,9 +57,10 @@ export function policyOf(space, who) {
  */
 export function isApproved({ space_id: id, seat_id: seatId }, who) {
   const space = spaceOf(id);
-  const policy = policyOf(space, who);
+  const seat = space?.seats.find((each) => each.id === seatId);
+  const policy = policyOf(space, who, seat);
   if (!policy) return false;
-  const zone = space.seats.find((each) => each.id === seatId)?.zone;
+  const zone = seat?.zone;
   return Boolean(
     policy.approval_minutes || space.zone_rules.find((each) => each.zone === zone)?.approval_minutes,
   );

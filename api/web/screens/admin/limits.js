@@ -39,9 +39,9 @@ export function limitsText(policy) {
 }
 
 /** The settings of a policy: the `common` ones, the `rare` ones folded away unless one is on, and `read()`. */
-export function limitFields(policy, { ofSpace = false } = {}) {
+export function limitFields(policy, { ofSpace = false, without = /** @type {string[]} */ ([]) } = {}) {
   const all = Object.entries(LIMITS)
-    .filter(([, limit]) => ofSpace || !("spaceOnly" in limit))
+    .filter(([name, limit]) => (ofSpace || !("spaceOnly" in limit)) && !without.includes(name))
     .map(([name, limit]) =>
       "units" in limit ? numberSetting(name, policy?.[name], limit) : switchSetting(name, policy?.[name]),
     );

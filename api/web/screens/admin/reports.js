@@ -171,6 +171,12 @@ export default {
         Object.keys(CUTS).map((each) => [each, t(`report.${each}`)]),
         parameters.what || "occupancy",
       );
+      const hasRooms = items.some((each) => each.space.seats.some((seat) => seat.kind === "room"));
+      const kind = choice(
+        ["desk", "room"].map((each) => [each, t(`kinds.${each}`)]),
+        "desk",
+        { name: "kind" },
+      );
       const by = el("select", {});
       const offer = (chosen) =>
         fill(
@@ -193,6 +199,7 @@ export default {
           from: from.value,
           to: to.value,
           by: by.value,
+          ...(kind.value === "room" && { kind: "room" }),
           ...(by.value === "space" || !space.value ? {} : { space_id: space.value }),
         });
       const address = () => `${REPORTS}${what.value}?${query()}`;
@@ -249,7 +256,7 @@ export default {
           );
         });
       what.addEventListener("change", () => offer(by.value));
-      for (const each of [what, space, by, from, to]) each.addEventListener("change", draw);
+      for (const each of [what, space, kind, by, from, to]) each.addEventListener("change", draw);
       fill(
         body,
         el(
@@ -257,6 +264,7 @@ export default {
           { class: "row admin-filters" },
           field(t("report"), what),
           field(t("space"), space),
+          hasRooms && field(t("column.kind"), kind),
           field(t("from"), from),
           field(t("to"), to),
           field(t("cut"), by),

@@ -17,6 +17,7 @@ import {
   t,
 } from "./common.js";
 import { valuesOf } from "./fields.js";
+import { kindFields } from "./rooms.js";
 import { nameKey, seatListField } from "./seat_list.js";
 
 export const pathOf = (seat) => `/seats/${encodeURIComponent(seat.id)}`;
@@ -63,8 +64,10 @@ function sharedFields(held, seats) {
     seats.every((seat) => seat.fields[id] === value),
   );
   const own = valuesOf(held.space, { fields: Object.fromEntries(common) });
+  const kind = kindFields(seats);
   return {
     nodes: [
+      ...kind.nodes,
       field(t("zone"), zone),
       el(
         "datalist",
@@ -88,6 +91,7 @@ function sharedFields(held, seats) {
         .map((each) => each.value);
       const fields = own.read();
       return {
+        ...kind.changesOf(seat),
         ...(named !== (seat.zone || "") && { zone: named }),
         ...(String(attributes.toSorted()) !== String(seat.attributes.toSorted()) && { attributes }),
         ...(Object.keys(fields).length > 0 && { fields }),

@@ -22,6 +22,7 @@ import {
 import days from "./days.js";
 import hours from "./hours.js";
 import plan from "./plan.js";
+import rooms from "./rooms.js";
 import rules from "./rules.js";
 import seats from "./seats.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
@@ -98,7 +99,7 @@ function general(body, held, redraw) {
   );
 }
 
-const TABS = { seats, plan, hours, days, rules, general };
+const TABS = { seats, plan, hours, days, rules, rooms, general };
 
 export default {
   path: "admin/space",
@@ -115,6 +116,7 @@ export default {
         href: href("space", { id, tab: each }),
         text: t(`tab.${each}`),
         "aria-current": each === tab ? "page" : null,
+        hidden: each === "rooms" && tab !== each, // until the space is known to have one
       }),
     );
     const inner = el("div", { class: "admin-tab", tabindex: -1 });
@@ -124,6 +126,8 @@ export default {
         if (gone) return;
         const title = container.querySelector("h1");
         fill(title, held.space.name, held.retired && el("span", { class: "chip", text: t("retired") }));
+        const hasRooms = held.space.seats.some((seat) => seat.kind === "room");
+        links[Object.keys(TABS).indexOf("rooms")].hidden = !hasRooms && tab !== "rooms";
         leave?.();
         leave = await (TABS[tab] || seats)(inner, held, draw);
         if (gone) leave?.();

@@ -71,7 +71,11 @@ export const whoseText = (rules) =>
         .join(" · ")
     : t("forEverybody");
 export const attributesText = (space, seat) =>
-  [...seat.attributes.map((each) => t(each)), ...fieldTexts(space, seat)].join(", ");
+  [
+    ...(seat.capacity ? [t("roomFor", { count: seat.capacity })] : []),
+    ...seat.attributes.map((each) => t(each)),
+    ...fieldTexts(space, seat),
+  ].join(", ");
 export const datesText = ({ first, last }) =>
   first === last ? dayName(first) : `${dayName(first)} – ${dayName(last)}`;
 

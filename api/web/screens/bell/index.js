@@ -15,6 +15,7 @@ import { menu } from "../../lib/ui.js";
 const TYPES = [
   "deskraft.booking",
   "deskraft.waitlist",
+  "deskraft.meeting",
   "deskraft.user.colleague-booked",
   "deskraft.user.requests-waiting",
 ];
@@ -91,7 +92,7 @@ function remember() {
 }
 
 async function take(told) {
-  const type = told.type.replace("deskraft.", "");
+  const type = told.type.replace("deskraft.", "").replace("meeting.notified", `meeting.${told.data.notice}`);
   if (!kept.user || !knows(`bell.told.${type}`)) return;
   await spaces();
   if (type === "user.colleague-booked") {

@@ -81,6 +81,7 @@ export class Day {
 
   /** Why the user may not book these slots on any desk, or in `row`: {code, limit, …} as in a problem, {maxMinutes}, or null. */
   refusal(first, last, row = -1) {
+    if (this.rows[row]?.seat.capacity) return null; // rooms have other limits
     if (this.moving) {
       const [from, to] = this.columns(this.moving) ?? [0, -1];
       const gains = (at) => at >= first && at <= last && (at < from || at > to);
@@ -193,7 +194,7 @@ export class Day {
     let best = null;
     for (let [from, at] = [first, first]; at <= last; at += 1) {
       if (this.state(row, at) !== "free") from = at + 1;
-      else if ((!best || at - from > best.last - best.first) && !this.refusal(from, at))
+      else if ((!best || at - from > best.last - best.first) && !this.refusal(from, at, row))
         best = { first: from, last: at };
     }
     return best;

@@ -24,16 +24,20 @@ export class Finder {
     this.usual = el("div", { class: "book-usual", hidden: true });
   }
 
+  /** The rows to choose from: no rooms. */
+  get desks() {
+    const { day, stage } = this.screen;
+    return stage.matching.filter((row) => !day.rows[row].seat.capacity);
+  }
+
   /** Select the best free desk at the hours that are set; `near` a colleague, by username. */
   async find(near = "") {
-    const { bar, day, selection, stage } = this.screen;
+    const { bar, day, selection } = this.screen;
     const { first, last } = selection.hours;
     const best = user() ? await this.suggestions(first, last, day.space.id, near) : [];
     if (day !== this.screen.day) return;
-    const ranked = best
-      .map((each) => day.rowOf.get(each.seat_id))
-      .filter((row) => stage.matching.includes(row));
-    const row = [...ranked, ...stage.matching].find((each) => day.isVacant(each, first, last));
+    const ranked = best.map((each) => day.rowOf.get(each.seat_id)).filter((row) => this.desks.includes(row));
+    const row = [...ranked, ...this.desks].find((each) => day.isVacant(each, first, last));
     if (row !== undefined) {
       selection.propose({ row, first, last });
       return;
@@ -48,14 +52,15 @@ export class Finder {
 
   /** Free places of the same length at other times of the day; if there are none, the longest within the hours. */
   otherTimes(first, last) {
-    const { day, stage } = this.screen;
+    const { day } = this.screen;
+    const { desks } = this;
     const found = [];
     for (let at = day.ahead; at + last - first < day.slots.length && found.length < MAX_OFFERS; at += 1) {
-      const row = stage.matching.find((each) => day.over(each, at, at + last - first) === "free");
+      const row = desks.find((each) => day.over(each, at, at + last - first) === "free");
       if (row !== undefined) found.push(day.place(row, at, at + last - first));
     }
     if (found.length) return found;
-    return stage.matching
+    return desks
       .flatMap((row) => {
         const gap = day.longestGap(row, first, last);
         return gap ? [day.place(row, gap.first, gap.last)] : [];

@@ -39,6 +39,11 @@ export const reasonOf = (refusal) =>
 
 /** What a desk offers: "Hall · monitor · Screen: 27 in". */
 export const featuresOf = (space, seat) =>
-  [seat.zone, ...seat.attributes.map((each) => say(`book.has.${each}`)), ...fieldTexts(space, seat)]
+  [
+    seat.capacity && say("book.room-for", { count: seat.capacity }),
+    seat.zone,
+    ...seat.attributes.map((each) => say(`book.has.${each}`)),
+    ...fieldTexts(space, seat),
+  ]
     .filter(Boolean)
     .join(" · ");

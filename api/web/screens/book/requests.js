@@ -129,7 +129,7 @@ export async function best({ starts_at: from, slots, here }, having, scope) {
  * What the user has in a space on a day, from bookings that began up to a week before: {bookings, waiting}.
  */
 export async function mine(spaceId, from, to) {
-  const asked = new URLSearchParams({ space_id: spaceId, from, to, limit: "200" });
+  const asked = new URLSearchParams({ space_id: spaceId, from, to, limit: "200", role: "owner" });
   const [bookings, lines] = await Promise.all([
     ask("GET", `/api/v1/bookings?${asked}`),
     ask("GET", "/api/v1/waitlist"),

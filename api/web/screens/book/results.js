@@ -9,6 +9,7 @@ import { labelOf, policyOf, spaceOf } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
 import { toCalendar } from "../../lib/to_calendar.js";
 import { busy, problemText, refusalText, toast } from "../../lib/ui.js";
+import { editMeeting, roomOf } from "../rooms/attendees.js";
 import { cancel, forOther, moveBack, post } from "./own_booking.js";
 
 /** `answer` is a booking or a series; `moved` the booking as it was, if it was moved. */
@@ -40,6 +41,7 @@ function showConfirmation(bar, key, booking, isHere, undo) {
     "done",
     el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
     bar.title(text, where),
+    roomOf(booking) && bar.button("rooms.attendees", () => busy(null, () => editMeeting(booking)), ""),
     toCalendar(booking, bar.what(booking)),
     mayCancel(booking) && bar.button("book.undo", undo),
     el("a", { class: "button", href: hash("mine"), text: say("mine.title") }),
@@ -52,7 +54,8 @@ function showConfirmation(bar, key, booking, isHere, undo) {
 /** Whether the cancellation cutoff still lets a booking be cancelled, as far as the page knows. */
 function mayCancel(booking) {
   const minutes =
-    booking.status === "confirmed" && policyOf(spaceOf(booking.space_id), user())?.cancel_cutoff_minutes;
+    booking.status === "confirmed" &&
+    policyOf(spaceOf(booking.space_id), user(), roomOf(booking))?.cancel_cutoff_minutes;
   return !minutes || Date.now() <= Date.parse(booking.starts_at) - minutes * 60_000;
 }
 

@@ -105,10 +105,13 @@ export class Selection {
   }
 
   /** The user's booking of another desk at these hours, while it can still be moved there. */
-  besides({ first, last }) {
+  besides({ row, first, last }) {
     const { day, feed } = this.screen;
-    if (first === day.running) return null;
-    return feed.ownDuring(first, last).find((each) => Date.parse(each.starts_at) > Date.now());
+    const isRoom = (at) => day.rows[at]?.seat.capacity;
+    if (first === day.running || isRoom(row)) return null;
+    return feed
+      .ownDuring(first, last)
+      .find((each) => Date.parse(each.starts_at) > Date.now() && !isRoom(day.rowOf.get(each.seat_id)));
   }
 
   /** The day was drawn again: what was selected, or is being booked, stays if it can. */

@@ -24,9 +24,9 @@ export function usualHours(bookings) {
  * `{booking, date}`: one of `bookings` that was made at least twice, and the day to repeat it on. That is the day
  * shown, or tomorrow when today's hours have begun or today is booked. Null when there is nothing to offer.
  */
-export function usualOf(bookings, { space, date: shown, rowOf }) {
+export function usualOf(bookings, { space, date: shown, rowOf, rows }) {
   const booking = mostFrequent(
-    bookings.filter((each) => rowOf.has(each.seat_id)),
+    bookings.filter((each) => rowOf.has(each.seat_id) && !rows[rowOf.get(each.seat_id)].seat.capacity),
     (each) => `${each.seat_id} ${hoursOf(each)}`,
   );
   if (!booking) return null;

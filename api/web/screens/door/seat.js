@@ -81,6 +81,7 @@ async function read(view) {
   const asked = new URLSearchParams({
     space_id: space.id,
     when: "upcoming",
+    role: "owner",
     limit: "200",
   });
   try {

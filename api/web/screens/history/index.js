@@ -119,7 +119,8 @@ function drawFilters(view, bar, all) {
   );
 }
 
-const query = ({ filter }) => new URLSearchParams(Object.entries(filter).filter(([, value]) => value));
+const query = ({ filter }) =>
+  new URLSearchParams(Object.entries({ ...filter, role: "owner" }).filter(([, value]) => value));
 
 // The list.
 

@@ -2,10 +2,11 @@
 
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { apiLanguage, say } from "../../lib/i18n.js";
 import { placeName } from "../../lib/spaces.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
+import { inviteeOf } from "../rooms/attendees.js";
 import { slotsOf } from "./labels.js";
 
 /** Run what a button does; then the list is read anew, whether the cluster agreed or knew better. */
@@ -98,6 +99,8 @@ function giveBackOne(view, booking, button) {
 async function takeAgain(view, booking, slots) {
   const { space_id, seat_id, starts_at, note, subject } = booking;
   const texts = { ...(note ? { note } : {}), ...(subject ? { subject } : {}) };
+  const attendees = (booking.attendees ?? []).filter((each) => each.status === "invited").map(inviteeOf);
+  if (attendees.length) Object.assign(texts, { attendees, language: apiLanguage() });
   try {
     await ask("POST", "/api/v1/bookings", { body: { space_id, seat_id, starts_at, slots, ...texts } });
     toast(say("mine.takenAgain", { what: placeName(booking) }));

@@ -88,7 +88,9 @@ export function keptMine(user) {
 
 /** A booking does not say that its owner has checked in, but its history does. Only current ones are asked. */
 async function addCheckIns(data) {
-  const open = data.bookings.filter((each) => !each.check_in_by && checkInFrom(each) <= Date.now());
+  const open = data.bookings.filter(
+    (each) => !each.organiser && !each.check_in_by && checkInFrom(each) <= Date.now(),
+  );
   await Promise.all(
     open.map(async ({ id }) => {
       if (await isCheckedIn(id)) data.checkedIn.add(id);

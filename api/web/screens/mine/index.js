@@ -85,7 +85,7 @@ function show(container) {
     draw(view);
   }
   const stops = [
-    followOwn(["deskraft.booking", "deskraft.waitlist", "deskraft.assignment"], soon),
+    followOwn(["deskraft.booking", "deskraft.waitlist", "deskraft.assignment", "deskraft.meeting"], soon),
     onReset(soon),
     onConnection((connection) => {
       if (view.offline && connection === "live") soon();

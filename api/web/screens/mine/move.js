@@ -15,6 +15,7 @@ import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
 import { TIME_LIMITS } from "../book/day.js";
 import { costLine } from "../passes/cost.js";
+import { roomOf } from "../rooms/attendees.js";
 import { durationText, slotsOf } from "./labels.js";
 
 const MAX_SLOTS = 12; // offered in the list of durations; a longer booking keeps what it has
@@ -120,12 +121,19 @@ function seatsAt(form, at) {
   const { booking, page, slots } = form;
   if (at + slots > page.slots.length) return [];
   const [from, to] = [Date.parse(booking.starts_at), Date.parse(booking.ends_at)];
-  const isOwn = booking.user_id === user()?.id; // the refusals are the reader's
+  const isRoom = Boolean(roomOf(booking));
+  const isOwn = booking.user_id === user()?.id && !isRoom; // the refusals are the reader's, for desks
   const isRefused = (slot, step) =>
     (Date.parse(slot.starts_at) < from || Date.parse(slot.starts_at) >= to) &&
     TIME_LIMITS.includes(page.refusals?.[at + step]?.code);
   if (isOwn && page.slots.slice(at, at + slots).some(isRefused)) return [];
-  return page.seats.filter((seat) =>
+  const rooms = new Set(
+    spaceOf(booking.space_id)
+      ?.seats.filter((seat) => seat.capacity)
+      .map(({ id }) => id),
+  );
+  const alike = page.seats.filter(({ id }) => rooms.has(id) === isRoom);
+  return alike.filter((seat) =>
     seat.slots.slice(at, at + slots).every((state, step) => {
       const begins = Date.parse(page.slots[at + step].starts_at);
       const own = seat.id === booking.seat_id && begins >= from && begins < to; // "taken" to staff

@@ -6,6 +6,7 @@ import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { placeName } from "../../lib/spaces.js";
 import { field, form } from "../admin/forms.js";
+import { roomOf } from "../rooms/attendees.js";
 
 /** Ask for both; of somebody else's booking for the note alone. Resolves with the booking, or undefined. */
 export function writeOn(booking) {
@@ -16,7 +17,8 @@ export function writeOn(booking) {
   return form({
     title: placeName(booking),
     content: [
-      isOwn && field(say("mine.subject"), subject, say("mine.subjectHint")),
+      isOwn &&
+        field(say("mine.subject"), subject, say(roomOf(booking) ? "rooms.titleHint" : "mine.subjectHint")),
       field(say("desk.note"), note, say("mine.noteHint")),
     ].filter(Boolean),
     send: say("admin.save"),

@@ -8,6 +8,7 @@ import { conditionText, labelOf, placeName, spaceOf } from "../../lib/spaces.js"
 import { clock, foreignZone, hoursName, localText } from "../../lib/time.js";
 import { toCalendar } from "../../lib/to_calendar.js";
 import { confirmDialog, toast } from "../../lib/ui.js";
+import { editMeeting, meetingNotes, roomOf } from "../rooms/attendees.js";
 import { act, checkIn, giveBack, laterOf, takeAnother } from "./actions.js";
 import { checkInFrom, checkInUntil, NEAR_MS } from "./data.js";
 import { dayTitle, zoneOf } from "./labels.js";
@@ -49,11 +50,17 @@ function notes(view, booking) {
     checkInFrom(booking),
     checkInUntil(booking),
   ];
-  const found = [booking.subject, booking.note].filter(Boolean);
+  const found = [booking.subject, booking.note, ...meetingNotes(booking)].filter(Boolean);
   if (booking.approved_place) found.push(say("mine.ifDeclined", { what: placeName(booking.approved_place) }));
   if (series)
     found.push(`↻ ${say("mine.ofSeries", { number: series.number, of: series.record.booking_ids.length })}`);
-  if (until && !isHere(view, booking) && Date.now() < until && from - Date.now() < NEAR_MS) {
+  if (
+    until &&
+    !booking.organiser &&
+    !isHere(view, booking) &&
+    Date.now() < until &&
+    from - Date.now() < NEAR_MS
+  ) {
     const [first, last] = [from, until].map((each) => clock(localText(each, zoneOf(booking))));
     found.push(say("mine.checkInTime", { first, last }));
   }
@@ -64,6 +71,7 @@ const isHere = (view, booking) => view.data.checkedIn.has(booking.id) || view.he
 
 function status(view, booking) {
   if (booking.status === "requested") return chip("warn", "…", say("mine.requested"));
+  if (booking.organiser) return chip("good", "●", say("mine.invited"));
   if (isHere(view, booking)) return chip("good", "✓", say("mine.here"));
   return Date.parse(booking.starts_at) <= Date.now()
     ? chip("mine", "▶", say("mine.now"))
@@ -88,6 +96,10 @@ function actions(view, booking) {
     });
     return button;
   };
+  if (booking.organiser) {
+    const refuse = named("decline", "danger", (button) => decline(view, booking, button));
+    return el("div", { class: "acts" }, refuse, toCalendar(booking, placeName(booking)));
+  }
   const note = named("note", "quiet only", async () => {
     if (await writeOn(booking)) await view.reload();
   });
@@ -99,6 +111,7 @@ function actions(view, booking) {
     booking.seat_unavailable &&
       Date.parse(booking.starts_at) > now &&
       named("anotherSeat", "main", (button) => takeAnother(view, booking, button)),
+    roomOf(booking) && named("attendees", "", (button) => act(view, button, () => editMeeting(booking))),
     mustCheckIn && named("checkIn", "main", (button) => checkIn(view, booking, button)),
     spaceOf(booking.space_id) &&
       Date.parse(booking.starts_at) > now &&
@@ -113,6 +126,15 @@ function actions(view, booking) {
     note,
     toCalendar(booking, placeName(booking)),
   );
+}
+
+async function decline(view, booking, button) {
+  const question = say("rooms.declineSure", { what: placeName(booking) });
+  if (!(await confirmDialog(question, { danger: true, confirm: say("mine.decline") }))) return;
+  await act(view, button, async () => {
+    await ask("POST", `/api/v1/bookings/${encodeURIComponent(booking.id)}/attendees/decline`, { body: {} });
+    toast(say("rooms.declineDone"));
+  });
 }
 
 export function waitingSection(view, waiting) {

@@ -84,7 +84,7 @@ async function read(view) {
   if (view.held) return; // it is read when that is put down
   view.turn += 1;
   const { turn, dates } = view;
-  const asked = new URLSearchParams({ from: dates[0], to: daysAfter(dates[DAYS - 1], 1) });
+  const asked = new URLSearchParams({ role: "owner", from: dates[0], to: daysAfter(dates[DAYS - 1], 1) });
   try {
     const [{ items }] = await Promise.all([allPages(`/api/v1/bookings?${asked}`), spaces()]);
     if (turn !== view.turn || view.held) return;

@@ -1,0 +1,68 @@
+// Rooms in the administration: the kind and capacity of a seat, and the tab with the rules for rooms.
+
+import { el } from "../../lib/dom.js";
+import { toast } from "../../lib/ui.js";
+import { change, changedOf, choice, field, fill, settings, t } from "./common.js";
+import { limitFields } from "./limits.js";
+import { numberSetting, UNITS } from "./sentences.js";
+
+const MAX_CAPACITY = 1000;
+const USUAL_CAPACITY = 6;
+const FOR_DESKS = ["one_seat_at_a_time", "passes_required"]; // passes that a space requires cover its rooms
+
+/** Fields filled with what `seats` have in common. `changesOf(seat)`: what was changed. */
+export function kindFields(seats) {
+  const common = (name) => (seats.every((seat) => seat[name] === seats[0][name]) ? seats[0][name] : "");
+  const isMixed = common("kind") === "";
+  const kinds = ["desk", "room"].map((each) => [each, t(`kind.${each}`)]);
+  const kind = choice(isMixed ? [["", t("desks.mixed")], ...kinds] : kinds, common("kind"), { name: "kind" });
+  const capacity = el("input", {
+    type: "number",
+    name: "capacity",
+    min: 1,
+    max: MAX_CAPACITY,
+    value: common("capacity") ?? USUAL_CAPACITY,
+    placeholder: common("capacity") === "" && t("desks.mixed"),
+    required: seats.some((seat) => !seat.capacity),
+  });
+  const capacityField = field(t("column.capacity"), capacity, t("capacityHint"));
+  const update = () => {
+    capacityField.hidden = capacity.disabled = kind.value !== "room";
+  };
+  kind.addEventListener("change", update);
+  update();
+  return {
+    nodes: [field(t("column.kind"), kind), capacityField],
+    changesOf: (seat) =>
+      changedOf(
+        { kind: "desk", ...seat },
+        {
+          ...(kind.value && { kind: kind.value }),
+          ...(kind.value === "room" && capacity.value && { capacity: capacity.valueAsNumber }),
+        },
+      ),
+  };
+}
+
+export default function roomRules(body, held, redraw) {
+  const limits = limitFields(held.space.room_policy, { without: FOR_DESKS });
+  const gap = numberSetting("room_gap_minutes", held.space.room_gap_minutes, {
+    units: UNITS.time,
+    usual: 15,
+    max: 1440,
+  });
+  const [savedLimits, savedGap] = [limits.read(), gap.read()];
+  const store = async () => {
+    const policy = changedOf(savedLimits, limits.read());
+    const patch = {
+      ...(Object.keys(policy).length > 0 && { room_policy: policy }),
+      ...(gap.read() !== savedGap && { room_gap_minutes: gap.read() }),
+    };
+    if (!Object.keys(patch).length) return toast(t("nothingChanged"));
+    if (!(await change(held, { body: patch, title: t("tab.rooms") }))) return null;
+    toast(t("saved"));
+    return redraw();
+  };
+  const hint = el("p", { class: "note", text: t("roomRulesHint") });
+  fill(body, settings([hint, el("div", {}, gap.node, limits.common, limits.rare)], store));
+}

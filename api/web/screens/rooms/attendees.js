@@ -1,0 +1,185 @@
+// The title and the attendees of a room booking: the fields, and the dialog that changes them later.
+
+import { ask } from "../../lib/api.js";
+import { el, icon } from "../../lib/dom.js";
+import { apiLanguage, say } from "../../lib/i18n.js";
+import { nameOf, user } from "../../lib/session.js";
+import { placeName, spaceOf } from "../../lib/spaces.js";
+import { toast } from "../../lib/ui.js";
+import { field, form, Mistake, told } from "../admin/forms.js";
+
+const PAUSE_MS = 150; // after the last key
+const MAX_SEARCH = 64; // the API's limit
+const ADDRESS = /[^\s<>,;]+@[^\s<>,;]+/;
+
+/** The room of a booking or an offer; undefined for a desk. */
+export const roomOf = (place) =>
+  spaceOf(place.space_id)?.seats.find((seat) => seat.id === place.seat_id && seat.kind === "room");
+
+/** An attendee as a request names them. */
+export const inviteeOf = ({ user_id, name, email }) => (user_id ? { user_id } : { name, email });
+
+const keyOf = ({ user_id, name, email }) => user_id || email?.toLowerCase() || name;
+
+/** "Vera Orlova <vera@example.org>", "vera@example.org" or "Vera" as a guest. */
+function guestOf(text) {
+  const email = ADDRESS.exec(text)?.[0] ?? null;
+  const name = text
+    .replace(ADDRESS, "")
+    .replace(/[<>,;]/g, " ")
+    .trim();
+  return { user_id: null, name: name || email, email };
+}
+
+function chosenRow(attendee, remove) {
+  const detail = [
+    !attendee.user_id && (attendee.email || say("rooms.guest")),
+    attendee.status === "declined" && say("rooms.declined"),
+    attendee.email_withheld && say("rooms.notEmailed"),
+  ];
+  const label = say("rooms.remove", { name: attendee.name });
+  return el(
+    "li",
+    { data: { attendee: attendee.status ?? "new" } },
+    el("span", {}, attendee.name, el("small", { text: detail.filter(Boolean).join(" · ") })),
+    el(
+      "button",
+      { type: "button", class: "quiet only", "aria-label": label, title: label, on: { click: remove } },
+      icon("close"),
+    ),
+  );
+}
+
+/** A search field above the list of attendees. `read()` gives the list for a request; it throws Mistake. */
+export function attendeeField(capacity, before = [], organiserId = user()?.id) {
+  let chosen = [...before];
+  let timer = 0;
+  const input = el("input", { type: "search", name: "attendee", maxlength: 200, autocomplete: "off" });
+  const offers = el("div", { class: "rooms-offers" });
+  const list = el("ul", { class: "rooms-attendees", "aria-label": say("rooms.attendees") });
+  const status = el("p", { class: "quiet", role: "status" });
+  const draw = () => {
+    const remove = (gone) => () => {
+      chosen = chosen.filter((each) => each !== gone);
+      draw();
+      input.focus();
+    };
+    list.replaceChildren(...chosen.map((each) => chosenRow(each, remove(each))));
+    const count = 1 + chosen.filter((each) => each.status !== "declined").length;
+    status.textContent = say("rooms.headcount", { people: count, capacity });
+    status.className = count > capacity ? "bad" : "quiet";
+  };
+  const offer = (attendee, text) => {
+    const click = () => {
+      if (!chosen.some((each) => keyOf(each) === keyOf(attendee))) chosen.push(attendee);
+      input.value = "";
+      offers.replaceChildren();
+      draw();
+      input.focus();
+    };
+    return el(
+      "button",
+      { type: "button", data: { offer: attendee.user_id ? "member" : "guest" }, on: { click } },
+      icon("plus"),
+      text,
+    );
+  };
+  async function search() {
+    clearTimeout(timer);
+    const text = input.value.trim();
+    const path = `/api/v1/invitees?search=${encodeURIComponent(text.slice(0, MAX_SEARCH))}`;
+    const members = text ? (await ask("GET", path)).body.items : [];
+    if (text !== input.value.trim()) return;
+    const guest = guestOf(text);
+    offers.replaceChildren(
+      ...members
+        .filter(({ id }) => id !== organiserId)
+        .map((each) =>
+          offer(
+            { user_id: each.id, name: nameOf(each) },
+            each.display_name ? `${each.display_name} (${each.login})` : each.login,
+          ),
+        ),
+      ...(guest.name ? [offer(guest, say("rooms.asGuest", { name: guest.name }))] : []),
+    );
+  }
+  const report = (problem) => {
+    status.textContent = told(problem);
+  };
+  input.addEventListener("input", () => {
+    clearTimeout(timer);
+    offers.replaceChildren(); // they are for the text before
+    timer = setTimeout(() => search().catch(report), PAUSE_MS);
+  });
+  // Enter leads to the matches, instead of sending a form that lacks this person.
+  input.addEventListener("keydown", (event) => {
+    if (event.key !== "Enter" || !input.value.trim()) return;
+    event.preventDefault();
+    search().then(() => offers.querySelector("button")?.focus(), report);
+  });
+  draw();
+  return {
+    node: el(
+      "div",
+      { class: "rooms-picker" },
+      field(say("rooms.attendees"), input, say("rooms.attendeesHint")),
+      offers,
+      list,
+      status,
+    ),
+    read() {
+      if (input.value.trim()) throw new Mistake(say("rooms.notAdded", { name: input.value.trim() }));
+      return { attendees: chosen.map(inviteeOf), language: apiLanguage() };
+    },
+  };
+}
+
+export function titleField(value = "") {
+  const input = el("input", { name: "subject", maxlength: 200, autocomplete: "off", value, autofocus: true });
+  return { node: field(say("rooms.title"), input, say("rooms.titleHint")), read: () => input.value.trim() };
+}
+
+/** Say which guests were not emailed. */
+export function warnOfWithheld({ attendees }) {
+  const names = attendees.filter((each) => each.email_withheld).map((each) => each.name);
+  if (names.length) toast(say("rooms.withheld", { names: names.join(", ") }), { kind: "bad" });
+}
+
+/** Change the attendees, and the title of one's own booking. Resolves with the booking, or undefined. */
+export async function editMeeting({ id }) {
+  const path = `/api/v1/bookings/${encodeURIComponent(id)}`;
+  const booking = (await ask("GET", path)).body;
+  const title = booking.user_id === user()?.id ? titleField(booking.subject ?? "") : null;
+  const people = attendeeField(roomOf(booking)?.capacity ?? 1, booking.attendees, booking.user_id);
+  const changed = await form({
+    title: placeName(booking),
+    content: [title?.node, people.node],
+    send: say("admin.save"),
+    work: async () => {
+      const body = people.read();
+      // The title goes first, so that the invitations have it.
+      if (title && title.read() !== (booking.subject ?? ""))
+        await ask("POST", `${path}/note`, { body: { subject: title.read() } });
+      return (await ask("PUT", `${path}/attendees`, { body })).body;
+    },
+  });
+  if (changed) {
+    toast(say("rooms.saved"));
+    warnOfWithheld(changed);
+  }
+  return changed;
+}
+
+/** Who organises a meeting and who comes, as lines of text. */
+export function meetingNotes({ organiser, attendees = [] }) {
+  const names = (status) =>
+    attendees
+      .filter((each) => each.status === status)
+      .map((each) => each.name)
+      .join(", ");
+  return [
+    organiser && say("rooms.organiser", { name: nameOf(organiser) }),
+    names("invited") && say("rooms.invitedNames", { names: names("invited") }),
+    names("declined") && say("rooms.declinedNames", { names: names("declined") }),
+  ].filter(Boolean);
+}

@@ -1,0 +1,112 @@
+"""Rooms on the page: finding one, inviting, declining, and setting one up."""
+
+import pytest
+from playwright.async_api import expect
+
+from tests.api.conftest import PASSWORD
+from tests.api.test_admin_spaces import good
+from tests.api.test_front_desk import BOOKINGS
+from tests.api.test_rooms import Office
+from tests.browser.booking import bar, set_hours, tile
+from tests.browser.owners import MONDAY, own_screen, set_clock
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.test_desk_plans import submit
+
+
+async def invite(page, text, kind):
+    await page.locator("dialog [name=attendee]").fill(text)
+    await page.locator(f"dialog [data-offer={kind}]").click()
+
+
+async def look(page):
+    await assert_accessible(page)
+    await assert_no_sideways_scroll(page)
+
+
+@pytest.mark.parametrize(
+    ("language", "device"), [("ru", "phone"), pytest.param("en", "desktop", marks=pytest.mark.nightly)]
+)
+async def test_a_meeting_from_the_search_to_a_decline(node, open_page, language, device):
+    office = await Office().open(node)
+    page = await own_screen(node, open_page, "rooms", language=language, device=device)
+    await expect(page.locator("[data-room]")).to_have_count(2)
+    await page.locator("[name=date]").fill(MONDAY)
+    await page.locator("[name=time]").select_option("14:00")
+    await page.locator("[name=people]").fill("6")
+    await page.locator("[name=people]").blur()
+    await expect(page.locator("[data-room]")).to_have_count(1)
+    await look(page)
+    await page.locator("[data-room=B1] button").click()
+    await page.locator("dialog [name=subject]").fill("Budget")
+    await invite(page, "bob", "member")
+    await page.locator("dialog [name=attendee]").fill("Vera")
+    await submit(page)
+    await expect(page.locator("dialog [role=alert]")).to_contain_text("Vera")  # typed, but not added
+    await invite(page, "Vera <vera@example.org>", "guest")
+    await look(page)
+    await submit(page)
+    await expect(page.locator("[data-booking]")).to_contain_text("bob, Vera")
+    await look(page)
+    (made,) = (await office.get(BOOKINGS))["items"]
+    assert (made["starts_at"][:16], made["attendees"][1]["email"]) == (f"{MONDAY}T14:00", "vera@example.org")
+
+    other = await open_page("about:blank", language=language, device=device)
+    await set_clock(other, node)
+    await other.goto(page.url)
+    await log_in(other, "bob", PASSWORD)
+    await expect(other.locator("[data-booking]")).to_contain_text("Budget")
+    await expect(other.locator("[data-act=cancel]")).to_have_count(0)
+    await look(other)
+    await other.locator("[data-act=decline]").click()
+    await other.locator("dialog footer .danger").click()
+    await expect(other.locator("[data-booking]")).to_have_count(0)
+    await expect(page.locator("[data-booking]")).not_to_contain_text("bob, Vera")
+    await page.locator("[data-act=attendees]").click()
+    await expect(page.locator("dialog [data-attendee=declined]")).to_contain_text("bob")
+
+
+async def test_the_booking_screen_finds_desks_and_books_rooms(node, open_page):
+    office = await Office().open(node)
+    await office.set(policy={"one_seat_at_a_time": True})
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
+    await set_hours(page, "10:00", "11:00")
+    await page.locator(".book-find").click()
+    await expect(bar(page)).to_contain_text("A2")
+    await bar(page).locator("button.main").click()
+    await expect(bar(page)).to_have_attribute("data-mode", "done")
+    await expect(tile(page, "A3")).to_have_attribute("data-state", "blocked")
+    await tile(page, "A1").click()
+    await bar(page).locator("button.main").click()
+    await expect(bar(page).get_by_role("button", name="Attendees")).to_be_visible()
+    await look(page)
+    await bar(page).get_by_role("button", name="Attendees").click()
+    await invite(page, "bob", "member")
+    await submit(page)
+    await expect(page.locator("dialog[open]")).to_have_count(0)
+    assert [each["seat_id"] for each in (await office.get(BOOKINGS, office.bob))["items"]] == ["A1"]
+
+
+async def test_an_administrator_makes_a_room_and_sets_its_gap(node, open_page):
+    admin, alice = await node.admin(), await node.user()
+    alice_id = (await good(await node.get("/api/v1/me", alice)))["id"]
+    await node.post(f"/api/v1/admin/users/{alice_id}/promote", None, admin)
+    page = await own_screen(node, open_page, "admin/space?id=hq")
+    tab = page.get_by_role("link", name="Room rules")
+    await page.locator("[data-seat=B1] button").first.click()
+    await expect(tab).to_be_hidden()
+    await page.locator("dialog [name=kind]").select_option("room")
+    await page.locator("dialog [name=capacity]").fill("10")
+    await look(page)
+    await submit(page)
+    await expect(page.locator("[data-seat=B1]")).to_contain_text("10")
+    await tab.click()
+    for rule in ("room_gap_minutes", "longest_minutes"):
+        await page.locator(f"[data-rule={rule}] [role=switch]").check()
+    await look(page)
+    async with page.expect_response(
+        lambda answer: answer.request.method == "PATCH" and "dry_run" not in answer.url
+    ):
+        await page.locator("main form button.main").click()
+    space = await good(await node.get("/api/v1/spaces/hq"))
+    assert (space["room_gap_minutes"], space["room_policy"]["longest_minutes"]) == (15, 480)
+    assert space["policy"]["longest_minutes"] is None
