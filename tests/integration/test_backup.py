@@ -9,6 +9,8 @@ import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import pytest
+
 from deskraft.client._async_client import Client
 from deskraft.client.receipts import compare
 from deskraft.node.config.keyring import Keyring
@@ -75,6 +77,47 @@ async def test_without_init_the_old_secret_file_opens_the_backup(tmp_path: Path)
         async with Client(cluster.urls) as client:
             await client.login("ada-lovelace", "a long pass phrase")
             assert {booking.id: booking.status async for booking in client.history()} == before
+
+
+@pytest.mark.parametrize("revoke", [pytest.param(False, marks=pytest.mark.nightly), True])
+async def test_a_restore_lists_access_and_ends_it_on_request(tmp_path: Path, revoke: bool) -> None:
+    backup, config = str(tmp_path / "all.backup"), ["--config", str(tmp_path / "cluster.yml")]
+    async with running_cluster(tmp_path) as cluster:
+        async with Client(cluster.urls) as client:
+            clerk = await client.register("clerk", "a long pass phrase")
+            await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+            await client.send_no_content(
+                "POST", f"/api/v1/admin/users/{clerk.id}/staff", {"staff_of": ["hq"]}
+            )
+            feed = await client.open_calendar("hq", names=True)
+            kiosk = await client.add_kiosk("hq", "Lobby")
+        await deskraft(cluster, "login", ADMIN_LOGIN, home=tmp_path)
+        code, said = await deskraft(cluster, "cluster", "backup", backup, home=tmp_path)
+        assert code == 0, said
+        cluster.kill_all()
+        shutil.rmtree(tmp_path / "data")
+
+        options = ["--secret-file", str(tmp_path / "secret"), *(["--revoke-access"] if revoke else [])]
+        code, said = await deskraft(cluster, "cluster", "restore", backup, *config, *options, home=tmp_path)
+        mark = " (ended)" if revoke else ""
+        assert (
+            code == 0
+            and (
+                f"Administrators: 1\n  {ADMIN_LOGIN}\nStaff: 1\n  clerk: hq\n"
+                f"Calendar feeds{mark}: 1\n  {ADMIN_LOGIN}: hq, with names\nKiosks{mark}: 1\n  Lobby: hq\n"
+                "Blocks, demotions and erasures made after the backup are undone"
+            )
+            in said
+        ), said
+        assert ("--revoke-access" in said) != revoke
+        for node in cluster:
+            node.start()
+        await cluster.wait_until_ready()
+        await cluster.wait_until_equal()
+        for url in cluster.urls:
+            for path in (feed.path, f"/api/v1/kiosks/{kiosk.key}"):
+                async with cluster.session.get(url + path) as answer:
+                    assert answer.status == (404 if revoke else 200)
 
 
 async def test_backup_destroy_restore(tmp_path: Path) -> None:
