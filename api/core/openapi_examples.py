@@ -29,6 +29,7 @@ PATHS: dict[str, tuple[str, str]] = {
     "space_id": ("The id of a space.", "hq"),
     "token_id": ("The id of an access token.", EXAMPLE_ID),
     "user_id": ("The id of a user.", EXAMPLE_ID),
+    "assignment_id": ("The id of a fixed desk.", EXAMPLE_ID),
     "waiting_id": ("The id of a place in a line.", EXAMPLE_ID),
     "webhook_id": ("The id of a webhook.", EXAMPLE_ID),
 }

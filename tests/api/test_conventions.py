@@ -54,7 +54,10 @@ async def ids_of(node: Node, admin: str) -> dict[str, str]:
     group = {"id": "founders", "name": "Founders"}
     assert (await node.post("/api/v1/admin/groups", group, admin)).status == 201
     job = await (await node.post("/api/v1/admin/import-jobs", {"what": "people", "size": 1}, admin)).json()
+    desk = {"seat_id": "B1", "user_id": booking["user_id"], "from": "2027-06-01"}
+    fixed = await (await node.post("/api/v1/spaces/hq/assignments", desk, admin)).json()
     return {
+        "assignment_id": fixed["id"],
         "job_id": job["id"],
         "group_id": "founders",
         "webhook_id": hook["id"],

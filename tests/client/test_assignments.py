@@ -1,0 +1,38 @@
+"""`deskraft assignment`, against a fake node."""
+
+from __future__ import annotations
+
+from tests.client.fake import BOOKING, FakeNode, ok, problem
+from tests.client.test_cli import Shell, shell
+from tests.client.test_users import deskraft
+
+__all__ = ["deskraft", "shell"]
+
+ALL = "/api/v1/spaces/hq/assignments"
+DESK = {
+    "id": "f1", "space_id": "hq", "seat_id": "A1", "user_id": "u1", "user": {"id": "u1", "login": "annie"}, "from": "2026-12-01",
+    "until": None, "weekdays": ["mon", "tue"], "status": "active", "revision": "7.0",
+    "released": [{"first": "2026-12-07", "last": "2026-12-08", "booked": ["2026-12-07"]}],
+}  # fmt: skip
+
+
+def test_bookings_in_the_way_need_consent(deskraft: Shell, node: FakeNode) -> None:
+    affected = {"count": 1, "token": "t", "index": 7, "bookings": [BOOKING]}
+    node.on("GET /api/v1/people/annie", ok({"id": "u1", "login": "annie"}))
+    node.on(f"POST {ALL}", problem(409, "affected-changed", affected=affected))
+    words = "assignment", "add", "hq", "A1", "annie", "2026-12-01", "--weekdays", "Mon,tue"
+    refused = deskraft(*words)
+    assert refused.exit_code == 1 and BOOKING["id"] in refused.stderr and "--if-affected" in refused.stderr
+    deskraft(*words, "--if-affected", "cancel")
+    sent = node.asked(f"POST {ALL}")[-1].body
+    assert (sent["affected_token"], sent["if_affected"], sent["weekdays"]) == ("t", "cancel", ["mon", "tue"])
+    assert deskraft(*words[:-1], "someday").exit_code == 2
+
+
+def test_the_only_fixed_desk_needs_no_id(deskraft: Shell, node: FakeNode) -> None:
+    node.on("GET /api/v1/assignments", ok({"items": [DESK]}))
+    node.on(f"POST {ALL}/f1/release", ok(DESK))
+    assert "mon tue" in deskraft("assignment", "list").stdout
+    assert "(booked: 2026-12-07)" in deskraft("assignment", "release", "2026-12-07", "2026-12-08").stdout
+    node.on("GET /api/v1/assignments", ok({"items": [DESK, DESK | {"id": "f2"}]}))
+    assert deskraft("assignment", "release", "2026-12-07").exit_code == 2

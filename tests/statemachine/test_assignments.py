@@ -1,0 +1,98 @@
+"""The rules of fixed desks that the API's tests do not reach: limits, retention, new time zone data, and arithmetic on dates."""
+
+from hypothesis import given
+from hypothesis import strategies as st
+from msgspec.structs import replace
+
+from deskraft.statemachine import limits
+from deskraft.statemachine.booking.assignments import admission, days
+from deskraft.statemachine.booking.assignments.model import (
+    EVERY_WEEKDAY,
+    NO_END,
+    AssignmentZone,
+    AssignSeat,
+    EndAssignment,
+    ImportAssignments,
+    NewAssignment,
+    ReclaimDays,
+    ReleaseDays,
+)
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
+from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
+from scripts.tools.model.builders import NOW_CELL, TODAY
+from tests.statemachine.test_inventory import Inventory
+from tests.statemachine.test_spaces import NOTHING
+
+UTC = ((0, 0),)
+DATE = TODAY + EPOCH_DAY
+DESK = NewAssignment("f1", "hq", "A1", "ann", DATE, NO_END, EVERY_WEEKDAY)
+
+
+class Office(Inventory):
+    def assign(self, **changes):
+        revision = self.state.spaces.by_id["hq"].revision
+        return self.admin(AssignSeat(replace(DESK, **changes), revision, UTC, NOTHING)).code
+
+    def holds(self, cell):
+        return bool(self.state.assignments.held_cells("hq", "A1", cell, cell + 1))
+
+
+@given(st.lists(st.tuples(st.booleans(), st.integers(0, 20), st.integers(0, 5))))
+def test_ranges_of_dates_behave_like_sets(steps):
+    ranges, dates = (), set()
+    for adds, first, length in steps:
+        ranges = (days.with_days if adds else days.without_days)(ranges, first, first + length)
+        dates = (dates.union if adds else dates.difference)(range(first, first + length + 1))
+        assert [first for first, _ in ranges] == sorted(day for day in dates if day - 1 not in dates)
+        assert [last for _, last in ranges] == sorted(day for day in dates if day + 1 not in dates)
+
+
+def test_every_command_survives_a_restart():
+    world = Office().upgrade()
+    zones, revisions = (AssignmentZone("hq", UTC),), (world.state.spaces.by_id["hq"].revision,)
+    for command, is_held in (
+        (ImportAssignments((DESK,), zones, revisions), True),
+        (ReleaseDays("hq", "f1", DATE, DATE + 1), False),
+        (ReclaimDays("hq", "f1", DATE, DATE), True),
+        (EndAssignment("hq", "f1", DATE + 3), True),
+        (EndAssignment("hq", "f1"), False),
+    ):
+        assert world.admin(command).ok
+        world.restart()
+        assert (world.holds(NOW_CELL), world.holds(NOW_CELL - 1)) == (is_held, False)
+
+
+def test_only_so_much_is_given_away():
+    world = Office().upgrade()
+    assert world.assign() == "ok"
+    last = DATE + limits.MAX_RELEASED_DAYS - 1
+    assert world.admin(ReleaseDays("hq", "f1", DATE, last)).ok
+    assert world.admin(ReleaseDays("hq", "f1", last + 1, last + 1)).code == "too-many-releases"
+
+
+def test_a_full_space_forgets_its_oldest_ended_assignment(monkeypatch):
+    monkeypatch.setattr(admission, "MAX_ASSIGNMENTS_PER_SPACE", 1)
+    world = Office().upgrade()
+    assert (world.assign(last_day=DATE), world.assign(id="f2", seat_id="A2")) == (
+        "ok",
+        "too-many-assignments",
+    )
+    assert world.admin(EndAssignment("hq", "f1")).ok
+    assert world.assign(id="f2", seat_id="A2") == "ok"
+    assert list(world.state.assignments.by_id) == ["f2"]
+
+
+def test_dates_follow_new_time_zone_data():
+    world, midnight = Office().upgrade(), (TODAY + 1) * 288
+    assert world.assign(first_day=DATE + 1) == "ok"
+    assert not world.holds(midnight - 1)
+    assert world.do(NoteZoneData(world.state.spaces.by_id["hq"].timezone, ((0, 12),))).ok
+    assert (world.holds(midnight - 12), world.holds(midnight - 13)) == (True, False)
+
+
+def test_retention_forgets_only_the_holders_of_ended_assignments():
+    world = Office().upgrade()
+    assert (world.assign(last_day=DATE), world.assign(id="f2", seat_id="A2")) == ("ok", "ok")
+    world.state.assignments.forget_holders_before("hq", (TODAY + 5) * 288)
+    assert [each.id for each in world.state.assignments.of_user("ann")] == ["f2"]
+    world.restart()
