@@ -17,7 +17,7 @@ VICTIM = "victim@example.com"
 @pytest.mark.parametrize(
     ("language", "device", "button", "done", "save", "refusal"),
     [
-        ("ru", "phone", "Это не я", "Готово", "Сохранить", "просил не присылать ему коды. До 2"),
+        ("ru", "phone", "Это не я", "Готово", "Сохранить", "отказался от наших писем до 2"),
         (
             "en",
             "desktop",

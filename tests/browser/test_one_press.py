@@ -182,6 +182,4 @@ async def test_a_series_says_which_limit_a_day_meets(node: Node, open_page: Open
     await cell(page, "Desk B1, 08:00").click()
     await bar(page).get_by_label("Repeat").select_option("3")
     await bar(page).get_by_role("button", name="Book", exact=True).click()
-    await expect(bar(page)).to_contain_text(
-        "You have 30\u00a0min left for that week. The next start that works"
-    )
+    await expect(bar(page)).to_contain_text("You have 30\u00a0min left for that week. Next available start")
