@@ -37,6 +37,7 @@ FORGETS_SHARE = 0.5  # of the worlds; in the others a run is over before a disk 
 FRONT_DESK_SHARE = 0.5  # of the worlds with the whole product; the others stay as they were
 PROGRAMS_SHARE = 0.25  # of the worlds with the whole product: those with service accounts
 PASSES_SHARE = 0.25  # of the worlds
+MEETINGS_SHARE = 0.15  # the same
 QUOTAS_SHARE = 0.5  # the same
 VISITORS_SHARE = 0.3  # of the worlds from FIRST_VISITORS_SEED on
 FACTORS_SHARE = 0.4  # of those with the whole product among them
@@ -83,6 +84,7 @@ class Settings:
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
     passes: bool = False  # the annex requires them, unless there are quotas: see `passes`
     fixed_desks: bool = False  # they have fixed desks: see `assignments`
+    meetings: bool = False  # there is a space of rooms: see `rooms`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
     reads_after_answers: bool = False  # every member is read the moment that any has answered a write
     driven: bool = False  # members are scheduled as real ones are: see `driven_member`
@@ -154,5 +156,6 @@ class Settings:
             passes=stream(seed, "passes drawn").random() < PASSES_SHARE,
             fixed_desks=seed >= FIRST_FIXED_DESKS_SEED
             and stream(seed, "fixed desks drawn").random() < FIXED_DESKS_SHARE,
+            meetings=stream(seed, "meetings drawn").random() < MEETINGS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,
         )

@@ -135,6 +135,7 @@ class World:
                 front_desk=self.settings.front_desk,
                 quotas=self.settings.quotas,
                 passes=self.settings.passes,
+                meetings=self.settings.meetings,
                 programs=self.settings.programs,
                 fixed_desks=self.settings.fixed_desks,
                 second_factors=self.settings.second_factors,

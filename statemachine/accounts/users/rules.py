@@ -425,7 +425,7 @@ def erase_bookings(tables: Tables, context: ApplyContext) -> None:
                 return
         if user_id in tables.meetings.by_member:
             erase_attendee(tables, context, user_id)
-            if user_id in tables.meetings.by_member:
+            if user_id in tables.meetings.by_member or user_id in tables.bookings.by_user:
                 return
         ids = tables.bookings.take(user_id, left) if user_id in tables.bookings.by_user else []
         left -= len(ids)

@@ -20,6 +20,7 @@ from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
     entries,
     operation_commands,
     requests,
+    rooms,
     timers,
 )
 from scripts.tools.benchmarks.worst.meters import Meter, Work

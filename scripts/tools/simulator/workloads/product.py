@@ -23,8 +23,9 @@ from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION
 from deskraft.statemachine.spaces.spaces.model import CreateSpace, NewSpace, Seat
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
+from scripts.tools.model.rooms import violations as room_violations
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.workloads import assignments, factors
+from scripts.tools.simulator.workloads import assignments, factors, rooms
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
 from scripts.tools.simulator.workloads.passes import pass_complaints, pass_keeper
 from scripts.tools.simulator.workloads.people import (
@@ -61,6 +62,7 @@ FIXED_DESKS_SHARE = 0.3  # of what everybody does where there are fixed desks
 FACTOR_SHARE = 0.4  # of what everybody does where there are second factors
 QUOTA_SHARE = 0.4  # of what administrators do where there are quotas
 PASSES_SHARE = 0.6  # of what administrators do where there are passes
+MEETINGS_SHARE = 0.4  # of what regulars do where there are rooms
 PROGRAMS_SHARE = 0.6  # of the head's turns, where there are service accounts
 STAFF_SHARE = 0.25  # of what administrators do where there are clerks
 FURNISH_SHARE = 0.15  # of what is left after zones
@@ -94,6 +96,7 @@ class Product:
         fixed_desks: bool = False,
         second_factors: bool = False,
         passes: bool = False,
+        meetings: bool = False,
     ) -> None:
         self._world = world
         self._every_seconds = every_seconds
@@ -102,6 +105,7 @@ class Product:
         self._quotas = quotas
         self._passes = passes and not quotas  # whose own limits would replace the policy
         self._programs = programs
+        self._meetings = meetings
         self._fixed_desks = fixed_desks
         self._second_factors = second_factors
         self._people = {user_id: Person(user_id) for user_id in (HEAD, DEPUTY, *REGULARS, *self._clerks)}
@@ -159,6 +163,17 @@ class Product:
         if not person.session or person.one_time:
             chosen = account(person, name, state, dice)
             chosen = factors.with_proof(chosen, state, dice)
+        elif (
+            self._meetings and person.id in (HEAD, DEPUTY) and state.version > 2 and not rooms.is_ready(state)
+        ):
+            chosen = rooms.set_up(state)
+        elif (
+            self._meetings
+            and person.id in REGULARS
+            and rooms.is_ready(state)
+            and dice.random() < MEETINGS_SHARE
+        ):
+            chosen = rooms.next_act(person.id, name, state, REGULARS, dice)
         elif self._second_factors and state.version > 1 and dice.random() < FACTOR_SHARE:
             chosen = factors.next_act(person.id, name, state, REGULARS, dice)
         elif self._fixed_desks and state.version >= SINCE["AssignSeat"] and dice.random() < FIXED_DESKS_SHARE:
@@ -231,6 +246,7 @@ class Product:
         return [
             *complaints(self.acts, state, bookings),
             *(assignments.complaints(state) if self._fixed_desks else ()),
+            *room_violations(state),
             *token_complaints(self.acts, state),
             *(pass_complaints(self.acts, state, REGULARS) if self._passes else ()),
             *factors.complaints([act.operation for act in self.acts]),

@@ -1,0 +1,93 @@
+"""The worst cases of rooms: full lists of attendees, guests who are all mailed, and a member on as many lists as one may be."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine import limits
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms import notices
+from deskraft.statemachine.booking.rooms.model import (
+    Attendee,
+    BookRoom,
+    DeclineAsGuest,
+    DeclineMeeting,
+    Invitations,
+    Invitee,
+    Meeting,
+    SetAttendees,
+)
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.spaces.model import SeatDetails
+from deskraft.statemachine.store.timers import MEETING_DUE
+from scripts.tools.benchmarks.worst.office import EMPTY_DAY, MEMBER, REGULAR, SPACE, Office, cell, date_of
+from scripts.tools.benchmarks.worst.registry import command, read, timer
+
+
+def _guests(office: Office, prefix: str) -> Invitations:
+    numbers = range(office.size.request(limits.MAX_ATTENDEES))
+    return Invitations(tuple(Invitee("", "Guest", f"{prefix}{each}@example.org") for each in numbers))
+
+
+def _make_room(office: Office) -> None:
+    office.state.put_seat_details(
+        SeatDetails(SPACE, "s0", "Hall", kind="room", capacity=limits.MAX_ROOM_CAPACITY)
+    )
+
+
+def _meetings(office: Office, count: int) -> list[str]:
+    """Meetings of `REGULAR` with `MEMBER` and a full list of guests. The lists have the real length: each is one step of work."""
+    _make_room(office)
+    guests = (
+        Attendee(each, "", "Guest", f"g{each}@example.org", mailed=True)
+        for each in range(2, limits.MAX_ATTENDEES + 1)
+    )
+    attendees = (Attendee(1, MEMBER, "", ""), *guests)
+    bookings = [office.add_booking(REGULAR, 0, cell(EMPTY_DAY, hour)) for hour in range(count)]
+    for each in bookings:
+        told = notices.announced(office.state, each)
+        office.state.meetings.put(
+            Meeting(each.id, attendees, len(attendees), "en", told, notices.forget_at_ms(each))
+        )
+    return [each.id for each in bookings]
+
+
+@command(BookRoom)
+def _book(office: Office) -> Command:
+    _make_room(office)
+    return BookRoom(BookFor("", "", "", office.want("meeting", 0, cell(EMPTY_DAY))), _guests(office, "g"))
+
+
+@command(SetAttendees, "replaces everybody")
+def _replace_all(office: Office) -> Command:
+    return SetAttendees(_meetings(office, 1)[0], _guests(office, "new"))
+
+
+@command(DeclineMeeting, by=MEMBER)
+def _decline(office: Office) -> Command:
+    return DeclineMeeting(_meetings(office, 1)[0])
+
+
+@command(DeclineAsGuest)
+def _decline_as_guest(office: Office) -> Command:
+    return DeclineAsGuest(_meetings(office, 1)[0], limits.MAX_ATTENDEES)
+
+
+@command(DeleteAccount, "of an attendee")
+def _erase_attendee(office: Office) -> Command:
+    _meetings(office, office.size.request(limits.MAX_MEETINGS_PER_MEMBER))
+    return DeleteAccount(MEMBER)
+
+
+@timer(MEETING_DUE, "meetings change")
+def _announce(office: Office) -> None:
+    for booking_id in _meetings(office, office.size.request(2 * limits.MAX_DUE_PER_ENTRY)):
+        meeting = office.state.meetings.by_booking[booking_id]
+        told = replace(meeting.announced, status="requested")
+        office.state.meetings.put(replace(meeting, announced=told, changed_ms=office.now_ms))
+
+
+read("/api/v1/rooms", f"?date={date_of(EMPTY_DAY)}&time=10:00", by=MEMBER)
+read("/api/v1/invitees", "?search=p", by=MEMBER)
+read("/decline/{link}", statuses=(200, 404))

@@ -1,0 +1,87 @@
+"""Meetings in a space of two rooms: regulars book, invite, move, cancel and decline, while accounts are blocked and erased."""
+
+from __future__ import annotations
+
+import random
+
+from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking, DayGrid
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.rooms.model import (
+    BookRoom,
+    DeclineAsGuest,
+    DeclineMeeting,
+    Invitations,
+    Invitee,
+    SetAttendees,
+)
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    CreateSpace,
+    NewSpace,
+    ReviseSpace,
+    Seat,
+    SeatDetails,
+    SpaceRules,
+)
+from deskraft.statemachine.state import State
+from scripts.tools.simulator.workloads.people import LATER, Chosen
+
+ROOMS = "rooms"
+CAPACITIES = {"small": 2, "large": 4}
+HOURS = 4
+_KEEP = ChangeConsent("", "keep", "")
+
+
+def is_ready(state: State) -> bool:
+    """Whether the rooms and their gap are set up."""
+    rules = state.spaces.rules.get(ROOMS)
+    return rules is not None and rules.room_gap_minutes > 0
+
+
+def set_up(state: State) -> Chosen:
+    """An administrator's next step."""
+    space = state.spaces.by_id.get(ROOMS)
+    if space is None:
+        seats = tuple(Seat(each, each) for each in CAPACITIES)
+        return "rooms", CreateSpace(NewSpace(ROOMS, ROOMS, "UTC", 0, 1440, 60, seats))
+    if ROOMS not in state.spaces.rooms:
+        rooms = tuple(
+            SeatDetails(ROOMS, name, name, kind="room", capacity=size) for name, size in CAPACITIES.items()
+        )
+        return "rooms", ChangeSeats(ROOMS, space.revision, (), rooms, (), _KEEP)
+    rules = SpaceRules(ROOMS, room_gap_minutes=15)
+    return "rooms", ReviseSpace(ROOMS, space.revision, ROOMS, "UTC", 60, rules, (), MAX_CELL, _KEEP)
+
+
+def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
+    """What a regular does about meetings."""
+    people = [
+        *(Invitee(each) for each in regulars if each != user_id),
+        Invitee("", "Guest", "guest@example.org"),
+    ]
+    invitations = Invitations(tuple(dice.sample(people, dice.randint(1, min(4, len(people))))))
+    grid = DayGrid(state.spaces.by_id[ROOMS].revision, 12, ((LATER, HOURS),))
+
+    def place(booking_id: str) -> BookSeat:
+        return BookSeat(
+            booking_id, ROOMS, dice.choice(list(CAPACITIES)), LATER + 12 * dice.randrange(HOURS), 1, grid
+        )
+
+    own = (state.bookings.by_id[each] for each in state.user_bookings(user_id))
+    mine = [each for each in own if each.space_id == ROOMS and each.status in LIVE]
+    invited, roll = sorted(state.meetings.by_member.get(user_id, ())), dice.random()
+    if invited and roll < 0.2:
+        return "decline-meeting", DeclineMeeting(dice.choice(invited))
+    if not mine or roll < 0.45:
+        return "book-room", BookRoom(BookFor("", "", "", place(name), subject=name), invitations)
+    target = dice.choice(mine)
+    if roll < 0.6:
+        return "attendees", SetAttendees(target.id, invitations)
+    if roll < 0.67:
+        return "decline-meeting", DeclineAsGuest(target.id, dice.randint(1, 3))
+    if roll < 0.87:
+        return "move-meeting", MoveBooking(target.revision, place(target.id))
+    return "cancel-meeting", CancelBooking(target.id, name)

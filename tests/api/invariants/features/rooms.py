@@ -1,0 +1,128 @@
+"""Rooms beside a desk. A small model of its own predicts each answer, and whose bookings list which meeting."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from hypothesis import strategies as st
+from hypothesis.stateful import precondition, rule
+
+from scripts.tools.model.rooms import violations
+from tests.api.invariants.machine import Invariant, Machine, members, pick_from, picks
+from tests.api.invariants.model import MEMBERS
+
+CAPACITIES = {"A1": 0, "A2": 2, "R1": 3}  # 0: a desk
+ROOM_HOURS_A_DAY = 2
+seats = st.sampled_from(("R1", "A2", "R1", "A1"))
+hours = st.integers(9, 15)
+lists = st.sets(st.sampled_from((*MEMBERS, "Guest")), max_size=3)
+
+
+@dataclass(frozen=True)
+class Meeting:
+    owner: str
+    seat: str
+    hour: int
+    invited: frozenset = frozenset()
+    declined: frozenset = frozenset()
+
+
+class Rooms(Machine):
+    """It runs without the other features, whose model knows only desks."""
+
+    def prepare(self):
+        super().prepare()
+        self.meetings = {}
+        for seat in filter(CAPACITIES.get, CAPACITIES):
+            self.configure(
+                "PATCH", f"spaces/office/seats/{seat}", {"kind": "room", "capacity": CAPACITIES[seat]}
+            )
+        limits = {"room_policy": {"daily_minutes": 60 * ROOM_HOURS_A_DAY}, "room_gap_minutes": 15}
+        self.configure("PATCH", "spaces/office", limits | {"policy": {"one_seat_at_a_time": True}})
+
+    def _refusals(self, wanted, booking_id=None):
+        capacity, coming = CAPACITIES[wanted.seat], len(wanted.invited - wanted.declined)
+        others = [each for name, each in self.meetings.items() if name != booking_id]
+        distances = {abs(each.hour - wanted.hour) for each in others if each.seat == wanted.seat}
+        own_rooms = sum(each.owner == wanted.owner and CAPACITIES[each.seat] > 0 for each in others)
+        before = self.meetings.get(booking_id, wanted)
+        reasons = {
+            "seat-taken": 0 in distances,
+            "seated-elsewhere": not capacity and Meeting(wanted.owner, wanted.seat, wanted.hour) in others,
+            "room-gap": capacity and 1 in distances,
+            "too-much-that-day": capacity and own_rooms >= ROOM_HOURS_A_DAY,
+            "not-a-room": coming and not capacity,
+            "over-capacity": capacity and coming >= capacity,
+            "other-kind": bool(capacity) != bool(CAPACITIES[before.seat]),
+        }
+        return {code for code, applies in reasons.items() if applies}
+
+    def _expect(self, answer, wanted, booking_id=None):
+        codes = self._refusals(wanted, booking_id)
+        self.require(
+            answer.code in codes if codes else answer.ok, Invariant.MANUAL, f"room-{answer.code}", codes
+        )
+        self.reach("granted" if answer.ok else answer.code)
+        if answer.ok:
+            self.meetings[answer.body["id"]] = wanted
+        self.cluster.finish_deferred_work()
+        self.require(not (found := violations(self.cluster.state)), Invariant.MANUAL, "rooms", found)
+
+    def _attendees(self, names):
+        return [
+            {"user_id": self.cluster.ids[each]} if each in MEMBERS else {"name": each}
+            for each in sorted(names)
+        ]
+
+    def _pick(self, pick):
+        return pick_from(list(self.meetings.items()), pick)
+
+    @rule(owner=members, seat=seats, hour=hours, names=lists)
+    def book_room(self, owner, seat, hour, names):
+        wanted = Meeting(owner, seat, hour, frozenset(names - {owner}))
+        body = _place(wanted) | {"space_id": "office", "attendees": self._attendees(wanted.invited)}
+        self._expect(self.call(owner, "POST", "bookings", body), wanted)
+
+    @precondition(lambda self: self.meetings)
+    @rule(pick=picks, seat=seats, hour=hours)
+    def move_meeting(self, pick, seat, hour):
+        name, before = self._pick(pick)
+        wanted = replace(before, seat=seat, hour=hour)
+        self._expect(self.call(before.owner, "POST", f"bookings/{name}/move", _place(wanted)), wanted, name)
+
+    @precondition(lambda self: self.meetings)
+    @rule(pick=picks, names=lists)
+    def invite(self, pick, names):
+        name, before = self._pick(pick)
+        invited = frozenset(names - {before.owner})
+        answer = self.call(
+            before.owner, "PUT", f"bookings/{name}/attendees", {"attendees": self._attendees(invited)}
+        )
+        self._expect(answer, replace(before, invited=invited, declined=before.declined & invited), name)
+
+    @precondition(lambda self: self.meetings)
+    @rule(pick=picks, who=members)
+    def decline_or_cancel(self, pick, who):
+        name, before = self._pick(pick)
+        if who == before.owner:
+            assert self.call(who, "POST", f"bookings/{name}/cancel").ok
+            del self.meetings[name]
+            return
+        answer = self.call(who, "POST", f"bookings/{name}/attendees/decline")
+        self.require(answer.ok == (who in before.invited), Invariant.MANUAL, f"decline-{answer.code}")
+        self.reach("declined", answer.ok)
+        self.meetings[name] = replace(before, declined=before.declined | ({who} & before.invited))
+
+    @rule(who=members)
+    def read_bookings(self, who):
+        listed = {each["id"] for each in self.call(who, "GET", "bookings?status=confirmed").body["items"]}
+        expected = {
+            name
+            for name, each in self.meetings.items()
+            if who in {each.owner} | (each.invited - each.declined)
+        }
+        self.require(listed == expected, Invariant.MANUAL, "meetings-listed", (listed, expected))
+
+
+def _place(meeting):
+    return {"seat_id": meeting.seat, "starts_at": f"2026-11-30T{meeting.hour:02}:00:00+03:00"}
