@@ -8,13 +8,12 @@ errors go to standard error.
 from __future__ import annotations
 
 import asyncio
-import functools
 import os
 import secrets
 import signal
 import sys
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 import click
 import msgspec
@@ -49,7 +48,6 @@ AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 
 def everywhere(command: AnyCommand) -> AnyCommand:
     """Give a command `--server` and `--json`. Given twice, the one nearest to the end of the line counts."""
-    command = _with_typed_arguments(command)
     command = click.option(
         "--json",
         "as_json",
@@ -65,17 +63,6 @@ def everywhere(command: AnyCommand) -> AnyCommand:
         callback=_remember(_SERVER),
         help=f"Nodes to ask; any of them will do. [env: {SERVER_ENV}; default: {DEFAULT_SERVERS}]",
     )(command)
-
-
-def _with_typed_arguments(command: AnyCommand) -> AnyCommand:
-    @functools.wraps(command)
-    def resolved(*arguments: Any, **values: Any) -> Any:
-        from deskraft.client.cli import typed_arguments  # it imports this module
-
-        typed_arguments.resolve(click.get_current_context(), values)
-        return command(*arguments, **values)
-
-    return cast("AnyCommand", resolved)
 
 
 def writing(command: AnyCommand) -> AnyCommand:

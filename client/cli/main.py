@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import click
 
-from deskraft.client.cli import completion
+from deskraft.client.cli import completion, typed_arguments
 from deskraft.client.cli.commands.accounts import (
     audit,
     choices,
@@ -119,6 +119,9 @@ COMMANDS: dict[str, click.Command] = {
     "completion": completion.completion,
     "cluster": members.cluster,
 }
+
+for _command in COMMANDS.values():
+    typed_arguments.install(_command)
 
 # The order of `deskraft --help`. Unlisted commands go in the last section.
 SECTIONS: dict[str, tuple[str, ...]] = {

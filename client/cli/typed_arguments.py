@@ -7,6 +7,7 @@ as it is, for the cluster to refuse.
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -30,11 +31,23 @@ MAX_BOOKINGS_SEARCHED = 1_000  # of the caller's newest
 Values = dict[str, Any]
 
 
-def resolve(ctx: click.Context, values: Values) -> None:
-    """Rewrite the values of the current command in place. Raises `click.UsageError` for what is ambiguous."""
-    arguments = _Arguments(ctx.command, values)
-    if arguments.need_cluster():
-        context.run(arguments.resolve)
+def install(command: click.Command) -> None:
+    """Make a command, or all those of a group, resolve their arguments before they run."""
+    if isinstance(command, click.Group):
+        for each in command.commands.values():
+            install(each)
+    callback = command.callback
+    if callback is None:
+        return
+
+    @functools.wraps(callback)
+    def resolved(**values: Any) -> Any:
+        arguments = _Arguments(command, values)
+        if arguments.need_cluster():
+            context.run(arguments.resolve)
+        return callback(**values)
+
+    command.callback = resolved
 
 
 class _Arguments:
