@@ -33,7 +33,7 @@ from deskraft.client._sse import MessageReader
 from deskraft.client.errors import DeskraftError
 from deskraft.client.events import Reset
 from scripts.tools.chaos.passes import PAID_SPACE
-from scripts.tools.chaos.people import FIXED_SPACE, HEAVY_SPACE
+from scripts.tools.chaos.people import FIXED_SPACE, HEAVY_SPACE, ROOM_SPACE
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ProcessCluster
 from scripts.tools.cluster.webhook_failover import complaints
@@ -249,7 +249,9 @@ def _differ(name: str, heard: Sequence[Event], other: str, wanted: Sequence[Even
 def _against_answers(heard: Iterable[Event], operations: Sequence[Operation]) -> list[str]:
     """Every booking and cancellation that was answered has one event, and no event names a booking that nobody has."""
     # The heavy faults' requests are not in the history.
-    heard = [event for event in heard if event.space_id not in (HEAVY_SPACE, PAID_SPACE, FIXED_SPACE)]
+    heard = [
+        event for event in heard if event.space_id not in (HEAVY_SPACE, PAID_SPACE, FIXED_SPACE, ROOM_SPACE)
+    ]
     counts = Counter((event.type.rpartition(".")[2], event.subject.rpartition("/")[2]) for event in heard)
     wrong, there = [], set()
     for operation in operations:

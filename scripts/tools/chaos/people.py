@@ -34,6 +34,7 @@ LOG_INS_UNDER_ABUSE = (
 )
 ATTEMPT_SECONDS = 2.5  # every request is answered within that
 HEAVY_SPACE = "heavy"  # of the heavy member and administrator
+ROOM_SPACE = "rooms"
 FIXED_SPACE = "fixed"  # of the races for a fixed desk
 SPACE_RULES: dict[str, Any] = {
     "id": SPACE,

@@ -39,6 +39,7 @@ from scripts.tools.chaos.packets import missing as missing_spaces
 from scripts.tools.chaos.passes import PassLoad
 from scripts.tools.chaos.people import SPACE_RULES, Diary, Person, Storm
 from scripts.tools.chaos.report import write_report
+from scripts.tools.chaos.rooms import meeting
 from scripts.tools.chaos.wires import Network, on_wires
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
 from scripts.tools.ports import free_ports
@@ -240,7 +241,11 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             _doing(_watch(cluster, at, sights)),
             consuming(cluster, urls, receiver, plan.seed) as consumers,
         ):
-            async with racing(cluster, plan.seconds, at.wrong), asyncio.TaskGroup() as tasks:
+            async with (
+                racing(cluster, plan.seconds, at.wrong),
+                meeting(cluster, plan.seconds, at.wrong),
+                asyncio.TaskGroup() as tasks,
+            ):
                 for person in people:
                     tasks.create_task(person.work())
                 tasks.create_task(passes.work(storm.stopping))

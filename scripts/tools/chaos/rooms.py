@@ -1,0 +1,75 @@
+"""Rooms during a storm: neighbouring hours of a room with a gap are booked at the same moment, each with a guest. At most one may win."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import Counter
+from collections.abc import AsyncIterator, Mapping, Sequence
+from datetime import UTC, datetime, time, timedelta
+
+from deskraft import AsyncClient
+from deskraft.client.errors import DeskraftError
+from deskraft.client.models import Booking, Invitee
+from deskraft.statemachine.versions import SINCE
+from scripts.tools.chaos.people import FIRST_DAY, ROOM_SPACE
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
+from scripts.tools.cluster.raw import PASSWORD
+
+ROOM, ORGANISER = "R1", "organiser"
+MAX_RACES = 100
+
+
+def complaints(bookings: Sequence[Booking], acknowledged: Mapping[str, str]) -> list[str]:
+    """Where the final bookings break a promise. Each one's guest is named after its title; `acknowledged` are titles by booking."""
+    days = Counter(each.starts_at.date() for each in bookings)
+    titles = {each.id: each.subject for each in bookings}
+    return [
+        *(f"the room is booked within its gap on {day}" for day, count in days.items() if count > 1),
+        *(f"the meeting {name} is lost" for name, title in acknowledged.items() if titles.get(name) != title),
+        *(
+            f"the meeting {each.id} has the wrong attendees"
+            for each in bookings
+            if [attendee.name for attendee in each.attendees] != [each.subject]
+        ),
+    ]
+
+
+async def _race(client: AsyncClient, pause_seconds: float, acknowledged: dict[str, str]) -> None:
+    async def book(starts_at: datetime) -> None:
+        title = starts_at.isoformat()
+        with contextlib.suppress(DeskraftError):
+            made = await client.rooms.book(
+                ROOM_SPACE, ROOM, starts_at, subject=title, attendees=[Invitee(name=title)]
+            )
+            acknowledged[made.id] = title
+
+    for number in range(MAX_RACES):
+        day = FIRST_DAY + timedelta(number)
+        await asyncio.gather(*(book(datetime.combine(day, time(hour), UTC)) for hour in (10, 11)))
+        await asyncio.sleep(pause_seconds)
+
+
+@contextlib.asynccontextmanager
+async def meeting(cluster: ProcessCluster, seconds: float, wrong: list[str]) -> AsyncIterator[None]:
+    """Race while the body runs, which takes about `seconds`; then add the complaints to `wrong`."""
+    await cluster.wait_for_version(SINCE["BookRoom"])
+    async with AsyncClient(cluster.urls) as admin:
+        await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        await admin.premises.create(
+            ROOM_SPACE, name="Rooms", timezone="UTC", opens="08:00", closes="20:00", slot_minutes=60, seats=[ROOM]
+        )  # fmt: skip
+        await admin.premises.revise_seat(ROOM_SPACE, ROOM, kind="room", capacity=2)
+        await admin.premises.revise(ROOM_SPACE, room_gap_minutes=15)
+    async with AsyncClient(cluster.urls) as client:  # the gap does not bind administrators
+        await client.register(ORGANISER, PASSWORD)
+        await client.login(ORGANISER, PASSWORD)
+        acknowledged: dict[str, str] = {}
+        task = asyncio.create_task(_race(client, max(0.3, seconds / MAX_RACES), acknowledged))
+        try:
+            yield
+        finally:
+            task.cancel()
+            (end,) = await asyncio.gather(task, return_exceptions=True)
+        wrong += [f"the races for a room ended: {end!r}"] if isinstance(end, Exception) else []
+        wrong += complaints([each async for each in client.history()], acknowledged)
