@@ -260,9 +260,9 @@ def people(text: str) -> None:
 @limit_options
 @context.writing
 def limits(space_id: str, empty_minutes: int | None, **given: Any) -> None:
-    """Set or show the limits for the rooms of a space; 0 turns one off. For administrators.
+    """Set or show the limits for the rooms of a space.
 
-    The limits for desks do not apply to rooms.
+    For administrators. 0 turns a limit off. The limits for desks do not apply to rooms.
 
     \b
     Example:
