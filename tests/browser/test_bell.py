@@ -78,7 +78,7 @@ async def test_colleagues_and_what_waits_for_approval(node: Node, open_page: Ope
     await node.register("carol")
     await page.get_by_role("button", name="Notifications: 2 new").click()
     told = page.locator("#bell-list li")
-    await expect(told.filter(has_text="bob has booked: Desk A1")).to_contain_text("And 1 more.")
+    await expect(told.filter(has_text="bob booked a desk: Desk A1")).to_contain_text("And 1 more.")
     await expect(told.filter(has_text="1 booking needs approval: ")).to_be_visible()
     await assert_accessible(page)
 
