@@ -11,7 +11,8 @@ one. The exception is a later start on another date: a booking counts on the dat
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import TypeVar
 
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.archive.store import rooms_key
@@ -37,6 +38,7 @@ SHORT_VISIT_CELLS = 3  # a cancelled booking that ran no longer counts in minute
 
 Range = tuple[int, int]  # half-open, of cells
 Place = tuple[str, str, int, int]  # a booking's id, its space, and a range
+_Placed = TypeVar("_Placed", Booking, BookSeat)
 
 
 class Change:
@@ -58,8 +60,17 @@ class Change:
         beside: Sequence[BookSeat] = (),
     ) -> None:
         self.tables, self.context, self.actor_id, self.user_id = tables, context, actor_id, user_id
-        self.policy, self.want, self.beside = policy, want, beside
+        self.policy, self.want = policy, want
         self.room = tables.spaces.is_room(want.space_id, want.seat_id)
+        self.beside = [
+            (
+                each.booking_id,
+                each.space_id,
+                each.start_cell,
+                each.start_cell + each.slots * each.grid.slot_cells,
+            )
+            for each in self.alike(beside)
+        ]
         self.start, self.end = start, end = range_of(want)
         self.leaving_id = "" if leaving is None else leaving.id
         self.had = had = leaving if leaving is not None and leaving.space_id == want.space_id else None
@@ -73,28 +84,29 @@ class Change:
         rooms = self.tables.spaces.rooms
         return not rooms or (place.seat_id in rooms.get(place.space_id, ())) == self.room
 
+    def alike(self, places: Iterable[_Placed]) -> Iterable[_Placed]:
+        """Those of the wanted kind. Without rooms that is all of them, at no cost."""
+        return filter(self.is_alike, places) if self.tables.spaces.rooms else places
+
     def gains_in(self, first: int, last: int) -> bool:
         """Whether any of the gained time lies in a range."""
         return any(start < last and first < end for start, end in self.gained)
 
-    def other_places(self, first: int, last: int, *, used: bool = False) -> Iterator[Place]:
+    def other_places(self, first: int, last: int, *, used: bool = False) -> list[Place]:
         """What else the user holds that touches a range, in any space. `used`: and what they used of cancelled bookings in this space."""
         tables, user_id = self.tables, self.user_id
         places = [
             (each.id, each.space_id, each.start_cell, each.end_cell)
-            for each in bookings_of(tables, user_id, first, last)
-            if self.is_alike(each)
+            for each in self.alike(bookings_of(tables, user_id, first, last))
         ]
-        places += [
-            (each.booking_id, each.space_id, *range_of(each)) for each in self.beside if self.is_alike(each)
-        ]
+        places += self.beside
         for booking_id, place in tables.requests.approved_of(user_id).items():
             if self.is_alike(place):
                 places.append((booking_id, place.space_id, place.start_cell, place.end_cell))
         for each in tables.bookings.partly_used(user_id, self.want.space_id) if used else ():
             if used_cells(each) > SHORT_VISIT_CELLS and self.is_alike(each):
                 places.append((each.id, each.space_id, each.start_cell, each.cancelled_at_ms // CELL_MS))
-        return (each for each in places if each[2] < last and first < each[3] and each[0] != self.leaving_id)
+        return [each for each in places if each[2] < last and first < each[3] and each[0] != self.leaving_id]
 
     def quotas(self) -> Iterator[tuple[Code, int, Range]]:
         """The quotas that are set: the refusal, the limit in minutes, and the period in which the place starts."""
@@ -134,7 +146,9 @@ class Change:
         others += tables.archive.used_cells(
             user_id, rooms_key(space_id) if self.room else space_id, first, last
         )
-        others += sum(counted(each.space_id, *range_of(each)) for each in self.beside if self.is_alike(each))
+        others += sum(
+            [end - start for _, at, start, end in self.beside if at == space_id and first <= start < last]
+        )
         used = tables.bookings.partly_used(user_id, space_id)
         others += sum(
             used_cells(each) for each in used if first <= each.start_cell < last and self.is_alike(each)
@@ -215,16 +229,11 @@ def _too_many_live(change: Change) -> Breach | None:
         return None
     # The index forgets what is over, so it is asked by log time; a read's clock may be ahead of that.
     ahead = [bookings.by_id[each] for each in bookings.upcoming_of(change.user_id, change.tables.now_ms)]
-    change.context.work += len(ahead) // 3
+    change.context.work += len(ahead) // 2
     now_cell = change.context.now_ms // CELL_MS
-    ends = sorted(
-        each.end_cell
-        for each in filter(change.is_alike, ahead)
-        if each.space_id == space_id and each.end_cell > now_cell
-    )
-    beyond = (
-        len(ends) + sum(each.space_id == space_id for each in filter(change.is_alike, change.beside)) - limit
-    )
+    alike = change.alike(ahead)
+    ends = sorted([each.end_cell for each in alike if each.space_id == space_id and each.end_cell > now_cell])
+    beyond = len(ends) + [each[1] for each in change.beside].count(space_id) - limit
     if beyond < 0:
         return None
     # As many have to end, and one more.

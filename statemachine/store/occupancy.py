@@ -88,6 +88,8 @@ class Occupancy:
 
     def is_blocked(self, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> bool:
         """Whether the seat cannot be booked at some cell of `[start_cell, end_cell)`: it is out of service, or a fixed desk."""
+        if not (self._outages or self.assignments.by_id):
+            return False
         return self.out_of_service(space_id, seat_id, start_cell, end_cell) or bool(
             self.assignments.held_cells(space_id, seat_id, start_cell, end_cell)
         )

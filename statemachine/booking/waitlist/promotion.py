@@ -24,7 +24,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 ATTEMPT_WORK = 10  # of trying an entry, before any seat
 VERDICT_WORK = 20  # without the bookings that the policies look at
-SEAT_WORK = 2  # of a seat that is not booked
+SEAT_WORK = 3  # of a seat that is not booked
 
 
 def matching_seats(tables: Tables, waiter: WaitlistEntry) -> int:
