@@ -20,10 +20,10 @@ from deskraft.api.accounts.users.schemas import ChangePasswordBody, EraseBody
 from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.booking.moves import step_view
 from deskraft.api.booking.passes.views import passes_of
-from deskraft.api.booking.rooms.attending import attended_by
 from deskraft.api.booking.series.routes import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.assignments import assignment_view

@@ -17,11 +17,11 @@ from aiohttp import web
 from deskraft.api.auth.booking_lookup import visible_booking
 from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.attendees import invitations_of
+from deskraft.api.booking.bookings.attending import SEPARATOR, Page, attended_by, merged_page
 from deskraft.api.booking.bookings.history import bookings_of_user
 from deskraft.api.booking.bookings.resolve import booking_command
 from deskraft.api.booking.bookings.schemas import BookingBody, ForWhomBody, NoteBody, ReasonBody
-from deskraft.api.booking.rooms.attending import SEPARATOR, Page, attended_by, merged_page
-from deskraft.api.booking.rooms.schemas import invitations_of
 from deskraft.api.core.bodies import MAX_NAME_CHARACTERS, Body
 from deskraft.api.core.content import FOR_EVER, Content
 from deskraft.api.core.endpoint import (

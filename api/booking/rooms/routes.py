@@ -6,9 +6,9 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.bookings.attendees import AttendeesBody, invitations_of
 from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_answer
 from deskraft.api.booking.people_search import matching_people
-from deskraft.api.booking.rooms.schemas import AttendeesBody, invitations_of
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.responses import json_answer
 from deskraft.api.core.routes import Routes

@@ -15,8 +15,8 @@ import hashlib
 
 from msgspec.structs import replace
 
+from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import bookings_of_user
-from deskraft.api.booking.rooms.attending import attended_by
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.serializers import seats_shown, subject_of
