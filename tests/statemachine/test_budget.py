@@ -14,12 +14,14 @@ from deskraft.statemachine.booking.bookings import placement
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.policies import answer_due_ms
 from deskraft.statemachine.booking.series.model import BookSeries, GiveUpDays, MoveSeries
 from deskraft.statemachine.booking.waitlist import promotion
 from deskraft.statemachine.booking.waitlist import refit as waitlist_refit
 from deskraft.statemachine.booking.waitlist.fitting import fitted, is_fit
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.limits import MAX_DECLINED_SEATS
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Policy, PutSeat, SeatDetails, SpaceRules
@@ -47,8 +49,11 @@ def could_have(state, waiter, seat_id):
     context = ApplyContext(state.index, state.now_ms)
     want = replace(fitted(state, waiter).want, seat_id=seat_id)
     standing = state.accounts.standings.get(waiter.user_id)
+    # A request that staff has declined is not made again.
+    declined = seat_id in waiter.declined_seats or len(waiter.declined_seats) >= MAX_DECLINED_SEATS
     return (
         waiter.status == "waiting"
+        and not (declined and answer_due_ms(state, waiter.user_id, waiter.user_id, want))
         and placement.would_take(state, waiter, seat_id)
         and not (standing and standing.blocked_at_ms)
         and decision.decide(state, context, waiter.user_id, want) is None

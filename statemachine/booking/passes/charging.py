@@ -43,7 +43,8 @@ class Payer:
     ) -> None:
         self._tables, self._context, self._actor_id, self._user_id = tables, context, actor_id, user_id
         self._want, self._leaving = want, leaving
-        self._trial, self._beside = (beside, ()) if isinstance(beside, Transaction) else (None, beside)
+        self._trial = beside if isinstance(beside, Transaction) else None
+        self._beside: Sequence[BookSeat] = () if isinstance(beside, Transaction) else beside
         self.tariff = Tariff(tables, user_id, want.space_id)
         self._known: dict[object, Breach | None] = {}
 
