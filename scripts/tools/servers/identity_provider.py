@@ -18,6 +18,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from jwt.algorithms import ECAlgorithm
 from yarl import URL
 
+from deskraft.api.accounts.sso.relying_party import PROVIDER_SECONDS
+
 CLIENT_SECRET = "what-only-the-provider-knows"
 ANSWER_SECONDS = 5.0
 
@@ -101,7 +103,8 @@ async def sign_on(
     """A flow that begins at one node and ends at another of the same host: "ok", the code of a problem, or an odd status."""
     url = URL(f"{first}/api/v1/auth/oidc/{provider}/start")
     async with aiohttp.ClientSession(
-        cookie_jar=aiohttp.CookieJar(unsafe=True), timeout=aiohttp.ClientTimeout(ANSWER_SECONDS)
+        cookie_jar=aiohttp.CookieJar(unsafe=True),
+        timeout=aiohttp.ClientTimeout(PROVIDER_SECONDS + ANSWER_SECONDS),
     ) as browser:
         while url.absolute:
             if url.path.endswith("/callback"):
