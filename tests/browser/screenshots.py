@@ -16,12 +16,16 @@ import sys
 import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
+from datetime import date
 from pathlib import Path
 from typing import NamedTuple
 
+import yaml
 from PIL import Image
 from playwright.async_api import Browser, Page, StorageState, async_playwright, expect
 
+from deskraft.demo import SAMPLE
+from deskraft.demo_world import furnish
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
@@ -30,7 +34,7 @@ from scripts.tools.cluster.cluster import (
     ProcessCluster,
     running_cluster,
 )
-from tests.browser.booking import date_of, set_hours, tile
+from tests.browser.booking import date_of, day_after, set_hours, tile
 from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, log_in
 from tests.browser.people import PASSWORD
 from tests.browser.world import CLUSTER, World
@@ -219,6 +223,25 @@ async def lively(cluster: ProcessCluster) -> AsyncIterator[None]:
             await asking
 
 
+async def take_demo(browser: Browser, folder: Path) -> int:
+    """The README's picture: the sample office of the demo on a working day."""
+    spaces = yaml.safe_load(SAMPLE.read_text(encoding="utf-8"))["bootstrap"]["spaces"]
+    dates = (date_of(day_after(days)) for days in range(1, 8))
+    tuesday = next(each for each in dates if date.fromisoformat(each).weekday() == 1)
+    shot = Shot("demo", f"book?space=hq&date={tuesday}", "en", admin=True)
+    with tempfile.TemporaryDirectory(prefix="screenshots-") as name:
+        async with running_cluster(Path(name), spaces=spaces, extra={"cluster": "demo"}) as cluster:
+            await cluster.wait_for_leader()
+            await furnish(cluster.urls, ADMIN_LOGIN, ADMIN_PASSWORD)
+            page = await Visitors(browser, cluster.urls[0]).page(shot)
+            await go(page, shot)
+            await set_hours(page, "10:00", "14:00")
+            await page.set_viewport_size({"width": 1280, "height": 900})
+            size = await take(page, shot, folder)
+            await page.context.close()
+    return size
+
+
 async def main(folder: Path) -> int:
     """0: all are taken, and small enough."""
     if CHROMIUM is None:
@@ -232,6 +255,7 @@ async def main(folder: Path) -> int:
                 executable_path=CHROMIUM, chromium_sandbox=os.getuid() != 0
             )
             size = await take_all(browser, cluster, folder)
+            size += await take_demo(browser, folder)
             await browser.close()
     print(f"{size:>8,}  together, of {MOST_BYTES:,} at most")
     return 0 if size <= MOST_BYTES else 1

@@ -64,6 +64,7 @@ export function personPicker({ guests }) {
     timer = setTimeout(() => search().catch(report), PAUSE_MS);
   });
 
+  /** @returns {Promise<any>} */
   async function read() {
     await search();
     const chosen = list.querySelector(":checked")?.getAttribute("value");

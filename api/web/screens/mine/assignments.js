@@ -74,10 +74,12 @@ export async function releaseAll(assignments, from, last) {
 
 /** A range that was given away, cut into runs that are free and runs that are booked. */
 function runsOf({ first, last, booked }) {
+  /** @type {any[]} */
   const runs = [];
   for (let day = first; day <= last; day = daysAfter(day, 1)) {
     const isBooked = booked.includes(day);
-    if (runs.at(-1)?.isBooked === isBooked) runs.at(-1).last = day;
+    const previous = runs.at(-1);
+    if (previous?.isBooked === isBooked) previous.last = day;
     else runs.push({ first: day, last: day, isBooked });
   }
   return runs;

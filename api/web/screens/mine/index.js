@@ -32,6 +32,7 @@ let known = { user: null, data: null, at: 0 }; // the last reading, for when the
 
 function show(container) {
   const view = {
+    /** @type {any} */
     data: null,
     shown: SHOWN_AT_FIRST,
     seen: new Map(),
