@@ -338,8 +338,11 @@ async def test_a_room_costs_its_time_and_gives_back_what_is_left(office: Office)
     await office.go_to(1, 12, 10)
     await office.post(meeting + "/end", token=office.alice)
     assert await hours() == [0, 1]
-    await office.post(await office.book(2, 10, "B1") + "/move", {"seat_id": "A1"}, office.alice)
-    assert await office.totals("balance") == [4 + 1]
+    later = await office.book(2, 10, "B1")
+    await office.post(later + "/move", {"seat_id": "A1"}, office.alice, status=422)  # a room stays a room
+    assert await hours() == [0, 0]
+    await office.post(later + "/cancel", token=office.alice)
+    assert await office.totals("balance") == [5 + 1]
 
 
 async def test_archiving_keeps_the_totals_and_forgets_the_payment(office: Office) -> None:

@@ -24,6 +24,7 @@ ITEM = {
     "guest": None,
     "note": "quiet, please",
     "seat_unavailable": False,
+    "assignment_id": None,
 }
 
 

@@ -30,6 +30,16 @@ async def changed(call, reads):
             then, now = (
                 [line for line in lines if not line.startswith(BUSY_STATUS)] for lines in (then, now)
             )
+        if (
+            before.path == "/admin/mail-texts"
+        ):  # the built-in wording belongs to the program, not to the stored data
+            then, now = (
+                [
+                    {key: text for key, text in item.items() if not key.startswith("usual_")}
+                    for item in each["items"]
+                ]
+                for each in (then, now)
+            )
         found += differences(then, now, f"{before.user} {before.path}")
     return found
 
