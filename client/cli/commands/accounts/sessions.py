@@ -39,7 +39,7 @@ def login(login: str | None, sso: bool, provider: str) -> None:
         await client.cluster()  # so that the session is kept for every node and not only for the one asked
         if login is None:
             return (await client.login_sso(open_browser, provider)).login
-        return (await client.login(login, secret)).login
+        return (await client.login(login.strip(), secret)).login
 
     name = context.run(work)
     message = f"Logged in as {name}. See the free seats with: deskraft seats{context.server_option()}"
