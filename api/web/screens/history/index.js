@@ -175,7 +175,7 @@ function draw(view, focused) {
   else if (!view.next)
     view.list.append(
       empty(
-        say(query(view).size ? "history.noneSuch" : "history.none"),
+        say(Object.values(view.filter).some(Boolean) ? "history.noneSuch" : "history.none"),
         el("a", { class: "button main", href: "#/book", text: say("mine.book") }),
       ),
     );
