@@ -59,7 +59,7 @@ SETTLE_SECONDS = 2  # a browser that has just started is busy with itself
 # Taken in the page, after the frame that shows the day: asking from outside would add the time between two looks.
 NOTE_THE_DAY = """
 globalThis.dayShown = new Promise((done) => new MutationObserver((_, observer) => {
-    if (!document.querySelector("[role=gridcell][data-state=free]")) return;
+    if (!document.querySelector("[data-state=free]")) return;
     observer.disconnect();
     requestAnimationFrame(() => setTimeout(() => done(performance.now())));
 }).observe(document, { childList: true, subtree: true }));
