@@ -33,6 +33,12 @@ class SeatDayView(Struct, frozen=True):
     id: str
     label: str
     slots: list[SlotState]
+    gaps: Annotated[
+        tuple[int, ...],
+        Meta(
+            description="Indexes of a room's `taken` slots that only keep its bookings apart. Left out if none."
+        ),
+    ] = ()
 
 
 class RunningSlotView(Struct, frozen=True):

@@ -34,7 +34,9 @@ class Office:
         return await good(await self.node.get(path, token or self.alice))
 
     async def book(self, seat_id="A1", hour=10, day=1, token=None, **more):
-        made = await booked(self.node, token or self.alice, seat_id=seat_id, starts_at=at(hour, day), **more)
+        made = await booked(
+            self.node, token or self.alice, **{"seat_id": seat_id, "starts_at": at(hour, day)} | more
+        )
         return f"{BOOKINGS}/{made['id']}"
 
     async def refused(self, code, seat_id="A1", hour=10, day=1, token=None, status=409, **more):
@@ -125,6 +127,44 @@ async def test_the_gap_keeps_bookings_of_a_room_apart(office):
     await expect_problem(
         await office.node.post(f"{BOOKINGS}/basket", {"items": items}, office.bob), 409, "room-gap"
     )
+
+
+async def row_of(office, seat_id, day=1):
+    page = await office.get(f"/api/v1/spaces/hq/availability?date=2026-12-{day:02}", office.bob)
+    return page, next(each for each in page["seats"] if each["id"] == seat_id)
+
+
+@pytest.mark.parametrize("gap", [0, 1, 60, 61, 11 * 60, 24 * 60])
+async def test_a_slot_of_a_room_is_free_exactly_when_it_can_be_booked(office, gap):
+    await office.set(room_gap_minutes=gap)
+    for day in (1, 3):
+        await row_of(office, "A1", day)  # so that a cached day has to notice the days around it
+    await office.book("A1", 8, 2)
+    await office.book("A1", 21, 2, token=office.admin)
+    await office.book("A2", 12, 2)
+    assert (await row_of(office, "A2", 2))[1]["slots"].count("taken") == 1
+    for day in (1, 2, 3):
+        page, row = await row_of(office, "A1", day)
+        refused = {}
+        for number, slot in enumerate(page["slots"]):
+            body = {"space_id": "hq", "seat_id": "A1", "starts_at": slot["starts_at"]}
+            answer = await office.node.post(BOOKINGS, body, office.bob)
+            made = await answer.json()
+            if answer.status == 201:
+                await good(await office.node.post(f"{BOOKINGS}/{made['id']}/cancel", None, office.bob))
+            else:
+                refused[number] = made["type"].rpartition(":")[2]
+        assert row["slots"] == ["taken" if each in refused else "free" for each in range(14)]
+        assert row.get("gaps", []) == [each for each, code in refused.items() if code == "room-gap"]
+
+
+async def test_the_running_slot_in_a_gap_is_not_offered(office):
+    await office.set(room_gap_minutes=15)
+    await office.book("A1", 11)
+    office.node.replica.set_clock("2026-12-01T10:10:00+03:00")
+    office.bob = (await office.node.tokens("bob"))["access_token"]
+    assert (await row_of(office, "A1"))[0]["running"]["free"] == ["A2", "A3", "B1"]
+    assert await office.rooms("time=10:00&here=true", office.bob) == ["B1"]
 
 
 async def test_a_cancellation_serves_who_waits_beside_it(office):

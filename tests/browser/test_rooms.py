@@ -110,3 +110,24 @@ async def test_an_administrator_makes_a_room_and_sets_its_gap(node, open_page):
     space = await good(await node.get("/api/v1/spaces/hq"))
     assert (space["room_gap_minutes"], space["room_policy"]["longest_minutes"]) == (15, 480)
     assert space["policy"]["longest_minutes"] is None
+
+
+async def test_a_gap_is_taken_except_for_the_booking_that_causes_it(node, open_page):
+    office = await Office().open(node)
+    await office.set(room_gap_minutes=15)
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
+    await set_hours(page, "11:00", "12:00")
+    await expect(tile(page, "B1")).to_have_attribute("data-state", "free")
+    guests = [{"name": name} for name in ("Vera", "Oleg", "Ada")]
+    await office.book("B1", starts_at=f"{MONDAY}T10:00:00+03:00", attendees=guests)
+    await expect(tile(page, "B1")).to_have_attribute("data-state", "taken")
+    invited = [{"user_id": office.alice_id}]
+    await office.book("B1", token=office.bob, starts_at=f"{MONDAY}T13:00:00+03:00", attendees=invited)
+
+    await page.goto(f"{page.url.partition('#')[0]}#/mine/week?date={MONDAY}")
+    await expect(page.locator(".own-week .invited")).to_contain_text("13:00")
+    await page.locator("button[data-booking]").click()
+    for time, is_offered in (("09", True), ("11", True), ("12", False), ("14", False), ("15", True)):
+        chip = page.locator(f"dialog [name=move-time][value^='{MONDAY}T{time}']")
+        await expect(chip).to_be_enabled(enabled=is_offered)
+    await expect(page.locator("dialog [name=move-seat]")).to_have_count(1)  # A1 is too small

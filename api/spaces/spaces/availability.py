@@ -8,7 +8,8 @@ Whatever makes a row differ between readers must be in `Viewer`, or be keyed by 
 Whatever else a row shows must change either the seat's occupancy bits, the space's assignments or its revision.
 
 A slot is `past` once it has begun, booked or not; else `mine` or `taken`, by a booking or as a fixed desk; else `closed` while the seat is out of
-service; else `reserved` while its zone is for groups that the reader is not in; else `free`. A day on which the space is closed has no slots.
+service; else `reserved` while its zone is for groups that the reader is not in; else `taken`, and listed in `gaps`, where a room stays empty
+between bookings; else `free`. A day on which the space is closed has no slots.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from deskraft.api.core.local_time import instant_of_cell, window_of, zone_of
 from deskraft.api.spaces.spaces.reader_limits import limits_json
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.policies import MINUTE_MS, closed_zones
+from deskraft.statemachine.booking.rooms.limits import cells_near_bookings, gap_cells
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Attribute, Space, ZoneRules
@@ -76,6 +78,7 @@ class _Seat(NamedTuple):
     zone: str
     days: SeatDays
     assigned: int  # the cells at which it is a fixed desk
+    gap: int  # how many cells it stays empty between bookings
 
 
 class DayPage:
@@ -108,6 +111,7 @@ class DayPage:
                 "" if (details := state.spaces.details_of(space.id, seat.id)) is None else details.zone,
                 days,
                 state.assignments.held_cells(space.id, seat.id, edges[0], edges[-1]),
+                gap_cells(state, space.id, seat.id),
             )
             for seat, (_, days) in zip(space.seats, self._listed, strict=True)
             if wanted.has(state, space.id, seat.id)
@@ -121,7 +125,10 @@ class DayPage:
         self._first_day, self._first_bit = divmod(window.start_cell, CELLS_PER_DAY)
         self._last_day = (max(edges[-1] - 1, window.start_cell)) // CELLS_PER_DAY
         self._name = (space.id, day, wanted, space.revision)
-        self._days = [(each, day_name(space.id, each)) for each in range(self._first_day, self._last_day + 1)]
+        gap = max((seat.gap for seat in seats), default=0)  # it may reach in from the days around
+        last_day = max(self._last_day, (edges[-1] - 1 + gap) // CELLS_PER_DAY)
+        watched = range((window.start_cell - gap) // CELLS_PER_DAY, last_day + 1)
+        self._days = [(each, day_name(space.id, each)) for each in watched]
         self._bitmaps = self._read_bitmaps()  # as they were at the log index `_checked`
         self._checked = state.index
         self._block_changed = [state.index] * len(self._blocks)
@@ -203,13 +210,12 @@ class DayPage:
         begun, count, cells = viewer.begun, self._slot_count, self._slot_cells
         closed = {zone: (released, hidden) for zone, released, hidden in viewer.closed}
         texts = []
-        for seat_id, text, out, zone, days, assigned in seats:
+        for seat_id, text, out, zone, days, assigned, gap in seats:
             released, hidden = closed.get(zone, (count, False))
             if hidden and seat_id not in mine:
                 continue
-            row = _row(
-                count, cells, begun, self._taken(days) | assigned & ~out, mine.get(seat_id, 0), out, released
-            )
+            taken, near = self._taken(days) | assigned & ~out, gap and self._near(days, gap)
+            row = _row(count, cells, begun, taken, mine.get(seat_id, 0), out, released, near)
             texts.append(text + row + b"}")
         return b",".join(texts)
 
@@ -231,6 +237,7 @@ class DayPage:
                     for seat in seats
                     if seat.zone not in reserved
                     and not (seat.out | seat.assigned | self._taken(seat.days)) & mask
+                    and not (seat.gap and self._near(seat.days, seat.gap) & mask)
                 ]
                 piece = kept.keep((name, number), Content(msgspec.json.encode(free)[1:-1]), index)
             if piece.body:
@@ -246,6 +253,11 @@ class DayPage:
             for later in range(1, self._last_day - self._first_day + 1):
                 bits |= days.get(self._first_day + later, 0) << later * CELLS_PER_DAY
         return bits >> self._first_bit
+
+    def _near(self, days: SeatDays, gap: int) -> int:
+        """The cells of a room that its gap keeps empty; bit 0 is the beginning of the window."""
+        end_cell = self._start_cell + self._slot_count * self._slot_cells
+        return cells_near_bookings(days, self._start_cell, end_cell, gap)
 
     def _begun(self, now_ms: int) -> int:
         """How many slots have begun."""
@@ -290,9 +302,11 @@ def _assigned_cells(state: State, space_id: str, start_cell: int, end_cell: int)
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_ROWS)  # most seats look alike
-def _row(count: int, slot_cells: int, begun: int, taken: int, mine: int, out: int, released: int) -> bytes:
-    """The states of a seat's slots, as JSON."""
-    states = ["past"] * begun
+def _row(
+    count: int, slot_cells: int, begun: int, taken: int, mine: int, out: int, released: int, near: int
+) -> bytes:
+    """The states of a seat's slots as JSON, and the member `gaps` if there are any."""
+    states, gaps = ["past"] * begun, []
     for number in range(begun, count):
         mask = (1 << slot_cells) - 1 << number * slot_cells
         if mine & mask:
@@ -303,9 +317,12 @@ def _row(count: int, slot_cells: int, begun: int, taken: int, mine: int, out: in
             states.append("closed")
         elif number >= released:
             states.append("reserved")
+        elif near & mask:
+            states.append("taken")
+            gaps.append(number)
         else:
             states.append("free")
-    return msgspec.json.encode(states)
+    return msgspec.json.encode(states) + (b',"gaps":' + msgspec.json.encode(gaps) if gaps else b"")
 
 
 class DayPages:

@@ -9,7 +9,7 @@ from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.policies import Breach, range_of
 from deskraft.statemachine.record import CELL_MINUTES
 from deskraft.statemachine.spaces.spaces.model import Limit
-from deskraft.statemachine.store.occupancy import cells_between
+from deskraft.statemachine.store.occupancy import SeatDays, cells_between
 from deskraft.statemachine.store.tables import Tables
 
 
@@ -24,6 +24,16 @@ def gap_cells(tables: Tables, space_id: str, seat_id: str) -> int:
     if not tables.spaces.is_room(space_id, seat_id):
         return 0
     return -(-tables.spaces.rules[space_id].room_gap_minutes // CELL_MINUTES)
+
+
+def cells_near_bookings(days: SeatDays, start_cell: int, end_cell: int, gap: int) -> int:
+    """The cells of `[start_cell, end_cell)` that are booked or at most `gap` cells from a booked one; bit 0 is `start_cell`."""
+    bits, width = cells_between(days, start_cell - gap, end_cell + gap), 1
+    while width <= 2 * gap:  # each bit stands for `width` cells from its own on
+        step = min(width, 2 * gap + 1 - width)
+        bits |= bits >> step
+        width += step
+    return bits & ((1 << end_cell - start_cell) - 1)
 
 
 def move_breach(tables: Tables, booking: Booking, want: BookSeat) -> Breach | None:

@@ -242,12 +242,13 @@ export class ActionBar {
         later.slots !== 0 && [
           forWhom,
           place.seat_id && this.button("book.wait-seat", () => wait(place.seat_id)),
-          this.button(
-            "book.wait-any",
-            () => wait(null),
-            "quiet",
-            what ? { text: say("book.wait-with", { what }) } : {},
-          ),
+          !day.rows[day.rowOf.get(place.seat_id)]?.seat.capacity &&
+            this.button(
+              "book.wait-any",
+              () => wait(null),
+              "quiet",
+              what ? { text: say("book.wait-with", { what }) } : {},
+            ),
         ],
         place.seat_id && this.week(place),
       ),

@@ -52,9 +52,10 @@ export class Day {
         (turns(at) ? ` ${offsets[at]}` : ""),
     }));
     const known = new Map(space.seats.map((seat) => [seat.id, seat]));
-    this.rows = answer.seats.map(({ id, label, slots }) => ({
+    this.rows = answer.seats.map(({ id, label, slots, gaps }) => ({
       seat: known.get(id) || { id, label, zone: null, attributes: [], outages: [] },
       states: slots,
+      gaps,
     }));
     this.rowOf = new Map(this.rows.map(({ seat }, row) => [seat.id, row]));
   }
@@ -203,10 +204,12 @@ export class Day {
   /**
    * A place has become `taken`, `mine` or `free`. Answers the cells that changed, or null when this cannot be
    * told without asking: a slot that is freed in part may be taken by somebody else in its other part (after
-   * the slots of the space got another length), and a seat of a zone for groups may be kept for them.
+   * the slots of the space got another length), and a seat of a zone for groups may be kept for them. A room's
+   * gap reaches other slots.
    */
   put(place, state) {
     const row = this.rowOf.get(place.seat_id);
+    if (this.space.room_gap_minutes && this.rows[row]?.seat.capacity) return null;
     const columns = row === undefined ? null : this.columns(place);
     if (!columns) return [];
     const [begins, ends] = [Date.parse(place.starts_at), Date.parse(place.ends_at)];
@@ -247,6 +250,7 @@ export class Day {
     this.maxMinutes = other.maxMinutes;
     const changed = [];
     for (const [row, mine] of this.rows.entries()) {
+      mine.gaps = other.rows[row].gaps;
       for (const [column, state] of mine.states.entries()) {
         const now = other.rows[row].states[column];
         if (state === now && !limited[column]) continue;
@@ -285,9 +289,33 @@ export class Day {
     offered.length = Math.min(offered.length, MAX_NEAR);
     const others = this.rows
       .map((_, at) => (row + 1 + at) % this.rows.length)
+      .filter((at) => !this.rows[at].seat.capacity === !this.rows[row].seat.capacity)
       .filter((at) => at !== row && this.over(at, first, last) === "free");
     return [...offered, ...others.slice(0, MAX_NEAR).map((at) => this.place(at, first, last))];
   }
+}
+
+/** Whether a booking can move to a seat: a desk to a desk, a room to a room that holds its attendees. */
+export function suits(space, booking, seat) {
+  const isRoom = space.seats.some((each) => each.id === booking.seat_id && each.capacity);
+  if (!isRoom || !seat?.capacity) return !isRoom && !seat?.capacity;
+  const invited = (booking.attendees ?? []).filter((each) => each.status === "invited");
+  return seat.id === booking.seat_id || invited.length < seat.capacity;
+}
+
+/** The states of a seat of `availability` for a booking that moves: a gap that only it causes is free. */
+export function statesFor(space, booking, slots, { id, slots: states, gaps }) {
+  if (id !== booking.seat_id || !gaps?.length) return states;
+  const isNear = (one, other, ms) =>
+    Date.parse(one.starts_at) < Date.parse(other.ends_at) + ms &&
+    Date.parse(other.starts_at) < Date.parse(one.ends_at) + ms;
+  const gapMs = space.room_gap_minutes * 60_000;
+  const others = slots.filter(
+    (slot, at) => ["taken", "mine"].includes(states[at]) && !gaps.includes(at) && !isNear(slot, booking, 0),
+  );
+  const isOwnGap = (slot) =>
+    isNear(slot, booking, gapMs) && !others.some((each) => isNear(slot, each, gapMs));
+  return states.map((state, at) => (gaps.includes(at) && isOwnGap(slots[at]) ? "free" : state));
 }
 
 /** Whether a space stays open over the midnight after a date. */
@@ -312,6 +340,7 @@ export function withNight(day, next) {
     seats: day.seats.map((seat, row) => ({
       ...seat,
       slots: [...seat.slots, ...next.seats[row].slots.slice(0, early)],
+      gaps: [...(seat.gaps ?? []), ...(next.seats[row].gaps ?? []).map((at) => at + day.slots.length)],
     })),
   };
 }

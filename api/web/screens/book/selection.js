@@ -8,7 +8,7 @@ import { longestMinutes } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 import { memberParts, NOWHERE } from "./actions.js";
-import { covers } from "./day.js";
+import { covers, statesFor, suits } from "./day.js";
 import * as requests from "./requests.js";
 import { usualHours } from "./usual.js";
 
@@ -62,9 +62,10 @@ export class Selection {
   can(row, column) {
     const { actions, day, date, space, feed } = this.screen;
     if (actions.sending || day.date !== date || day.space.id !== space.id) return false; // another day is on its way
-    const state = day.rows[row].states[column];
-    if (!actions.moving) return state === "free";
-    if (column === day.running) return false;
+    const { seat, states, gaps } = day.rows[row];
+    if (!actions.moving) return states[column] === "free";
+    if (column === day.running || !suits(space, actions.moving, seat)) return false;
+    const state = statesFor(space, actions.moving, day.slots, { id: seat.id, slots: states, gaps })[column];
     return state === "free" || (state === "mine" && feed.bookingAt(row, column)?.id === actions.moving.id);
   }
 

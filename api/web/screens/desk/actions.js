@@ -32,18 +32,20 @@ export const isTaking = (item) => isLive(item) || item.status === "completed";
 /** The seats that nobody holds between two instants, and that are in service. */
 export function seatsFree({ day, items }, from, to, but = null) {
   const meets = (begin, end) => begin < to && from < end;
+  const rooms = new Set(day.space.seats.filter((seat) => seat.capacity).map(({ id }) => id));
+  const gapMs = user().role === "admin" ? 0 : day.space.room_gap_minutes * 60_000;
+  const isNear = ({ seat_id: id, starts_at: begin, ends_at: end }) => {
+    const ms = rooms.has(id) ? gapMs : 0;
+    return meets(Date.parse(begin) - ms, Date.parse(end) + ms);
+  };
   const held = new Set(
-    items
-      .filter(
-        (each) =>
-          each !== but && isTaking(each) && meets(Date.parse(each.starts_at), Date.parse(each.ends_at)),
-      )
-      .map((each) => each.seat_id),
+    items.filter((each) => each !== but && isTaking(each) && isNear(each)).map((each) => each.seat_id),
   );
   return day.rows
     .filter(
       ({ seat, states }) =>
         !held.has(seat.id) &&
+        (!but || rooms.has(seat.id) === rooms.has(but.seat_id)) &&
         !day.slots.some((slot, at) => states[at] === "closed" && meets(slot.from, slot.to)),
     )
     .map(({ seat }) => seat);

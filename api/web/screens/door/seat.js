@@ -149,11 +149,15 @@ function offers(view, now, day) {
   const at = day.slots.findIndex(
     (each) => Date.parse(each.starts_at) <= Date.now() && Date.now() < Date.parse(each.ends_at),
   );
-  if (at < 0) return null;
+  if (at < 0 || (seat.capacity && !day.running?.free.includes(seat.id))) return null;
   const from = day.slots[at].starts_at;
-  const longest = user()?.role === "admin" ? Infinity : longestMinutes(space) * 60_000;
+  const longest =
+    user()?.role === "admin"
+      ? Infinity
+      : longestMinutes(seat.capacity ? { policy: space.room_policy ?? {} } : space) * 60_000;
   const until = Math.min(now.until ? Date.parse(now.until) : Infinity, Date.parse(from) + longest);
-  const ends = day.slots.slice(at).filter((each) => Date.parse(each.ends_at) <= until);
+  const gap = day.seats.find(({ id }) => id === seat.id)?.gaps?.[0];
+  const ends = day.slots.slice(at, gap).filter((each) => Date.parse(each.ends_at) <= until);
   const away = ends.map((each) => Math.abs(Date.parse(each.ends_at) - Date.now() - HOUR_MS));
   const hour = away.indexOf(Math.min(...away)) + 1;
   return [...new Set([hour, ends.length])].filter(Boolean).map((slots, number) => {

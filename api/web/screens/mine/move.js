@@ -13,7 +13,7 @@ import { user } from "../../lib/session.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
 import { busy, dialog, problemText, toast } from "../../lib/ui.js";
-import { TIME_LIMITS } from "../book/day.js";
+import { statesFor, suits, TIME_LIMITS } from "../book/day.js";
 import { costLine } from "../passes/cost.js";
 import { roomOf } from "../rooms/attendees.js";
 import { durationText, slotsOf } from "./labels.js";
@@ -118,7 +118,7 @@ function tell(form, text, ...more) {
 
 /** The seats that can be had from a slot on, for as long as is wanted. */
 function seatsAt(form, at) {
-  const { booking, page, slots } = form;
+  const { booking, page, slots, space } = form;
   if (at + slots > page.slots.length) return [];
   const [from, to] = [Date.parse(booking.starts_at), Date.parse(booking.ends_at)];
   const isRoom = Boolean(roomOf(booking));
@@ -127,18 +127,18 @@ function seatsAt(form, at) {
     (Date.parse(slot.starts_at) < from || Date.parse(slot.starts_at) >= to) &&
     TIME_LIMITS.includes(page.refusals?.[at + step]?.code);
   if (isOwn && page.slots.slice(at, at + slots).some(isRefused)) return [];
-  const rooms = new Set(
-    spaceOf(booking.space_id)
-      ?.seats.filter((seat) => seat.capacity)
-      .map(({ id }) => id),
+  const rooms = new Map(space.seats.filter((seat) => seat.capacity).map((seat) => [seat.id, seat]));
+  const alike = page.seats.filter(({ id }) =>
+    isRoom ? suits(space, booking, rooms.get(id)) : !rooms.has(id),
   );
-  const alike = page.seats.filter(({ id }) => rooms.has(id) === isRoom);
   return alike.filter((seat) =>
-    seat.slots.slice(at, at + slots).every((state, step) => {
-      const begins = Date.parse(page.slots[at + step].starts_at);
-      const own = seat.id === booking.seat_id && begins >= from && begins < to; // "taken" to staff
-      return state === "free" || (own && ["mine", "taken"].includes(state));
-    }),
+    statesFor(space, booking, page.slots, seat)
+      .slice(at, at + slots)
+      .every((state, step) => {
+        const begins = Date.parse(page.slots[at + step].starts_at);
+        const own = seat.id === booking.seat_id && begins >= from && begins < to; // "taken" to staff
+        return state === "free" || (own && ["mine", "taken"].includes(state));
+      }),
   );
 }
 

@@ -7,7 +7,7 @@ import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, daysAfter, hoursName, localText } from "../../lib/time.js";
 import { busy, confirmDialog, toast } from "../../lib/ui.js";
 import { form } from "../admin/forms.js";
-import { opensThrough } from "../book/day.js";
+import { opensThrough, statesFor } from "../book/day.js";
 import { act, path } from "./actions.js";
 import { zoneOf } from "./labels.js";
 
@@ -45,7 +45,8 @@ async function slotsAfter(booking) {
   const days = await Promise.all(dates.map((each) => ask("GET", address + each)));
   const later = days
     .flatMap(({ body }) => {
-      const states = body.seats.find(({ id }) => id === booking.seat_id)?.slots ?? [];
+      const seat = body.seats.find(({ id }) => id === booking.seat_id);
+      const states = seat ? statesFor(space, booking, body.slots, seat) : [];
       return body.slots.map((slot, at) => ({ ...slot, state: states[at] }));
     })
     .filter((slot) => Date.parse(slot.ends_at) > Date.parse(booking.ends_at));

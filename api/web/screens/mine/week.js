@@ -14,6 +14,8 @@ import { hash, note } from "../../lib/route.js";
 import { isLive, placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, daysAfter, foreignZone, hoursName, today } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
+import { statesFor } from "../book/day.js";
+import { meetingNotes } from "../rooms/attendees.js";
 import { allPages } from "./data.js";
 import { slotsOf, zoneOf } from "./labels.js";
 import { moveBack, movePath, openMove } from "./move.js";
@@ -71,7 +73,7 @@ async function show(container, parameters) {
     clearTimeout(view.timer);
     view.timer = setTimeout(() => read(view), RELOAD_MS);
   };
-  const stops = [followOwn(["deskraft.booking"], view.again), onReset(view.again)];
+  const stops = [followOwn(["deskraft.booking", "deskraft.meeting"], view.again), onReset(view.again)];
   await read(view);
   return () => {
     view.turn = -1;
@@ -84,7 +86,7 @@ async function read(view) {
   if (view.held) return; // it is read when that is put down
   view.turn += 1;
   const { turn, dates } = view;
-  const asked = new URLSearchParams({ role: "owner", from: dates[0], to: daysAfter(dates[DAYS - 1], 1) });
+  const asked = new URLSearchParams({ from: dates[0], to: daysAfter(dates[DAYS - 1], 1) });
   try {
     const [{ items }] = await Promise.all([allPages(`/api/v1/bookings?${asked}`), spaces()]);
     if (turn !== view.turn || view.held) return;
@@ -174,7 +176,7 @@ function place(view, node, from, length, left = 0, width = 1) {
 }
 
 const canMove = (booking) =>
-  isLive(booking) && slotsOf(booking) > 0 && Date.parse(booking.starts_at) > Date.now();
+  !booking.organiser && isLive(booking) && slotsOf(booking) > 0 && Date.parse(booking.starts_at) > Date.now();
 
 function block(view, booking, left, width) {
   const text = [
@@ -183,11 +185,11 @@ function block(view, booking, left, width) {
     el("span", { text: hoursName(booking.starts_at, booking.ends_at) }),
   ];
   const data = { booking: booking.id };
-  const name = placeName(booking);
+  const name = [placeName(booking), booking.subject, ...meetingNotes(booking)].filter(Boolean).join(" · ");
   const node = el("li", { title: name });
   const button = canMove(booking)
     ? el("button", { type: "button", data }, text)
-    : el("span", { class: "begun", data }, text);
+    : el("span", { class: booking.organiser ? "begun invited" : "begun", data }, text);
   node.append(button);
   place(view, node, hourOf(clock(booking.starts_at)), lengthOf(booking), left, width);
   if (!canMove(booking)) return node;
@@ -205,13 +207,15 @@ function block(view, booking, left, width) {
 // Moving.
 
 /** By date, the slots of a booking's space on the days that are shown, and whether its seat can be had then. */
-async function roomFor({ dates }, { space_id: space, seat_id: seat, starts_at: from, ends_at: to }) {
+async function roomFor({ dates }, booking) {
+  const { space_id: space, starts_at: from, ends_at: to } = booking;
   const path = `/api/v1/spaces/${encodeURIComponent(space)}/availability?date=`;
   const isOwn = (at) => Date.parse(from) <= at && at < Date.parse(to);
   const answers = await Promise.all(dates.map((date) => ask("GET", path + date)));
   return new Map(
     answers.map(({ body }) => {
-      const states = body.seats.find(({ id }) => id === seat)?.slots ?? [];
+      const seat = body.seats.find(({ id }) => id === booking.seat_id);
+      const states = seat ? statesFor(spaceOf(space), booking, body.slots, seat) : [];
       const slots = body.slots.map((slot, at) => ({
         ...slot,
         hour: hourOf(clock(slot.starts_at)),
