@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import json
 import re
+import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -114,6 +115,25 @@ def test_no_key_is_there_for_nothing() -> None:
     put_together = re.compile("|".join(patterns))
     unused = {key for key in dictionary("en") if key not in whole and not put_together.fullmatch(key)}
     assert not unused, sorted(unused)
+
+
+@pytest.mark.parametrize("language", FORMS)
+def test_downloaded_tables_keep_their_released_words(language: str) -> None:
+    """Programs find the columns and statuses of the history's and the front desk's CSV files by these words."""
+    (wheel,) = (Path(__file__).parents[1] / "fixtures/a0419170").glob("*.whl")
+    with zipfile.ZipFile(wheel) as archive:
+        released = json.loads(archive.read(f"deskraft/api/web/locales/{language}.json"))
+    statuses = ("confirmed", "completed", "cancelled", "released", "requested", "declined")
+    former_keys = {
+        **{key: key for key in released if key.startswith("history.column.")},
+        **{f"history.column.{name}": f"desk.{name}" for name in ("who", "note")},
+        **{f"history.csv.{status}": f"history.{status}" for status in statuses},
+        **{f"desk.csv.{status}": f"desk.is.{status}" for status in (*statuses, "here", "late")},
+    }
+    words = dictionary(language)
+    assert {key: words[key] for key in former_keys} == {
+        key: released[former] for key, former in former_keys.items()
+    }
 
 
 def test_the_api_is_asked_only_for_languages_that_it_has() -> None:

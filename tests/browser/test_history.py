@@ -103,7 +103,7 @@ async def test_the_file_has_what_the_filters_leave(node: Node, open_page: OpenPa
     await page.get_by_label("To", exact=True).fill(MONDAY)
     await expect(page.locator("details[data-booking]")).to_have_count(1)
     text = await downloaded(page, "Download CSV")
-    assert text.startswith("\ufeffSpace,Desk,")
+    assert text.startswith("\ufeffSpace,Seat,")
     (line,) = csv.DictReader(io.StringIO(text.removeprefix("\ufeff")))
     assert line["Space"] == "'" + '=cmd("x"); and, more'
     assert (line["Booking ID"], line["Start"], line["Status"]) == (

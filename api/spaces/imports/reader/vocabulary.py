@@ -103,10 +103,10 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "login": _LOGIN,
         "guest": "guest, guest name, гость, имя гостя, gast",
         "who": "user, who, for, booked for, person, member, employee, name, full name, пользователь, для кого, кто, сотрудник, "
-        "резидент, клиент, фио, имя, benutzer, für wen, mitarbeiter, mitglied, who it’s for, @desk.who",
+        "резидент, клиент, фио, имя, benutzer, für wen, mitarbeiter, mitglied, who it’s for, @history.column.who",
         "creator": "created by, booked by, создатель, автор, erstellt von, gebucht von",
         "note": f"note, title, brief description, {_NOTE}, subject, название, краткое описание, тема, titel, kurzbeschreibung, "
-        "betreff, @desk.note",
+        "betreff, @history.column.note",
         "description": "description, full description, описание, полное описание, подробное описание, beschreibung, "
         f"vollständige beschreibung, {_NOTE}",
         "created": "created, создан, erzeugt",
@@ -149,18 +149,18 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
     "booking": {
         "confirmed": "confirmed, approved, booked, active, expected, here, not here yet, подтверждена, подтверждено, подтверждён, "
         "утверждённый, утверждена, забронировано, активна, ждём, на месте, ещё нет, bestätigt, genehmigt, gebucht, erwartet, "
-        "@history.confirmed, @desk.is.confirmed, @desk.is.here, @desk.is.late",
-        "completed": "completed, finished, завершена, завершено, закончилась, abgeschlossen, beendet, @history.completed, "
-        "@desk.is.completed",
+        "@history.csv.confirmed, @desk.csv.confirmed, @desk.csv.here, @desk.csv.late",
+        "completed": "completed, finished, завершена, завершено, закончилась, abgeschlossen, beendet, @history.csv.completed, "
+        "@desk.csv.completed",
         "cancelled": "cancelled, canceled, deleted, ended early, отменена, отменено, отменён, отмена, закончилась раньше, storniert, "
-        "abgesagt, @history.cancelled, @desk.is.cancelled",
-        "released": "released, released: no check-in, no-show, снята: не отметились, неявка, nicht erschienen, @history.released, "
-        "@desk.is.released",
+        "abgesagt, @history.csv.cancelled, @desk.csv.cancelled",
+        "released": "released, released: no check-in, no-show, снята: не отметились, неявка, nicht erschienen, @history.csv.released, "
+        "@desk.csv.released",
         "requested": "requested, pending, awaiting approval, waiting for approval, to approve, ожидающий утверждения, "
-        "ждёт подтверждения, ожидает подтверждения, ждёт ответа, genehmigung ausstehend, ausstehend, @history.requested, "
-        "@desk.is.requested",
-        "declined": "declined, rejected, not approved, отклонена, отклонено, не подтверждена, abgelehnt, @history.declined, "
-        "@desk.is.declined",
+        "ждёт подтверждения, ожидает подтверждения, ждёт ответа, genehmigung ausstehend, ausstehend, @history.csv.requested, "
+        "@desk.csv.requested",
+        "declined": "declined, rejected, not approved, отклонена, отклонено, не подтверждена, abgelehnt, @history.csv.declined, "
+        "@desk.csv.declined",
     },
     "pass_unit": {
         "day": "day, days, desk day, desk days, день, дни, дней, tag, tage",

@@ -297,9 +297,9 @@ function save({ space, date, items }) {
     "history.column.seat": (each) => labelOf(space.id, each.seat_id),
     "history.column.starts_at": (each) => each.starts_at,
     "history.column.ends_at": (each) => each.ends_at,
-    "history.column.status": (each) => say(`desk.is.${stateOf(each)}`),
-    "desk.who": nameOf,
-    "desk.note": (each) => each.note || "",
+    "history.column.status": (each) => say(`desk.csv.${stateOf(each)}`),
+    "history.column.who": nameOf,
+    "history.column.note": (each) => each.note || "",
     "history.column.id": (each) => each.id,
   };
   saveTable(columns, items, `${space.id}-${date}.csv`);

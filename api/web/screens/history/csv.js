@@ -1,5 +1,5 @@
 // The history as a file for spreadsheets: RFC 4180 in UTF-8, one row for a booking, with the filters that
-// stand above the list.
+// stand above the list. Programs read these files, so their headings and statuses have texts of their own, which never change.
 
 import { ask } from "../../lib/api.js";
 import { csvOf } from "../../lib/csv.js";
@@ -16,7 +16,7 @@ const COLUMNS = {
   starts_at: (each) => each.starts_at,
   ends_at: (each) => each.ends_at,
   timezone: (each) => each.timezone,
-  status: (each) => say(`history.${each.status}`),
+  status: (each) => say(`history.csv.${each.status}`),
   created_at: (each) => each.created_at,
   cancelled_at: (each) => each.cancelled_at || "",
   id: (each) => each.id,
