@@ -1,10 +1,11 @@
 """The web page and the OpenAPI viewer: built from `api/web` at start-up and served from memory.
 
 Nothing is asked of any other server than the members of the cluster, and nothing is inline: the content
-security policy allows scripts and styles from the node's own files alone, and by their hashes the two that may come from another member.
+security policy allows scripts and styles from the node's own files alone, and by their hashes those that may come from another member.
 
-**A first visit is eight requests.** The modules of the page are joined into `app.js`, `others.js` and `admin.js` (`api/web_bundle.py`), their
-styles into `style.css` and the latter two, which load on demand. Everything is compressed where that makes it smaller.
+**A first visit is eight requests,** and one for a floor's drawing or the timeline. The modules of the page are joined (`api/web_bundle.py`) into
+`app.js` with `style.css`, and into four files that bring their styles and load on demand: `login.js`, `timeline.js`, `others.js` and `admin.js`.
+Everything is compressed where that makes it smaller.
 `deskraft node --unbundled` serves the files as they are.
 The page names the first two reads of the API as preloads, so they travel beside the script: two round trips lead to the day.
 It also carries the name of the first space, which is painted before any script runs, and the words of `app.js` in the browser's language.
@@ -63,19 +64,22 @@ _TYPES = {
 }
 _PAGES = {"/": ("index.html", "The web page"), "/docs": ("docs.html", "A reader of the API document")}
 _READER = ("docs.js", "docs.css")  # the reader's alone; the page does without
-# The other styles come with `others.js`.
-_FIRST_STYLES = (
-    "base.css",
-    *(f"screens/book/{name}.css" for name in ("bar", "grid", "list", "plan", "style")),
-)
+# The styles of `style.css`, `login.js` and `timeline.js`. The others come with `others.js`.
+_FIRST_STYLES = ("base.css", *(f"screens/book/{name}.css" for name in ("bar", "list", "plan", "style")))
+_LOGIN_STYLES = ("lib/dialog.css", "lib/layout.css")
+_TIMELINE_STYLES = ("screens/book/grid.css",)
 _ADMIN = "screens/admin/"  # its styles come with `admin.js`, except those that other screens share
 _SHARED_STYLES = f"{_ADMIN}style.css"
 _ANONYMOUS_PROBLEMS = frozenset({
-    "invalid-login", "login-taken", "outcome-unknown", "overloaded", "password-change-needed", "too-many-attempts", "unauthenticated", "unavailable",
-    "unreachable", "user-blocked", "weak-password", "wrong-credentials",
+    "outcome-unknown", "overloaded", "password-change-needed", "too-many-attempts", "unauthenticated", "unavailable", "unreachable", "user-blocked",
+})  # fmt: skip
+# Keys that the log-in dialog puts together.
+_LOGIN_WORDS = frozenset({
+    "book.why-new", "problem.invalid-login", "problem.login-taken", "problem.weak-password", "problem.wrong-credentials",
 })  # fmt: skip
 _JOINED_LANGUAGES = ("en", "ru")  # their first words come in the page, the rest in `others.js`
-_OTHERS = ' data-others="/web/others.js" data-admin="/web/admin.js"'
+_LATE_SCRIPTS_GO_HERE = ' data-others=""'
+_LATE_SCRIPTS = "".join(f' data-{name}="/web/{name}.js"' for name in ("login", "timeline", "others", "admin"))
 _LANGUAGES = 'data-languages=""'
 _STYLES_GO_HERE = "<!-- styles -->"
 _PRELOADS_GO_HERE = "<!-- preloads -->"
@@ -151,7 +155,7 @@ class Site:
             # Modules name each other relatively, so all of them have one hash.
             version = _hash("".join(sources.values()).encode())
             self._addresses = {name: self._add(name, text, version) for name, text in sources.items()}
-            pages["index.html"] = pages["index.html"].replace(_OTHERS, "")
+        pages["index.html"] = pages["index.html"].replace(_LATE_SCRIPTS_GO_HERE, _LATE_SCRIPTS * bundled)
         markup = escape(json.dumps(self._languages(sources), ensure_ascii=False, separators=(",", ":")))
         pages["index.html"] = pages["index.html"].replace(_LANGUAGES, f'data-languages="{markup}"')
         styles = [name for name in self._addresses if name.endswith(".css") and name not in _READER]
@@ -190,10 +194,17 @@ class Site:
         for code, text in words.items():
             self.words[code] = f'<template id="words" {files}>{escape(text, quote=False)}</template>'
         url = f"/web/{addresses['app.js']}"
-        others = Bundle(sources, "others.js", first, url, leaves="admin.")
-        late = [name for name in sources if name.endswith(".css") and name not in (*_READER, *_FIRST_STYLES)]
+        login = Bundle(
+            sources, "login.js", first, url, only_named=True, is_late=lambda key: key not in _LOGIN_WORDS
+        )
+        timeline = Bundle(sources, "timeline.js", first, url, only_named=True, is_late=lambda _: True)
+        others = Bundle(sources, "others.js", login, url, leaves="admin.")
+        placed = (*_READER, *_FIRST_STYLES, *_LOGIN_STYLES, *_TIMELINE_STYLES)
+        late = [name for name in sources if name.endswith(".css") and name not in placed]
         of_admin = [name for name in late if name.startswith(_ADMIN) and name != _SHARED_STYLES]
         for file, bundle, sheets in (
+            ("login.js", login, _LOGIN_STYLES),
+            ("timeline.js", timeline, _TIMELINE_STYLES),
             ("others.js", others, [name for name in late if name not in of_admin]),
             ("admin.js", Bundle(sources, "admin.js", others, url), of_admin),
         ):

@@ -68,15 +68,18 @@ class Bundle:
         is_late: Callable[[str], bool] = lambda _: False,
         with_words: bool = True,
         leaves: str = "",
+        only_named: bool = False,
     ) -> None:
         """`url` is where the first bundle is served. Of keys that are put together, those that are late are left to the next bundle.
 
         A later bundle leaves to the next the keys with the prefix `leaves`, unless its scripts name them, with or without it.
+        With `only_named` it leaves all keys that are late and that its scripts do not name.
         Without words its dictionaries are empty, and the caller delivers `words`.
         """
         self._is_late = is_late
         self._sources = sources
         self._leaves = leaves
+        self._only_named = only_named
         self._earlier: tuple[Bundle, ...] = () if earlier is None else (*earlier._earlier, earlier)
         self._shared = [path for each in self._earlier for path in each._bodies]
         self._bodies: dict[str, str] = {}  # of the scripts, in the order in which they run
@@ -140,6 +143,8 @@ class Bundle:
             stems = tuple(each for each in put_together if each != self._leaves)
 
             def is_wanted(key: str) -> bool:
+                if self._only_named:
+                    return key in said or not self._is_late(key)
                 short = key.removeprefix(self._leaves)
                 return short == key or any(each in said or each.startswith(stems) for each in (key, short))
 

@@ -6,25 +6,13 @@ import { onConnection, onRefusal, origin, preloaded } from "./lib/api.js";
 import { byId, clear, el, icon, nextTask } from "./lib/dom.js";
 import { beginToFollow, follow } from "./lib/event_stream.js";
 import { language, languages, onLanguage, recall, say, switchLanguage } from "./lib/i18n.js";
-import { late, others } from "./lib/others.js";
+import { late, others, prepareLogIn } from "./lib/others.js";
 import { keepUpToDate } from "./lib/renewal.js";
 import { go, hash, route } from "./lib/route.js";
-import {
-  isKnown,
-  logInBy,
-  logOut,
-  nameOf,
-  needLogIn,
-  onUser,
-  renew,
-  resume,
-  seesCluster,
-  user,
-} from "./lib/session.js";
+import { isKnown, logInBy, needLogIn, onUser, renew, resume, seesCluster, user } from "./lib/session.js";
 import { isDark, onTheme, useTheme } from "./lib/theme.js";
-import { busy, mayLeave, menu, onNavigation, toast } from "./lib/ui.js";
+import { busy, toast } from "./lib/ui.js";
 import book from "./screens/book/index.js";
-import { openLogIn } from "./screens/login/index.js";
 
 // What a first visit sees; a view without `show` is one of others.js, which is not here yet.
 /** @type {any[]} */
@@ -58,6 +46,7 @@ const complete = () =>
     if (views === AT_FIRST) views = [book, ...(await others())];
     if (partOf(route()) === "admin") views = [...new Set([...views, ...(await others("admin"))])];
     byId("bell-place")?.replaceWith(late.bell());
+    drawHeader();
     if (showing.view) drawNav();
   });
 
@@ -83,7 +72,7 @@ async function show() {
         type: "button",
         class: "main",
         text: say("app.logIn"),
-        on: { click: () => needLogIn().catch(() => {}) },
+        on: { click: () => busy(null, needLogIn) },
       }),
     );
     return;
@@ -152,7 +141,7 @@ function drawNav() {
 }
 
 function drawHeader() {
-  if (!changed("header", isDark())) return;
+  if (!changed("header", isDark(), Boolean(user() && late.login))) return;
   byId("skip").textContent = say("app.skip");
   byId("nav").setAttribute("aria-label", say("app.nav"));
   const tongue = el(
@@ -166,7 +155,7 @@ function drawHeader() {
         "aria-label": say("app.language"),
         on: {
           change: async ({ target }) => {
-            if (await mayLeave()) busy(target, () => switchLanguage(target.value));
+            if (await (late.login?.mayLeave() ?? true)) busy(target, () => switchLanguage(target.value));
             else target.value = language();
           },
         },
@@ -181,11 +170,15 @@ function drawHeader() {
     class: "main",
     id: "login",
     text: say("app.logIn"),
-    on: { click: () => needLogIn().catch(() => {}) },
+    on: { click: () => busy(null, needLogIn), pointerenter: prepareLogIn, focus: prepareLogIn },
   });
   clear(byId("tools")).append(
     ...(user()
-      ? [late.bell?.() ?? el("span", { id: "bell-place" }), tongue, accountMenu()]
+      ? [
+          late.bell?.() ?? el("span", { id: "bell-place" }),
+          tongue,
+          late.login?.accountMenu(inMenu, themeButton("quiet", true)) ?? "",
+        ]
       : [themeButton("quiet only", false), tongue, logInButton]),
   );
 }
@@ -204,54 +197,13 @@ function themeButton(kind, named) {
   return button;
 }
 
-function accountMenu() {
-  const button = el(
-    "button",
-    {
-      type: "button",
-      class: "quiet",
-      id: "account",
-      "aria-label": `${say("app.account")}: ${nameOf(user())}`,
-    },
-    icon("user"),
-    el("span", { id: "who", text: nameOf(user()) }),
-  );
-  const own = el("div", { class: "links" });
-  const out = el(
-    "button",
-    {
-      type: "button",
-      class: "quiet",
-      id: "logout",
-      on: { click: (event) => busy(event.currentTarget, leave) },
-    },
-    icon("logout"),
-    say("app.logOut"),
-  );
-  const panel = el(
-    "div",
-    { class: "card panel" },
-    el("p", { class: "quiet", text: user().login }),
-    own,
-    themeButton("quiet", true),
-    out,
-  );
-  const link = (each, kind, drawing) =>
-    el("a", { class: `button quiet ${kind}`, href: `#/${each.path}` }, icon(drawing), say(each.title));
-  const links = () => [
-    ...views.filter((each) => each.inMenu).map((each) => link(each, "", "user")),
-    ...inNav()
-      .filter(isTucked)
-      .map((each) => link(each, "untucked", "right")),
-  ];
-  return menu(button, panel, { onOpen: () => clear(own).append(...links()) });
-}
-
-async function leave() {
-  if (!(await mayLeave())) return;
-  await logOut();
-  toast(say("app.bye"));
-}
+/** Where the account menu leads: [view, class, icon]. */
+const inMenu = () => [
+  ...views.filter((each) => each.inMenu).map((each) => [each, "", "user"]),
+  ...inNav()
+    .filter(isTucked)
+    .map((each) => [each, "untucked", "right"]),
+];
 
 function drawConnection(connection) {
   const chip = byId("connection");
@@ -270,35 +222,51 @@ function leadToPassword(code) {
   toast(say("problem.password-change-needed"));
 }
 
+/** @type {Promise<void> | null} */
+let loggingIn = null;
+
+/** There is one dialog, however often it is asked for while it is on its way. */
+function openLogIn(reason) {
+  loggingIn ??= others("login")
+    .then(() => {
+      complete(); // meanwhile
+      return late.login.openLogIn(reason);
+    })
+    .finally(() => {
+      loggingIn = null;
+    });
+  return loggingIn;
+}
+
 async function start() {
   byId("skip").addEventListener("click", (event) => {
     event.preventDefault();
     byId("main").focus();
   }); // not a route
-  logInBy((reason) => {
-    complete(); // meanwhile
-    return openLogIn(reason);
-  });
+  logInBy(openLogIn);
+  // The node saw no cookie. Links from other sites carry none, so it is asked all the same, once the day is shown.
+  const isStranger = preloaded.size > 0 && !isKnown() && ["", "book"].includes(route().path);
+  if (isKnown()) prepareLogIn();
   const words = recall();
   await nextTask();
   drawHeader();
   onConnection(drawConnection);
   onRefusal(leadToPassword);
   onRefusal((code) => code === "factor-setup-needed" && go("factor"));
-  // The node saw no cookie. Links from other sites carry none, so it is asked all the same, once the day is shown.
-  const isStranger = preloaded.size > 0 && !isKnown() && ["", "book"].includes(route().path);
   // A page that was kept opens at once for who was there last; who they are is asked meanwhile.
   if ("kept" in document.documentElement.dataset) {
     if (resume() && !navigator.onLine) history.replaceState(null, "", hash("mine"));
     renew().catch(() => {});
   } else if (!isStranger) await busy(null, renew);
   await words;
+  if (user()) await busy(null, () => others("login"));
   let before = user();
   let forget = () => {};
-  onUser((now, wanted) => {
+  onUser(async (now, wanted) => {
     forget();
     forget = before && !now && !wanted ? toast(say("app.signedOut"), { kind: "bad" }) : () => {};
     before = now;
+    if (now && !late.login) await busy(null, () => others("login")); // they logged in in another tab
     drawHeader();
     show();
     if (now) complete();
@@ -316,7 +284,8 @@ async function start() {
     show();
   });
   onTheme(drawHeader);
-  onNavigation(show);
+  // Forms and dialogs come after login.js, so until then nothing can be lost.
+  addEventListener("hashchange", (event) => (late.login ? late.login.navigate(event, show) : show()));
   drawHeader();
   drawConnection(byId("connection").dataset.state);
   await show();

@@ -23,7 +23,7 @@ from tests.api.conftest import Node, expect_problem
 
 WEB = Path(deskraft.api.static_site.__file__).parent / "web"
 READER = ("docs.js", "docs.css")
-BUNDLES = ("app.js", "others.js", "admin.js")
+BUNDLES = ("app.js", "login.js", "timeline.js", "others.js", "admin.js")
 WORKER = "sw.js"  # stands by itself
 MAX_FIRST_BYTES = 54_000  # what tests/browser/test_first_visit.py measures has the answers of the API as well
 MAX_WHOLE_BYTES = 170_000  # for a member
@@ -61,20 +61,20 @@ def test_the_page_stays_small() -> None:
     first = sizes["style.css"] + sizes["app.js"] + sizes["words/ru.json"] + sizes["icon.svg"]
     print(f"first visit {first}, whole {first + sizes['others.js']}, administration {sizes['admin.js']}")
     assert first <= MAX_FIRST_BYTES
-    assert first + sizes["others.js"] <= MAX_WHOLE_BYTES
+    assert first + sum(sizes[name] for name in BUNDLES[1:-1]) <= MAX_WHOLE_BYTES
     assert sizes["admin.js"] <= MAX_ADMIN_BYTES
 
 
 def test_members_get_no_pages_of_the_administration() -> None:
     built = files()
-    others, admin = (built[name][1].body.decode() for name in BUNDLES[1:])
+    others, admin = (built[name][1].body.decode() for name in BUNDLES[-2:])
     for part in ("screens_admin_common =", "screens_admin_plan =", '"admin.section.people":'):
         assert (part in others, part in admin) == (False, True), part
     for borrowed in ('"admin.nav":', '"admin.dismiss":'):
         assert (borrowed in others, borrowed in admin) == (True, False), borrowed
 
 
-def test_every_module_is_in_one_of_three_files() -> None:
+def test_every_module_is_in_one_file() -> None:
     texts = {name: file.body.decode() for name, (_, file) in files().items() if name in BUNDLES}
     assert "console.log" not in texts["app.js"]
     for path in WEB.rglob("*.js"):
@@ -82,7 +82,7 @@ def test_every_module_is_in_one_of_three_files() -> None:
             continue
         variable = re.sub(r"\W", "_", path.relative_to(WEB).as_posix().removesuffix(".js"))
         made = [len(re.findall(rf"const {variable} ?= ?\(\(\) ?=>", text)) for text in texts.values()]
-        assert sorted(made) == [0, 0, 1], path
+        assert sorted(made) == [0, 0, 0, 0, 1], path
 
 
 def test_modules_are_joined_in_the_order_of_their_needs() -> None:
@@ -193,10 +193,12 @@ async def test_the_page_names_the_members_and_the_program(node: Node) -> None:
     assert 'data-program="0.2 &quot;quoted&quot;"' in await after.text()
 
 
-async def test_scripts_come_from_here_or_are_the_two_that_are_known(node: Node) -> None:
+async def test_scripts_come_from_here_or_are_known(node: Node) -> None:
     """They may come from any member: what the policy allows is their text."""
     digests = (b64encode(sha256(files()[name][1].body).digest()).decode() for name in BUNDLES[1:])
-    allowed = "script-src 'self' 'sha256-{}' 'sha256-{}'; style-src 'self';".format(*digests)
+    allowed = "script-src 'self' 'sha256-{}' 'sha256-{}' 'sha256-{}' 'sha256-{}'; style-src 'self';".format(
+        *digests
+    )
     assert allowed in (await node.get("/")).headers["Content-Security-Policy"]
     assert "script-src 'self'; " in (await node.get("/docs")).headers["Content-Security-Policy"]
 

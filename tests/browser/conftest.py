@@ -30,6 +30,7 @@ from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, Scheme
 
 WAIT_MS = 20_000
 REFUSED = "Failed to load resource:"  # how Chromium logs a call that was answered by a problem, or by nobody
+ON_DEMAND = ("/login.js", "/timeline.js", "/others.js", "/admin.js", "/icon.svg")
 # Is this machine too, but a browser trusts plain HTTP from it no more than from any other.
 ANOTHER_MACHINE = "desk.test"
 OPTIONS = (
@@ -166,7 +167,7 @@ async def open_page(browser: Browser) -> AsyncIterator[OpenPage]:
                 url = message.location["url"]
                 # The page asks one member after the other for its other screens, as for anything else; and
                 # the browser asks for the icon when it likes, perhaps after the node's death.
-                asked = "/web/" not in url or url.endswith(("/others.js", "/admin.js", "/icon.svg"))
+                asked = "/web/" not in url or url.endswith(ON_DEMAND)
                 refused = message.text.startswith(REFUSED) and asked
                 if message.type == "error" and not refused:
                     note(f"{message.text} ({message.location['url']}:{message.location['lineNumber']})")

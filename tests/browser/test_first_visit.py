@@ -23,7 +23,7 @@ from tests.browser.owners import set_clock
 from tests.browser.pages import log_in
 from tests.browser.people import PASSWORD, Person
 
-MAX_REQUESTS = 8
+MAX_REQUESTS = 9  # one is for the floor drawing or the timeline
 MAX_BYTES = 60_000  # over the wire, headers included
 FREE = "[data-state=free]"
 LONG_TASK_MS, MAX_BLOCKING_MS = 50, 100  # of processor time

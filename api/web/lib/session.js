@@ -4,7 +4,6 @@
 // Views ask `user()` and `needLogIn()`.
 
 import { ask, forgetPending, origin, origins, Problem, signWith } from "./api.js";
-import { late, others as loadOthers } from "./others.js";
 
 export const PAGE = { "Deskraft-Page": "1" }; // what another site's form cannot send
 const EARLY_MS = 30_000; // a token is renewed so long before it runs out
@@ -171,28 +170,6 @@ export async function signIn(path, given) {
   others.postMessage("changed");
 }
 
-/** Send a stranger's request, with a proof of work where one is asked for; throws Problem. */
-export const askProven = (path, body) =>
-  ask("POST", path, { body, signed: false }).catch(async (problem) => {
-    if (problem.code !== "proof-needed" || body.proof) throw problem;
-    await loadOthers();
-    return askProven(path, { ...body, proof: await late.solve(problem) });
-  });
-
-/** The same by a password. */
-export const logIn = (login, password) => signIn(BROWSER, { login, password });
-
-/** Make an account, with the code of an invitation where one is needed, and log in; throws Problem. */
-export async function register(login, password, name = "", invitation = undefined) {
-  await askProven("/api/v1/auth/register", {
-    login,
-    password,
-    invitation,
-    display_name: name.trim() || undefined,
-  });
-  await logIn(login, password);
-}
-
 /** Do what ends this session on purpose, on every node; nobody is logged in afterwards, unless it throws. */
 export async function endBy(work) {
   ending = true;
@@ -205,16 +182,6 @@ export async function endBy(work) {
     ending = false;
   }
 }
-
-/** End this session. */
-export const logOut = () =>
-  endBy(async () => {
-    try {
-      await ask("POST", "/api/v1/auth/logout");
-    } catch (error) {
-      if (!(error instanceof Problem) || error.status !== 401) throw error; // 401: it has ended already
-    }
-  });
 
 /**
  * What opens the log-in dialog: `open(reason)` resolves once somebody is logged in and rejects when it is

@@ -1,4 +1,4 @@
-// Knows which forms hold changes that are not saved. `mayLeave` in ui.js asks before they are lost.
+// Knows which forms hold changes that are not saved. `mayLeave` in dialog.js asks before they are lost.
 
 import { findAll } from "./dom.js";
 

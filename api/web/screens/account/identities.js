@@ -2,10 +2,11 @@
 
 import { ask } from "../../lib/api.js";
 import { card, labelled } from "../../lib/components.js";
+import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { renew } from "../../lib/session.js";
-import { busy, confirmDialog, dialog, problemText } from "../../lib/ui.js";
+import { busy, problemText } from "../../lib/ui.js";
 import { passwordField } from "./password.js";
 
 const PATH = "/api/v1/me/identities";

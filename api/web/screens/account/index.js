@@ -7,12 +7,13 @@
 
 import { ask } from "../../lib/api.js";
 import { card, chip, labelled, placeholder, trouble } from "../../lib/components.js";
+import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { clear, el, icon } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { say } from "../../lib/i18n.js";
 import { endBy, user } from "../../lib/session.js";
 import { localMoment, nearMoment } from "../../lib/time.js";
-import { busy, confirmDialog, dialog, problemText, toast } from "../../lib/ui.js";
+import { busy, problemText, toast } from "../../lib/ui.js";
 import { factorsCard } from "../factors/card.js";
 import { hasPassword, showIdentities } from "./identities.js";
 import { messagesCard } from "./messages.js";

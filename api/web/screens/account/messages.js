@@ -3,10 +3,11 @@
 
 import { ask } from "../../lib/api.js";
 import { card, chip, labelled, placeholder, trouble } from "../../lib/components.js";
+import { confirmDialog, mayLeave } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
 import { apiLanguage, say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
-import { busy, confirmDialog, mayLeave, toast } from "../../lib/ui.js";
+import { busy, toast } from "../../lib/ui.js";
 import { guardFields } from "../../lib/unsaved.js";
 
 const PATH = "/api/v1/me/notifications";

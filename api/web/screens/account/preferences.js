@@ -1,10 +1,11 @@
 // How the page speaks and looks. Both are kept in the browser and are nobody's business but its own.
 
 import { card, labelled } from "../../lib/components.js";
+import { mayLeave } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { language, languages, say, switchLanguage } from "../../lib/i18n.js";
 import { THEMES, theme, useTheme } from "../../lib/theme.js";
-import { busy, mayLeave } from "../../lib/ui.js";
+import { busy } from "../../lib/ui.js";
 
 /** The card. */
 export function lookCard() {

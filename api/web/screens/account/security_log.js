@@ -2,11 +2,12 @@
 
 import { ask } from "../../lib/api.js";
 import { placeholder, trouble } from "../../lib/components.js";
+import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { knows, say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { localMoment } from "../../lib/time.js";
-import { busy, confirmDialog, toast } from "../../lib/ui.js";
+import { busy, toast } from "../../lib/ui.js";
 
 /** Names are not unique, so a log shows the login too. */
 const both = (name, login) => (name ? `${name} (${login})` : login);

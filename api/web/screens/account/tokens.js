@@ -2,12 +2,13 @@
 
 import { ask } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
+import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { dayName } from "../../lib/time.js";
-import { busy, confirmDialog, dialog, problemText, toast } from "../../lib/ui.js";
+import { busy, problemText, toast } from "../../lib/ui.js";
 
 const PATH = "/api/v1/me/tokens";
 const SCOPES = ["bookings:read", "bookings:write"];

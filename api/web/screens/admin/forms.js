@@ -1,10 +1,11 @@
 // Fields, form dialogs and settings forms. The administration is made of them, and other screens borrow some.
 
 import { Problem } from "../../lib/api.js";
+import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { Dismissed } from "../../lib/session.js";
-import { busy, dialog, problemText, toast } from "../../lib/ui.js";
+import { busy, problemText, toast } from "../../lib/ui.js";
 import { guardFields } from "../../lib/unsaved.js";
 
 export const t = (key, values) => say(`admin.${key}`, values);

@@ -1,8 +1,9 @@
 // The dialogs of the desk list: add, edit one or many, take out of service, delete or retire.
 
+import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { dayName } from "../../lib/time.js";
-import { confirmDialog, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
 import {
   ATTRIBUTES,
   button,

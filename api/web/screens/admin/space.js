@@ -1,8 +1,8 @@
 // One space: its seats, plan, hours, exceptions, limits, and the space itself. Each tab is a module that
 // draws from the space as it was read (`held`), which carries the revision that the next change names.
 
+import { mayLeave } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { mayLeave } from "../../lib/ui.js";
 import {
   button,
   changedOf,

@@ -1,8 +1,9 @@
 // All spaces, what is left to set up, and creating and deleting a space.
 
 import { ask } from "../../lib/api.js";
+import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { confirmDialog, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
 import { button, fill, folded, form, frame, hoursText, href, load, t } from "./common.js";
 import { seatListField } from "./seat_list.js";
 import { checklistCard, readProgress, welcomeCard } from "./setup/checklist.js";

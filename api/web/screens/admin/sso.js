@@ -1,10 +1,11 @@
 // Single sign-on: identity providers, who waits for approval, and whether passwords still work.
 
 import { ask } from "../../lib/api.js";
+import { mayLeave } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
-import { mayLeave, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
 import {
   button,
   check,

@@ -4,13 +4,13 @@
 // done oneself is only listed.
 
 import { ask } from "../../lib/api.js";
+import { menu } from "../../lib/dialog.js";
 import { byId, clear, el, icon } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { knows, say } from "../../lib/i18n.js";
 import { nameOf, onUser, user } from "../../lib/session.js";
 import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
-import { menu } from "../../lib/ui.js";
 
 const TYPES = [
   "deskraft.booking",

@@ -74,6 +74,7 @@ export class DayFeed {
         user()
           ? requests.mine(space.id, daysAfter(date, -HISTORY_DAYS), daysAfter(date, 1))
           : { bookings: [], history: [], waiting: [] },
+        stage.fetchView(space),
       ]);
       this.failed = false;
       if (running) day.openRunningSlot(running, own.bookings);

@@ -2,7 +2,7 @@
 
 import { find } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { late } from "../../lib/others.js";
+import { late, prepareLogIn } from "../../lib/others.js";
 import { user } from "../../lib/session.js";
 import { longestMinutes } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
@@ -86,6 +86,7 @@ export class Selection {
     actions.place = cells && day.place(cells.row, cells.first, cells.last);
     requests.choose(actions.place, { repeat, moving: actions.moving, whom });
     if (cells) {
+      prepareLogIn();
       if (cells.first !== this.hours.first || cells.last !== this.hours.last) this.wish(cells);
       bar.choice(actions.place, {
         repeat,

@@ -5,11 +5,12 @@
 
 import { clear, el, find, icon, nextTask } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { late, others } from "../../lib/others.js";
+import { isPlaced } from "../../lib/plan/geometry.js";
 import { daysAfter } from "../../lib/time.js";
-import { empty } from "../../lib/ui.js";
+import { busy, empty } from "../../lib/ui.js";
 import { covers } from "./day.js";
 import { DeskList } from "./desk_list.js";
-import { Grid } from "./grid.js";
 import { reasonOf } from "./labels.js";
 import { Plan } from "./plan.js";
 
@@ -31,6 +32,8 @@ export class Stage {
   sending = null;
   /** @type {any} The day that the plan has laid out. */
   planned = null;
+  /** @type {any} The timeline, once it has been shown. */
+  grid = null;
 
   constructor(screen) {
     this.screen = screen;
@@ -39,7 +42,6 @@ export class Stage {
       screen.selection.pressSeat(row);
       if (byKey && screen.selection.cells) screen.bar.focusButton(); // or it would be a Tab for each desk away
     });
-    this.grid = new Grid(screen.selection);
     /** @type {any} The list or the timeline, whichever is shown. */
     this.view = this.list;
     this.tabs = el("div", {
@@ -62,7 +64,7 @@ export class Stage {
     const header = find(document, ".top");
     const size = new ResizeObserver(() => {
       const top = header.offsetHeight;
-      this.grid.fit();
+      this.grid?.fit();
       this.node.style.setProperty("--book-top", top === TOP ? "" : `${top}px`);
     });
     for (const each of [this.desks, header]) size.observe(each);
@@ -72,6 +74,12 @@ export class Stage {
       size.disconnect();
       PHONE.removeEventListener("change", render);
     };
+  }
+
+  /** Fetch the timeline if a space will be shown in it. If that fails, `render` tries again and reports it. */
+  async fetchView({ seats }) {
+    const hasPlan = localStorage.getItem(LAYOUT) !== "grid" && seats.some(isPlaced);
+    if (!hasPlan && !PHONE.matches) await others("timeline").catch(() => {});
   }
 
   /** Lay out the first plan in a task of its own: code that runs for the first time is slow. */
@@ -93,8 +101,11 @@ export class Stage {
     this.layOutPlan(day);
     const hasPlan = Boolean(selection.hours) && this.plan.width > 0;
     const layout = hasPlan && localStorage.getItem(LAYOUT) !== "grid" ? "plan" : "grid";
+    const wantsGrid = layout === "grid" && !PHONE.matches && Boolean(selection.hours);
+    if (wantsGrid && late.Grid) this.grid ??= new late.Grid(selection);
+    else if (wantsGrid) busy(null, () => others("timeline").then(() => this.render())); // until then, the list
     this.map.hidden = layout !== "plan";
-    this.view = layout === "plan" || PHONE.matches ? this.list : this.grid;
+    this.view = (wantsGrid && this.grid) || this.list;
     this.view.render(day);
     this.desks.replaceChildren(this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
     Object.assign(this.node.dataset, { layout, day: `${day.space.id} ${day.date}` });
@@ -106,8 +117,9 @@ export class Stage {
   drawTabs(hasPlan, layout) {
     const hadFocus = this.tabs.contains(document.activeElement);
     const tab = (name, drawing, text) => {
-      const click = () => {
+      const click = async () => {
         localStorage.setItem(LAYOUT, name);
+        await this.fetchView(this.screen.space);
         this.render();
       };
       const pressed = String(name === layout);

@@ -2,10 +2,11 @@
 // it.
 
 import { ask } from "../../lib/api.js";
+import { confirmDialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
 import { language, say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
-import { busy, confirmDialog, toast } from "../../lib/ui.js";
+import { busy, toast } from "../../lib/ui.js";
 import { sparkline } from "./drawing.js";
 
 const READINGS = 60; // two minutes

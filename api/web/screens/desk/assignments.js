@@ -1,12 +1,13 @@
 // The fixed desks of a space, for its staff: list, assign and end them.
 
 import { ask } from "../../lib/api.js";
+import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, today } from "../../lib/time.js";
-import { dialog, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
 import { button, check, choice, field, fill, form, load } from "../admin/forms.js";
 import {
   dateInput,

@@ -2,12 +2,13 @@
 // Also answers a whole series' approval at once.
 
 import { ask } from "../../lib/api.js";
+import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, hoursName } from "../../lib/time.js";
-import { confirmDialog, dialog, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
 import { button, choice, clockInput, field, fill, form, load } from "../admin/forms.js";
 import { allPages } from "../mine/data.js";
 import { durationText, slotsOf } from "../mine/labels.js";

@@ -1,10 +1,11 @@
 // The day seat by seat: a row for each, with who sits there and what can still be had. One cell can be reached
 // by Tab; the arrow keys lead on from there.
 
+import { dialog } from "../../lib/dialog.js";
 import { el, findAll } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hoursName } from "../../lib/time.js";
-import { busy, dialog } from "../../lib/ui.js";
+import { busy } from "../../lib/ui.js";
 import { deeds, isTaking, nameOf, seatsFree } from "./actions.js";
 import { bookFor } from "./new_booking.js";
 

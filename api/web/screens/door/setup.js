@@ -2,13 +2,14 @@
 
 import { ask } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
+import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
-import { busy, confirmDialog, dialog, empty, toast } from "../../lib/ui.js";
+import { busy, empty, toast } from "../../lib/ui.js";
 import { check, choice, field, form } from "../admin/forms.js";
 import { tended } from "../desk/actions.js";
 import { addressRow } from "../history/calendar.js";

@@ -2,11 +2,12 @@
 
 import { ask } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
+import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { byId, clear, el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { say } from "../../lib/i18n.js";
 import { dayName } from "../../lib/time.js";
-import { confirmDialog, dialog, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
 import { button, fill, form } from "../admin/forms.js";
 import { qrCode } from "../door/parts.js";

@@ -2,11 +2,12 @@
 
 import { ask, factors } from "../../lib/api.js";
 import { labelled } from "../../lib/components.js";
+import { dialog } from "../../lib/dialog.js";
 import { byId, clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
 import { BROWSER, Dismissed, signIn } from "../../lib/session.js";
-import { busy, dialog, problemText } from "../../lib/ui.js";
+import { busy, problemText } from "../../lib/ui.js";
 import { getPasskey, worksHere } from "./passkeys.js";
 
 const AUTH = "/api/v1/auth";

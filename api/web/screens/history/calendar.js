@@ -3,12 +3,13 @@
 
 import { ask, origin } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
+import { confirmDialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
-import { busy, confirmDialog, toast } from "../../lib/ui.js";
+import { busy, toast } from "../../lib/ui.js";
 
 const PATH = "/api/v1/me/calendars";
 

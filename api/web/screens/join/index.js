@@ -1,12 +1,13 @@
 // Making an account where not everybody may: with an invitation, which a link brings along, or by having one
 // mailed.
 
+import { askProven, register } from "../../lib/accounts.js";
 import { ask } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { apiLanguage, say } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
-import { askProven, nameOf, register, user } from "../../lib/session.js";
+import { nameOf, user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";

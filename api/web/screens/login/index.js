@@ -1,13 +1,15 @@
 // The log-in dialog: log in, or register and be logged in. Opened from the header, and at the moment when
 // somebody is needed.
 
+import { logIn, register } from "../../lib/accounts.js";
 import { ask, factors } from "../../lib/api.js";
+import { dialog } from "../../lib/dialog.js";
 import { el, find } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { others } from "../../lib/others.js";
 import { go } from "../../lib/route.js";
-import { Dismissed, isRemembered, logIn, nameOf, register, remember, user } from "../../lib/session.js";
-import { busy, dialog, problemText, toast } from "../../lib/ui.js";
+import { Dismissed, isRemembered, nameOf, remember, user } from "../../lib/session.js";
+import { busy, problemText, toast } from "../../lib/ui.js";
 
 const MIN_LOGIN = 3;
 const MAX_LOGIN = 64;

@@ -1,11 +1,12 @@
 // What the buttons of My bookings do: check in, change desks, cancel one booking or the rest of its series.
 
 import { ask } from "../../lib/api.js";
+import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { apiLanguage, say } from "../../lib/i18n.js";
 import { placeName } from "../../lib/spaces.js";
 import { clock, dateOf } from "../../lib/time.js";
-import { busy, dialog, problemText, toast } from "../../lib/ui.js";
+import { busy, problemText, toast } from "../../lib/ui.js";
 import { inviteeOf } from "../rooms/attendees.js";
 import { slotsOf } from "./labels.js";
 

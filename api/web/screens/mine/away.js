@@ -2,9 +2,10 @@
 
 import { ask } from "../../lib/api.js";
 import { labelled } from "../../lib/components.js";
+import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { dialog, problemText, toast } from "../../lib/ui.js";
+import { problemText, toast } from "../../lib/ui.js";
 import { releaseAll } from "./assignments.js";
 
 /** Open the dialog; `done` is called when something was given up. The days of the user's `assignments` are given away. */

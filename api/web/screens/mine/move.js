@@ -7,12 +7,13 @@
 
 import { ask } from "../../lib/api.js";
 import { labelled, placeholder } from "../../lib/components.js";
+import { dialog } from "../../lib/dialog.js";
 import { clear, el, find } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
-import { busy, dialog, problemText, toast } from "../../lib/ui.js";
+import { busy, problemText, toast } from "../../lib/ui.js";
 import { statesFor, suits, TIME_LIMITS } from "../book/day.js";
 import { costLine } from "../passes/cost.js";
 import { roomOf } from "../rooms/attendees.js";

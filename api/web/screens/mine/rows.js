@@ -2,12 +2,13 @@
 
 import { ask } from "../../lib/api.js";
 import { chip } from "../../lib/components.js";
+import { confirmDialog } from "../../lib/dialog.js";
 import { el, icon } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { conditionText, labelOf, placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, foreignZone, hoursName, localText } from "../../lib/time.js";
 import { toCalendar } from "../../lib/to_calendar.js";
-import { confirmDialog, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
 import { editMeeting, meetingNotes, roomOf } from "../rooms/attendees.js";
 import { act, checkIn, giveBack, laterOf, takeAnother } from "./actions.js";
 import { checkInFrom, checkInUntil, NEAR_MS } from "./data.js";

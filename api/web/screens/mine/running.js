@@ -1,11 +1,12 @@
 // A booking that has begun: extending it, and leaving early.
 
 import { ask } from "../../lib/api.js";
+import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, daysAfter, hoursName, localText } from "../../lib/time.js";
-import { busy, confirmDialog, toast } from "../../lib/ui.js";
+import { busy, toast } from "../../lib/ui.js";
 import { form } from "../admin/forms.js";
 import { opensThrough, statesFor } from "../book/day.js";
 import { act, path } from "./actions.js";

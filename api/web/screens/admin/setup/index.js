@@ -4,10 +4,11 @@
 // space and the step, so the guide goes on after a reload, and going back changes that space.
 
 import { ask } from "../../../lib/api.js";
+import { mayLeave } from "../../../lib/dialog.js";
 import { el, icon } from "../../../lib/dom.js";
 import { hash, note } from "../../../lib/route.js";
 import { Dismissed } from "../../../lib/session.js";
-import { busy, mayLeave } from "../../../lib/ui.js";
+import { busy } from "../../../lib/ui.js";
 import { guard, guardFields } from "../../../lib/unsaved.js";
 import { button, fill, href, load, readSpace, t, told, unfold } from "../common.js";
 import { draftOf, newDraft } from "../space_fields.js";

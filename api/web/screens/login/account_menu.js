@@ -1,0 +1,52 @@
+// The header's menu of who is logged in.
+
+import { logOut } from "../../lib/accounts.js";
+import { mayLeave, menu } from "../../lib/dialog.js";
+import { clear, el, icon } from "../../lib/dom.js";
+import { say } from "../../lib/i18n.js";
+import { nameOf, user } from "../../lib/session.js";
+import { busy, toast } from "../../lib/ui.js";
+
+/** `entries()` says where it leads at the moment: [view, class, icon]. */
+export function accountMenu(entries, themeButton) {
+  const button = el(
+    "button",
+    {
+      type: "button",
+      class: "quiet",
+      id: "account",
+      "aria-label": `${say("app.account")}: ${nameOf(user())}`,
+    },
+    icon("user"),
+    el("span", { id: "who", text: nameOf(user()) }),
+  );
+  const own = el("div", { class: "links" });
+  const out = el(
+    "button",
+    {
+      type: "button",
+      class: "quiet",
+      id: "logout",
+      on: { click: (event) => busy(event.currentTarget, leave) },
+    },
+    icon("logout"),
+    say("app.logOut"),
+  );
+  const panel = el(
+    "div",
+    { class: "card panel" },
+    el("p", { class: "quiet", text: user().login }),
+    own,
+    themeButton,
+    out,
+  );
+  const link = ([view, kind, drawing]) =>
+    el("a", { class: `button quiet ${kind}`, href: `#/${view.path}` }, icon(drawing), say(view.title));
+  return menu(button, panel, { onOpen: () => clear(own).append(...entries().map(link)) });
+}
+
+async function leave() {
+  if (!(await mayLeave())) return;
+  await logOut();
+  toast(say("app.bye"));
+}
