@@ -39,12 +39,14 @@ class Passes:
         space_id: str,
         seat_id: str,
         starts_at: datetime,
-        slots: int = 1,
+        slots: int | None = None,
         *,
         user_id: str = "",
         booking_id: str = "",
     ) -> CostView:
-        """What a booking would cost now: the user's, another person's, or as the new place of a booking."""
+        """What a booking would cost now: the user's, another person's, or as the new place of a booking. Without `slots`: one, or
+        the length of that booking.
+        """
         query = _given(
             seat_id=seat_id,
             starts_at=starts_at.isoformat(),

@@ -194,11 +194,11 @@ async def release(context: RequestContext, body: DateRangeBody) -> web.Response:
     "Take back days that were given away",
     {200: AssignmentView},
     body=DateRangeBody,
-    problems=(*_DAYS_PROBLEMS, "day-booked", "no-room"),
+    problems=(*_DAYS_PROBLEMS, "day-booked", "seated-elsewhere", "seated-in-another-space", "no-room"),
     example=_DAYS_EXAMPLE,
 )
 async def reclaim(context: RequestContext, body: DateRangeBody) -> web.Response:
-    """All of them, or none if one is booked."""
+    """All of them, or none if one is booked, or if the holder has booked another desk then and may have only one."""
     return await _changed(context, ReclaimDays(*_ids(context), *_days_of(body)), body)
 
 

@@ -105,7 +105,8 @@ def seat_filter(
     closed = policies.closed_zones(state, policies.whose_zones(state, actor_id, user_id, space.id), space.id)
     payer = payer_for(state, context, actor_id, user_id, want, leaving)
     if payer is not None:
-        matching = (seat.id for seat in space.seats if wanted.has(state, space.id, seat.id))
+        desks = (seat.id for seat in space.seats if seat.id not in rooms)
+        matching = (each for each in desks if wanted.has(state, space.id, each))
         if (denial := payer.breach_of_all(matching)) is not None:
             return denial, None
     day, mask = day_masks(start_cell, end_of(want))[0]

@@ -16,6 +16,7 @@ from typing import TypeVar
 
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.archive.store import rooms_key
+from deskraft.statemachine.booking.assignments import seating
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.policies import (
@@ -107,6 +108,17 @@ class Change:
             if used_cells(each) > SHORT_VISIT_CELLS and self.is_alike(each):
                 places.append((each.id, each.space_id, each.start_cell, each.cancelled_at_ms // CELL_MS))
         return [each for each in places if each[2] < last and first < each[3] and each[0] != self.leaving_id]
+
+    def fixed_desks(self) -> list[tuple[str, int]]:
+        """The user's fixed desks that overlap the gained time: the space of each, and the end of the overlap."""
+        desks = self.tables.assignments.of_user(self.user_id)
+        self.context.work += len(desks) * seating.DESK_WORK
+        return [
+            (each.space_id, until)
+            for first, last in self.gained
+            for each in desks
+            if (until := seating.seated_until(self.tables, each, self.want.space_id, first, last))
+        ]
 
     def quotas(self) -> Iterator[tuple[Code, int, Range]]:
         """The quotas that are set: the refusal, the limit in minutes, and the period in which the place starts."""
@@ -264,12 +276,14 @@ def _barred(change: Change) -> Breach | None:
 
 
 def _seated_elsewhere(change: Change) -> Breach | None:
-    """Another seat in this space; or in another one, if either of the two forbids that."""
+    """Another seat in this space; or in another one, if either of the two forbids that. A fixed desk is a seat too."""
     exclusive, here = () if change.room else change.tables.spaces.exclusive, change.want.space_id
     if not (change.policy.one_seat_at_a_time or exclusive):
         return None
     places = change.other_places(change.start, change.end)
     ends = [(space_id, end) for _, space_id, start, end in places if change.gains_in(start, end)]
+    if not change.room and change.user_id in change.tables.assignments.by_user:
+        ends += change.fixed_desks()
     if change.policy.one_seat_at_a_time and (same := [end for space_id, end in ends if space_id == here]):
         return "seated-elsewhere", Limit(1, next_cell=max(same))
     other = [

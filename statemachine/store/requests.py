@@ -15,8 +15,9 @@ class RequestStore:
     def __init__(self, timers: Timers) -> None:
         self._timers = timers
         self.open: dict[str, OpenRequest] = {}  # by booking
-        # Derived: the approved places of pending changes by user and booking, and the user of each.
+        # Derived: the approved places of pending changes by user and booking, by seat and booking, and the user of each.
         self.approved_by_user: dict[str, dict[str, Alternative]] = {}
+        self.approved_by_seat: dict[tuple[str, str], dict[str, Alternative]] = {}
         self._users: dict[str, str] = {}
 
     def put(self, request: OpenRequest) -> None:
@@ -28,6 +29,7 @@ class RequestStore:
         """Index the approved place of a request until that is dropped."""
         self._users[booking_id] = user_id
         self.approved_by_user.setdefault(user_id, {})[booking_id] = place
+        self.approved_by_seat.setdefault((place.space_id, place.seat_id), {})[booking_id] = place
 
     @property
     def approved_count(self) -> int:
@@ -43,6 +45,10 @@ class RequestStore:
         if self.open.pop(booking_id, None) is not None:
             self._timers.cancel(REQUEST_DUE + booking_id)
             if (user_id := self._users.pop(booking_id, None)) is not None:
-                del self.approved_by_user[user_id][booking_id]
+                place = self.approved_by_user[user_id].pop(booking_id)
+                seat = place.space_id, place.seat_id
+                del self.approved_by_seat[seat][booking_id]
+                if not self.approved_by_seat[seat]:
+                    del self.approved_by_seat[seat]
                 if not self.approved_by_user[user_id]:
                     del self.approved_by_user[user_id]

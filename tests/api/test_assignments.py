@@ -236,3 +236,80 @@ async def test_import_and_export(office: Office) -> None:
         "/api/v1/admin/import", {"what": "bookings", "csv": rows, "space_id": "hq"}, admin
     )
     assert (await expect_problem(answer, 422, "import-refused"))["lines"][0]["code"] == "seat-taken"
+
+
+async def test_a_fixed_desk_is_the_one_seat_of_its_holder(office: Office) -> None:
+    node, alice, admin = office.node, office.alice, await office.node.admin()
+    hot_desk, day = PLACE | {"seat_id": "B1"}, {"first": TUESDAY}
+    await good(await node.patch(HQ, {"policy": {"one_seat_at_a_time": True}}, admin))
+    availability = f"/api/v1/spaces/hq/availability?date={TUESDAY}"
+    assert "refusals" not in await office.read(availability, alice)
+    desk = await office.assign(weekdays=["tue"])
+    assert {each["code"] for each in (await office.read(availability, alice))["refusals"]} == {
+        "seated-elsewhere"
+    }
+    await expect_problem(await node.post(BOOKINGS, hot_desk, alice), 409, "seated-elsewhere")
+    await booked(node, alice, seat_id="B1", starts_at=f"{WEDNESDAY}T10:00:00+03:00")
+    assert (await good(await node.post("/api/v1/waitlist", hot_desk, alice), 201))["status"] == "waiting"
+    await good(await node.post(desk + "/release", day, alice))
+    promoted = next(
+        each for each in (await office.read(BOOKINGS, alice))["items"] if TUESDAY in each["starts_at"]
+    )
+    await expect_problem(await node.post(desk + "/reclaim", day, alice), 409, "seated-elsewhere")
+    await good(await node.post(f"{BOOKINGS}/{promoted['id']}/cancel", None, alice))
+    await good(await node.post(desk + "/reclaim", day, alice))
+
+
+async def test_a_holder_may_sit_elsewhere_while_a_kept_booking_has_the_desk(office: Office) -> None:
+    node = office.node
+    await good(await node.patch(HQ, {"policy": {"one_seat_at_a_time": True}}, await node.admin()))
+    await booked(node, office.bob)
+    problem = await expect_problem(
+        await node.post(ASSIGNMENTS, office.body, office.clerk), 409, "affected-changed"
+    )
+    await office.assign(affected_token=problem["affected"]["token"], if_affected="keep")
+    longer = PLACE | {"seat_id": "B1", "slots": 3}
+    await expect_problem(await node.post(BOOKINGS, longer, office.alice), 409, "seated-elsewhere")
+    await booked(node, office.alice, seat_id="B1")
+
+
+async def test_a_fixed_desk_excludes_other_spaces_only_while_its_own_is_open(office: Office) -> None:
+    node, admin = office.node, await office.node.admin()
+    space = {"id": "night", "name": "Night", "timezone": "Europe/Moscow", "opens": "00:00", "closes": "24:00"}
+    await good(
+        await node.post("/api/v1/admin/spaces", space | {"slot_minutes": 60, "seats": [{"id": "A1"}]}, admin),
+        201,
+    )
+    await good(await node.patch(HQ, {"policy": {"one_seat_everywhere": True}}, admin))
+    await office.assign()
+    there = PLACE | {"space_id": "night"}
+    await expect_problem(await node.post(BOOKINGS, there, office.alice), 409, "seated-in-another-space")
+    await booked(node, office.alice, space_id="night", starts_at=f"{TUESDAY}T22:00:00+03:00")
+
+
+async def test_holders_do_not_wait_for_what_they_have(office: Office) -> None:
+    node, alice = office.node, office.alice
+    await booked(node, office.bob)
+    await good(await node.post("/api/v1/waitlist", PLACE, alice), 201)
+    problem = await expect_problem(
+        await node.post(ASSIGNMENTS, office.body, office.clerk), 409, "affected-changed"
+    )
+    desk = await office.assign(affected_token=problem["affected"]["token"], if_affected="cancel")
+    assert (await office.read("/api/v1/waitlist", alice))["items"] == []
+    await expect_problem(await node.post("/api/v1/waitlist", PLACE, alice), 409, "booked-already")
+    await good(await node.post(desk + "/release", {"first": TUESDAY}, alice))
+    assert await office.states() == {"free"}
+
+
+async def test_a_booking_that_may_return_to_the_desk_is_in_the_way(office: Office) -> None:
+    node = office.node
+    made = await booked(node, office.bob)
+    await good(await node.patch(HQ, {"policy": {"approval_minutes": 600}}, await node.admin()))
+    elsewhere = {"seat_id": "B1", "starts_at": f"{WEDNESDAY}T10:00:00+03:00"}
+    await good(await node.post(f"{BOOKINGS}/{made['id']}/move", elsewhere, office.bob))
+    problem = await expect_problem(
+        await node.post(ASSIGNMENTS, office.body, office.clerk), 409, "affected-changed"
+    )
+    assert [each["id"] for each in problem["affected"]["bookings"]] == [made["id"]]
+    await office.assign(affected_token=problem["affected"]["token"], if_affected="cancel")
+    assert await office.states(token=office.alice) == {"mine"}

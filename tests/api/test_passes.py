@@ -359,3 +359,19 @@ async def test_seats_of_a_hidden_zone_are_not_named(office: Office) -> None:
     await office.set(zone_rules=[{"zone": "loft", "groups": ["others"], "hidden": True}])
     day = await office.get(f"/api/v1/spaces/hq/availability?date={office.day(2)}")
     assert day["no_pass_seats"] == ["A1", "A3", "B1"]
+
+
+async def test_the_cost_of_a_move_is_for_the_length_that_the_booking_has(office: Office) -> None:
+    await good(await office.node.patch(HQ + "/seats/B1", {"kind": "room", "capacity": 4}, office.admin))
+    await office.grant(3, unit="room_hour")
+    booking_id = (await office.book(2, 10, "B1", slots=2)).rpartition("/")[2]
+    start = quote(office.place(3)["starts_at"])
+    cost = f"/api/v1/spaces/hq/cost?seat_id=B1&starts_at={start}&booking_id={booking_id}"
+    assert [(await office.get(cost + more))["amount"] for more in ("", "&slots=1", "&slots=3")] == [0, -1, 1]
+
+
+async def test_room_hours_do_not_hide_why_no_desk_is_suggested(office: Office) -> None:
+    await good(await office.node.patch(HQ + "/seats/B1", {"kind": "room", "capacity": 4}, office.admin))
+    await office.grant(2, unit="room_hour")
+    path = f"/api/v1/suggestions?space_id=hq&date={office.day(2)}&time=10:00&explain=true"
+    await expect_problem(await office.node.get(path, office.alice), 409, "no-pass")

@@ -92,7 +92,12 @@ _HOLDER = _id("user_id", "Of this person, with their groups."), _id("group_id", 
 _PLACE = (
     _id("seat_id", "The seat.", required=True),
     Parameter("starts_at", "The start.", {"type": "string", "format": "date-time"}, _parse_start, True),
-    Parameter("slots", "How many.", {"type": "integer", "minimum": 1, "default": 1}, _parse_slots),
+    Parameter(
+        "slots",
+        "How many. Left out: 1, or the length of `booking_id`.",
+        {"type": "integer", "minimum": 1},
+        _parse_slots,
+    ),
     _id("user_id", "For this person, for staff and their deputies."),
     _id("booking_id", "As the new place of this booking."),
 )
@@ -130,15 +135,16 @@ async def cost(context: RequestContext, _: None) -> web.Response:
         leaving is None or leaving.status not in LIVE or leaving.space_id != space.id
     ):
         raise Refusal("booking-not-found")
+    if leaving is not None:
+        user_id = leaving.user_id
+        slots = query.get("slots") or -(-(leaving.end_cell - leaving.start_cell) // space.slot_cells)
     if not any(seat.id == seat_id for seat in seats_shown(state, space, actor.id)):
         raise Refusal("unknown-seat")
     if slots * space.slot_cells > MAX_BOOKING_CELLS:
         raise parameter_refusal("slots", "is more than one booking can have")
-    if leaving is not None:
-        user_id = leaving.user_id
-    elif not (acts_for(state, actor, user_id) or acts_as_staff(state, actor, space.id)):
+    if not (acts_for(state, actor, user_id) or acts_as_staff(state, actor, space.id)):
         raise Refusal("forbidden")
-    elif user_id not in state.accounts.users:
+    if leaving is None and user_id not in state.accounts.users:
         raise Refusal("user-not-found")
     want = replace(trial_place(state, space, query["starts_at"], slots), seat_id=seat_id)
     reading = ApplyContext(0, context.services.replica.now_ms())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from deskraft.statemachine.accounts.users.rules import is_blocked, is_erased
-from deskraft.statemachine.booking.assignments import days, ending
+from deskraft.statemachine.booking.assignments import days, ending, seating
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
     NO_END,
@@ -94,11 +94,17 @@ def why_not_assign(
 def bookings_in_the_way(
     tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets
 ) -> list[Booking]:
-    """The live bookings that a new assignment would overlap, by their start."""
+    """The live bookings that a new assignment would overlap, by their start. Among them are those that return there if a change is declined."""
     live = spaces.live_bookings_of_seat(tables, new.space_id, new.seat_id, context.now_ms)
-    context.work += len(live) * BOOKING_WORK
-    touched = (each for each in live if days.touches(new, offsets, each.start_cell, each.end_cell))
-    return sorted(touched, key=lambda each: each.start_cell)
+    approved = tables.requests.approved_by_seat.get((new.space_id, new.seat_id), {})
+    context.work += (len(live) + len(approved)) * BOOKING_WORK
+    touched = {each.id: each for each in live if days.touches(new, offsets, each.start_cell, each.end_cell)}
+    for booking_id, place in approved.items():
+        if place.end_cell * CELL_MS > context.now_ms and days.touches(
+            new, offsets, place.start_cell, place.end_cell
+        ):
+            touched[booking_id] = tables.bookings.by_id[booking_id]
+    return sorted(touched.values(), key=lambda each: (each.start_cell, each.id))
 
 
 def add(
@@ -115,7 +121,9 @@ def add(
     tables.never_booked.note_booking(space_id, new.seat_id)
     assignment = _record_of(context, new)
     store.put(assignment)
-    return assignment, ending.announce(context, "created", assignment, actor_id)
+    position = ending.announce(tables, context, "created", assignment, actor_id)
+    seating.end_waits(tables, context, assignment)
+    return assignment, position
 
 
 def _record_of(context: ApplyContext, new: NewAssignment) -> Assignment:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from itertools import pairwise
 from operator import itemgetter
 
 from deskraft.statemachine.booking.assignments.model import Assignment, DayRanges, NewAssignment
@@ -67,6 +68,12 @@ def within(ranges: DayRanges, first_day: int, last_day: int) -> DayRanges:
             break
         parts.append((max(first, first_day), min(last, last_day)))
     return tuple(parts)
+
+
+def between(ranges: DayRanges, first_day: int, last_day: int) -> DayRanges:
+    """The dates from one to another that are in none of the ranges, which lie within them."""
+    edges = ((0, first_day - 1), *ranges, (last_day + 1, 0))
+    return tuple((one[1] + 1, other[0] - 1) for one, other in pairwise(edges) if one[1] + 1 < other[0])
 
 
 def with_days(ranges: DayRanges, first_day: int, last_day: int) -> DayRanges:

@@ -17,6 +17,7 @@ from deskraft.statemachine.booking.assignments.model import (
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.booking.waitlist import rechecks
 from deskraft.statemachine.booking.waitlist.refit import offer_seats
+from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import MAX_CELL, MAX_REFITTED_AT_ONCE
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Offsets, SeatDetails
@@ -26,9 +27,15 @@ ROW_WORK = 4  # of looking at one assignment, or rewriting it
 
 
 def announce(
-    context: ApplyContext, what: AssignmentChange, assignment: Assignment, actor_id: str, days: DayRanges = ()
+    tables: Tables,
+    context: ApplyContext,
+    what: AssignmentChange,
+    assignment: Assignment,
+    actor_id: str,
+    days: DayRanges = (),
 ) -> int:
     """Emit the event of a change; its position."""
+    tables.changes.note(assignment.user_id)
     brief = replace(assignment, released=())
     return context.record(AssignmentChanged(what, brief, actor_id, context.now_ms, days))
 
@@ -43,7 +50,7 @@ def end_now(tables: Tables, context: ApplyContext, assignment: Assignment, actor
     else:
         ended = replace(ended, last_day=today)
         store.put(ended)
-    return announce(context, "ended", ended, actor_id)
+    return announce(tables, context, "ended", ended, actor_id)
 
 
 def offer_freed(
@@ -61,9 +68,13 @@ def offer_freed(
     offer_seats(tables, context, space_id, [(details, [(start_cell, end_cell)])])
 
 
-def end_on_lost_desks(tables: Tables, context: ApplyContext, space_id: str, actor_id: str) -> None:
-    """End the assignments of a space's seats that are retired or have become rooms, or all of them if the space is retired."""
+def follow_space(tables: Tables, context: ApplyContext, space_id: str, actor_id: str) -> None:
+    """End the assignments of a space's seats that are retired or have become rooms, or all of them if the space is retired.
+
+    Holders who cannot use their desk any more may have another seat, so their waitlist entries are tried again.
+    """
     store = tables.assignments
+    holders = dict.fromkeys(each.user_id for each in store.of_space(space_id))
     for each in store.of_space(space_id):
         context.work += ROW_WORK
         is_lost = missing_place(tables, space_id, each.seat_id) or tables.spaces.is_room(
@@ -72,6 +83,8 @@ def end_on_lost_desks(tables: Tables, context: ApplyContext, space_id: str, acto
         if is_lost and not store.is_over(each, context.now_ms):
             end_now(tables, context, each, actor_id)
             offer_freed(tables, context, each, context.now_ms // CELL_MS)
+    for user_id in holders:
+        serve_again(tables, context, user_id)
 
 
 def follow_zone(tables: Tables, context: ApplyContext, space_ids: Iterable[str], offsets: Offsets) -> None:

@@ -1,8 +1,8 @@
 """The rules of fixed desks.
 
-An assignment is one record and no booking: it takes no cells, counts against no limit and needs no check-in. `Occupancy` refuses its
-dates to every booking, an administrator's too. The bookings in its way are kept or cancelled as for a change of a seat; a kept one stays
-valid. Dates that are given away are offered to the waitlist first.
+An assignment is one record and no booking: it takes no cells, needs no pass or check-in, and counts against no limit but "one seat at a
+time" (`seating.py`). `Occupancy` refuses its dates to every booking, an administrator's too. The bookings in its way are kept or
+cancelled as for a change of a seat; a kept one stays valid. Dates that are given away are offered to the waitlist first.
 
 It ends when its seat or space is retired or its holder is erased (`ending.py`). A blocked holder keeps it, as they keep their bookings.
 """
@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
-from deskraft.statemachine.booking.assignments import days, ending, importing
+from deskraft.statemachine.booking.assignments import days, ending, importing, seating
 from deskraft.statemachine.booking.assignments.admission import add, bookings_in_the_way, why_not_assign
 from deskraft.statemachine.booking.assignments.model import (
     NO_END,
@@ -24,6 +24,7 @@ from deskraft.statemachine.booking.assignments.model import (
     ReclaimDays,
     ReleaseDays,
 )
+from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import (
     MAX_REASON_CHARS,
     MAX_RELEASED_DAYS,
@@ -64,6 +65,8 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         return refusal
     assignment, position = add(tables, context, new, command.offsets, actor_id)
     spaces.settle(tables, context, actor_id, touched, consent)
+    if touched:  # cancelled ones are out of the holder's way now
+        seating.end_waits(tables, context, assignment)
     detail = ", ".join(filter(None, (new.id, spaces.describe(*spaces.counts_of(touched, consent), ""))))
     audit.record(tables, context.index, position, actor_id, "desk-assigned", new.user_id, detail)
     return Outcome("ok", context.index, position, assignment)
@@ -132,9 +135,10 @@ def end_assignment(
         after = replace(before, last_day=last_day, released=released, revision=context.revision)
         store.put(after)
         freed_from = day_start(store.zones[before.space_id].offsets, last_day + 1)
-        position = ending.announce(context, "shortened", after, actor_id)
+        position = ending.announce(tables, context, "shortened", after, actor_id)
     audit.record(tables, context.index, position, actor_id, "desk-unassigned", before.user_id, before.id)
     ending.offer_freed(tables, context, before, freed_from)
+    serve_again(tables, context, before.user_id)
     return _answer(tables, context, position, after)
 
 
@@ -152,7 +156,7 @@ def release_days(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 
 @rule(ReclaimDays, attributed=False)
 def reclaim_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: ReclaimDays) -> Outcome:
-    """Take back the dates of a range that were given away, unless one of them is booked."""
+    """Take back the dates of a range that were given away, unless one of them is booked, or the holder may not have a second seat then."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     found = _dates_of(tables, context, actor_id, command)
     if isinstance(found, str):
@@ -163,6 +167,14 @@ def reclaim_days(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("day-booked")
     released = days.without_days(before.released, first, last)
     after = replace(before, released=released)
+    if not any(policies.is_administrator(tables, each) for each in (actor_id, before.user_id)):
+        regained = replace(
+            before, released=days.between(days.within(before.released, first, last), first, last)
+        )
+        offsets = tables.assignments.zones[before.space_id].offsets
+        cells = day_start(offsets, first), day_start(offsets, last + 1)
+        if (code := seating.why_not_seated(tables, context, regained, *cells)) is not None:
+            return context.refuse(code)
     return _set_released(tables, context, actor_id, before, after, (first, last), reclaimed=True)
 
 
@@ -217,15 +229,20 @@ def _set_released(
         return context.refuse("too-many-releases")
     after = replace(after, revision=context.revision)
     store.put(after)
-    position = ending.announce(context, "reclaimed" if reclaimed else "released", after, actor_id, (dates,))
+    position = ending.announce(
+        tables, context, "reclaimed" if reclaimed else "released", after, actor_id, (dates,)
+    )
     if actor_id != after.user_id:
         what = "desk-days-reclaimed" if reclaimed else "desk-days-released"
         audit.record(tables, context.index, position, actor_id, what, after.user_id, after.id)
-    if not reclaimed:
+    if reclaimed:
+        seating.end_waits(tables, context, after)
+    else:
         offsets = store.zones[after.space_id].offsets
         ending.offer_freed(
             tables, context, after, day_start(offsets, dates[0]), day_start(offsets, dates[1] + 1)
         )
+        serve_again(tables, context, after.user_id)
     return _answer(tables, context, position, after)
 
 

@@ -24,6 +24,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import decision, on_behalf, policies
+from deskraft.statemachine.booking.assignments import seating
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import missing_place, validate_placement, would_take
 from deskraft.statemachine.booking.hidden_seats import conceal
@@ -131,7 +132,7 @@ def _rivals(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> lis
 
 
 def _holds(tables: Tables, user_id: str, waiter: WaitlistEntry) -> bool:
-    """Whether the user has a booking that is what they would wait for."""
+    """Whether the user has a booking or a fixed desk that is what they would wait for."""
     want = waiter.want
     for booking_id in tables.bookings.live_on(user_id, want.start_cell // CELLS_PER_DAY):
         booking = tables.bookings.by_id[booking_id]
@@ -142,7 +143,7 @@ def _holds(tables: Tables, user_id: str, waiter: WaitlistEntry) -> bool:
             and waiter.end_cell <= booking.end_cell
         ):
             return True
-    return False
+    return any(seating.satisfies(tables, each, waiter) for each in tables.assignments.of_user(user_id))
 
 
 def _validate_join(tables: Tables, context: ApplyContext, command: JoinWaitlist) -> Code | None:

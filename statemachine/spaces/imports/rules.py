@@ -239,8 +239,8 @@ def _put_seats(
     rebase_waiters(tables, context, before)
     for details in seats:
         context.record(SeatRevised(details, space.revision, actor_id, context.now_ms))
-    assignments.end_on_lost_desks(tables, context, space_id, actor_id)
     offer_seats(tables, context, space_id, freed)
+    assignments.follow_space(tables, context, space_id, actor_id)
 
 
 # --- bookings ---------------------------------------------------------------------------------------------------

@@ -53,8 +53,8 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         )
     _store(tables, context, actor, before, command)
     spaces.settle(tables, context, actor, touched, command.consent)
-    assignments.end_on_lost_desks(tables, context, before.id, actor)
     offer_seats(tables, context, before.id, freed)
+    assignments.follow_space(tables, context, before.id, actor)
     affected, cancelled = spaces.counts_of(touched, command.consent)
     counts = {"added": command.added, "changed": command.changed, "deleted": command.deleted}
     parts = [f"{len(seats)} {what}" for what, seats in counts.items() if seats]

@@ -93,6 +93,19 @@ def closed_around(before: Timetable, after: Timetable, utc_days: Iterable[int]) 
     return [(start, end) for start, end in closed if start < end]
 
 
+def open_cells(timetable: Timetable, start_cell: int, end_cell: int) -> int:
+    """The cells of `[start_cell, end_cell)` that lie within opening hours; bit 0 is `start_cell`."""
+    offsets, bits = timetable.offsets, 0
+    first, last = ((cell + offset_at(offsets, cell)) // CELLS_PER_DAY for cell in (start_cell, end_cell - 1))
+    for day in range(first, last + 1):
+        if not (hours := hours_on(timetable, CLOSED, day + EPOCH_DAY)).closed:
+            opens, closes = _open_cells(offsets, hours, day)
+            low, high = max(opens, start_cell), min(closes, end_cell)
+            if low < high:
+                bits |= ((1 << high - low) - 1) << low - start_cell
+    return bits
+
+
 def _same_clocks(one: Offsets, other: Offsets, start_cell: int, end_cell: int) -> bool:
     return all(offset_at(one, cell) == offset_at(other, cell) for cell in (start_cell, end_cell - 1))
 

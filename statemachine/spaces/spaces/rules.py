@@ -175,7 +175,8 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     audit.record(tables, context.index, position, actor, what, space.id, detail)
     if retired:
         users.dismiss_staff(tables, context, actor, space.id)
-        assignments.end_on_lost_desks(tables, context, space.id, actor)
+    if retired or tables.spaces.exclusive:  # then a fixed desk's hours keep its holder out of other spaces
+        assignments.follow_space(tables, context, space.id, actor)
     change = SpaceChange(space.id, "", space.revision, affected, cancelled)
     return Outcome("ok", context.index, position, change)
 
@@ -221,9 +222,9 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
     settle(tables, context, actor, touched, command.consent)
-    if details.retired or details.kind:
-        assignments.end_on_lost_desks(tables, context, space.id, actor)
     offer_seats(tables, context, space.id, [(details, freed)])
+    if details.retired or details.kind or details.outages:
+        assignments.follow_space(tables, context, space.id, actor)
     affected, cancelled = counts_of(touched, command.consent)
     what = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"
     detail = describe(affected, cancelled, command.consent.reason)

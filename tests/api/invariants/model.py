@@ -87,6 +87,11 @@ class Space:
             return range(0)
         return range(self.minute_at(day, hours[0]), self.minute_at(day, hours[1]) - self.slot + 1, self.slot)
 
+    def is_open(self, minute):
+        day = self.date_of(minute)
+        hours = self.special_days.get(day, self.week[day.weekday()])
+        return hours is not None and self.minute_at(day, hours[0]) <= minute < self.minute_at(day, hours[1])
+
     def zone_rule(self, seat):
         return self.zones.get(self.zone_of_seat[seat], {})
 

@@ -37,6 +37,7 @@ RARE_SITUATIONS = (
         "seated-elsewhere",
         "seated-in-another-space",
         "out-of-service",
+        "second seat refused",
     ),
 )
 

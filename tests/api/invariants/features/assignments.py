@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 
 from hypothesis import strategies as st
@@ -11,7 +11,7 @@ from hypothesis.stateful import rule
 
 from deskraft.statemachine.versions import SINCE
 from tests.api.invariants.machine import Cause, Invariant, Machine, members, pick_from, picks, seats
-from tests.api.invariants.model import STAFF
+from tests.api.invariants.model import ADMIN, STAFF
 
 WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
@@ -35,6 +35,7 @@ class Assignments(Machine):
     def prepare(self):
         super().prepare()
         self.fixed = {}
+        self.seated = []  # who has got days of a fixed desk by the last call
 
     def _today(self, space):
         return self.model.spaces[space].date_of(self.model.now)
@@ -51,8 +52,51 @@ class Assignments(Machine):
         }
         return desk.seat == seat and any(desk.has(day) and day not in desk.released for day in days)
 
+    def _usable(self, desk, minutes):
+        """Those at which the holder can sit there: it is neither out of service nor has a booking that was kept."""
+        space = self.model.spaces[desk.seat[0]]
+        places = [place for each in self.model.bookings.values() for place in self.model.held(each)]
+        lost = [each for each in places if (each.space, each.seat) == desk.seat]
+        lost += [space.outages[desk.seat[1]]] if desk.seat[1] in space.outages else []
+        free = set(minutes).difference(*(each.time for each in lost))
+        return {each for each in free if self._holds(desk, desk.seat, [each])}
+
+    def _second_seat(self, desk, space_id, minutes):
+        """The refusal, if the holder may not have another desk at that time."""
+        home, both = self.model.spaces[desk.seat[0]], self._usable(desk, minutes)
+        if space_id == home.id:
+            only_one = self.model.policy(desk.holder, home.id).get("one_seat_at_a_time")
+            return {"seated-elsewhere"} if both and only_one else set()
+        exclusive = any(
+            each.policy.get("one_seat_everywhere") for each in (home, self.model.spaces[space_id])
+        )
+        return {"seated-in-another-space"} if exclusive and any(map(home.is_open, both)) else set()
+
+    def has_fixed_desk(self, owner, place):
+        return any(
+            desk.holder == owner
+            and desk.seat[0] == place.space
+            and place.seat in ("", desk.seat[1])
+            and self._usable(desk, place.time) == place.time
+            for desk in self.fixed.values()
+        )
+
+    def _end_waits(self, holder):
+        """Those that the holder's desks satisfy may have ended."""
+        entries = self.cluster.waitlist()
+        for name, wait in list(self.waits.items()):
+            if name not in entries and wait.owner == holder and not wait.request_id:
+                self.require(self.has_fixed_desk(holder, wait.place), Invariant.WAITLIST, "place-lost", wait)
+                del self.waits[name]
+
     def refusals(self, wish):
         found, place = super().refusals(wish), wish.place
+        approved = wish.old and self.model.approved.get(wish.old.id)
+        withdraws = approved and approved.seat == place.seat and approved.covers(place)
+        for desk in self.fixed.values():
+            if desk.holder == wish.owner and wish.actor != ADMIN and not withdraws:
+                found |= (second := self._second_seat(desk, place.space, wish.added))
+                self.reach("second seat refused", second)
         kept = self.model.held(self.model.bookings[wish.old.id]) if wish.old else []
         gained = place.time.difference(*(each.time for each in kept if each.seat == place.seat))
         if any(self._holds(each, (place.space, place.seat), gained) for each in self.fixed.values()):
@@ -64,6 +108,8 @@ class Assignments(Machine):
         for desk in self._current().values():
             if desk.seat[1] in self.model.spaces[desk.seat[0]].retired_seats:
                 desk.until = self._cell_start()
+        while self.seated:
+            self._end_waits(self.seated.pop())
         super().check_settled()
 
     def assign(self, holder, seat, days, weekdays, if_affected):
@@ -84,10 +130,13 @@ class Assignments(Machine):
         retired = seat[1] in self.model.spaces[seat[0]].retired_seats
         self.require(answer.ok != (clashes or retired), Invariant.MANUAL, f"assign-{answer.code}", desk)
         if answer.ok:
-            places = {each.id: each.place for each in self.model.current()}
             in_the_way = {
-                name for name, at in places.items() if self._holds(desk, (at.space, at.seat), at.time)
+                each.id
+                for each in self.model.current()
+                for at in self.model.held(each)
+                if at.end > self.model.now and self._holds(desk, (at.space, at.seat), at.time)
             }
+            self.seated.append(holder)
             self.require(set(listed) == in_the_way, Invariant.MANUAL, "assign-lists-others", listed)
             self.fixed[answer.body["id"]] = desk
         self.observe(Cause("cancel", STAFF), listed if if_affected == "cancel" else [])
@@ -103,13 +152,23 @@ class Assignments(Machine):
             for minute in place.time
             if minute + 5 > self.model.now
         )
+        regained = replace(desk, first=day, last=day, released=set())
+        is_seated = day in desk.released and any(
+            self._second_seat(
+                regained, place.space, {each for each in place.time if each + 5 > self.model.now}
+            )
+            for booking in self.model.bookings.values()
+            for place in self.model.held(booking)
+            if booking.owner == desk.holder
+        )
         answer = self.call(
             desk.holder, "POST", f"spaces/{space.id}/assignments/{name}/{action}", {"first": str(day)}
         )
-        allowed = desk.has(day) and not (action == "reclaim" and is_booked)
+        allowed = desk.has(day) and not (action == "reclaim" and (is_booked or is_seated))
         self.require(answer.ok == allowed, Invariant.MANUAL, f"{action}-{answer.code}", desk)
         if answer.ok:
             (desk.released.add if action == "release" else desk.released.discard)(day)
+            self.seated += [desk.holder] if action == "reclaim" else []
         self.conclude(answer, Cause(action, desk.holder), ())
 
     def end_assignment(self, name):

@@ -50,11 +50,16 @@ class Waitlist(Machine):
         answer = self.call(actor, "POST", "waitlist", self.body_of(place) | self.for_whom(actor, owner))
         if answer.ok:
             self.waits.setdefault(answer.body["id"], Wait(owner, place))
-        elif not any(Wait(owner, place).takes(each) for each in self._held_by(owner)):
+        elif not (
+            self.has_fixed_desk(owner, place) or any(map(Wait(owner, place).takes, self._held_by(owner)))
+        ):
             self.require(
                 not self._seats_for(Wait(owner, place)), Invariant.WAITLIST, f"join-{answer.code}", place
             )
         self.conclude(answer, Cause("wait", actor), ())
+
+    def has_fixed_desk(self, _owner, _place):
+        return False
 
     def stop_waiting(self, matches):
         self.waits = {name: wait for name, wait in self.waits.items() if not matches(wait)}
@@ -89,7 +94,9 @@ class Waitlist(Machine):
 
     def _request_decided(self, name, wait, booking):
         others = [each for each in self.model.current() if each.owner == wait.owner and each.id != booking.id]
-        has_a_seat = any(wait.takes(each.place) for each in others)
+        has_a_seat = any(wait.takes(each.place) for each in others) or self.has_fixed_desk(
+            wait.owner, wait.place
+        )
         if booking.status == "declined" and wait.takes(booking.place) and not has_a_seat:
             self.reach("promotion declined")
             wait.request_id = ""
