@@ -26,7 +26,7 @@ _sentence = STEPS.sentence
 
 @_sentence("a running cluster of {count:number}, led by {leader:member}")
 def running_cluster(play: Play, count: int, leader: str) -> None:
-    """Elected, born (a space with seats A1 to A6), ann and bob logged in, everything committed everywhere."""
+    """A bootstrapped cluster with seats A1 to A6, and ann and bob logged in."""
     world = play.world
     names = [f"n{number + 1}" for number in range(count)]
     world.patience = [leader, *(name for name in names if name != leader)]
@@ -53,7 +53,7 @@ def running_cluster(play: Play, count: int, leader: str) -> None:
 
 @_sentence("{member} raises the cluster to version {number}")
 def raise_version(play: Play, member: str, number: int) -> None:
-    """Until all have applied it. A cluster begins at version 1."""
+    """Runs until all have applied the upgrade. A cluster begins at version 1."""
     world = play.world
     _submit(play, member, "upgrade:", f"{words.KEY}version {number}", "", RaiseVersion(number))
     if not world.run(RUN_SECONDS, lambda: world.core(member).state.version == number):
@@ -82,7 +82,7 @@ def _receive(play: Play, member: str, request: str, person: str, command: Comman
 
 @_sentence("{member} receives book {seat} {clock} as {request}[ by {person}]")
 def book(play: Play, member: str, seat: str, clock: str, request: str, person: str | None) -> None:
-    """A seat for an hour of today (UTC), by ann unless it says bob. The booking gets the name of the request."""
+    """Books one hour of today (UTC), by default for ann. The booking is named after the request."""
     hours, minutes = map(int, clock.split(":"))
     start = TODAY * CELLS_PER_DAY + hours * HOUR + round(minutes * _CELLS_PER_MINUTE)
     grid = DayGrid(play.world.core(member).state.spaces.by_id["hq"].revision, HOUR, ((OPEN_CELL, 14),))
@@ -92,19 +92,19 @@ def book(play: Play, member: str, seat: str, clock: str, request: str, person: s
 
 @_sentence("{member} receives cancel {booking:request} as {request}")
 def cancel(play: Play, member: str, booking: str, request: str) -> None:
-    """Of a booking, by the one who made it."""
+    """The booking's owner cancels it."""
     _receive(play, member, request, play.envelopes[booking][0], CancelBooking(booking), words.KEY + request)
 
 
 @_sentence("{member} receives {first:request} again as {request}")
 def again(play: Play, member: str, first: str, request: str) -> None:
-    """The same command with the same idempotency key, as a client sends it that got no answer."""
+    """A client's retry, with the same idempotency key."""
     _receive(play, member, request, *play.envelopes[first])
 
 
 @_sentence("{member} receives {count:number} registrations from {first:request} on")
 def registrations(play: Play, member: str, count: int, first: str) -> None:
-    """Many small commands: accounts named as their requests."""
+    """Many small commands. Each account is named after its request."""
     for number in range(count):
         name = f"c{int(first[1:]) + number}"
         command = RegisterUser(name, name, name, f"hash-{name}")
@@ -113,7 +113,7 @@ def registrations(play: Play, member: str, count: int, first: str) -> None:
 
 @_sentence("{member} is asked to read as {read}")
 def read(play: Play, member: str, read: str) -> None:
-    """A linearizable read; what it saw is kept when it is answered."""
+    """A linearizable read. Its result is kept for expectations."""
     play.reads[read] = len(play.reads) + 1
     play.world.core(member).read(play.reads[read])
     play.world.nodes[member].turn()
@@ -121,14 +121,14 @@ def read(play: Play, member: str, read: str) -> None:
 
 @_sentence("a leader may have {number} entries in flight")
 def in_flight(play: Play, number: int) -> None:
-    """Usually two; what comes meanwhile shares the next entry."""
+    """Commands that arrive beyond this limit share the next entry."""
     play.world.patch(core_module, "MAX_ENTRIES_IN_FLIGHT", number)
     play.world.patch(core_module, "UNSPACED_ENTRIES", number)
 
 
 @_sentence("restart {member} with appends of about {number} bytes")
 def restart_small(play: Play, member: str, number: int) -> None:
-    """Its messages end with the entry that reaches the limit; a single entry that is larger cannot be sent."""
+    """Limits the size of its messages. A larger entry cannot be sent."""
     usual = engine._APPEND_BYTES
     play.world.patch(engine, "_APPEND_BYTES", number)
     play.world.restart(member)
@@ -140,14 +140,14 @@ def restart_small(play: Play, member: str, number: int) -> None:
 
 @_sentence("{member} hands over")
 def hands_over(play: Play, member: str) -> None:
-    """It asks the most caught-up follower to lead at once."""
+    """It transfers leadership to the most up-to-date follower."""
     if not _hand_over(play, play.world.core(member)):
         raise ScenarioError(f"{member} found nobody to hand over to")
 
 
 @_sentence("{member} cannot hand over")
 def cannot_hand_over(play: Play, member: str) -> None:
-    """Nobody has everything yet."""
+    """A transfer is refused, because no follower has every entry."""
     if _hand_over(play, play.world.core(member)):
         raise ScenarioError(f"{member} did hand over")
 
@@ -160,25 +160,25 @@ def _hand_over(play: Play, core: Core) -> bool:
 
 @_sentence("the clock of {member} is {time} {way}")
 def skew(play: Play, member: str, time: float, way: str) -> None:
-    """Its wall clock; time itself passes alike everywhere."""
+    """Shifts its wall clock. Timers are not affected."""
     play.world.nodes[member].skew_ms = round(time * 1000) * (1 if way == "ahead" else -1)
 
 
 @_sentence("the clock of {member} is set right")
 def set_right(play: Play, member: str) -> None:
-    """As everybody else's."""
+    """Corrects its wall clock."""
     play.world.nodes[member].skew_ms = 0
 
 
 @_sentence("digests are compared at every {number} entries")
 def compare_every(play: Play, number: int) -> None:
-    """Usually 256."""
+    """The default is 256."""
     play.world.patch(core_module, "CHECKPOINT_EVERY", number)
 
 
 @_sentence("a bit of the state of {member} flips")
 def flip(play: Play, member: str) -> None:
-    """Memory is not what was written to it; nothing notices but the digests."""
+    """Corrupts its memory, which only the digests can reveal."""
     play.world.check_digests = False
     state = play.world.core(member).state
     bit = 1 << play.world.ids.index(member) % 8

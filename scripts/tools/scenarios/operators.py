@@ -14,7 +14,7 @@ _step, _expectation = STEPS.sentence, EXPECTATIONS.sentence
 
 @_step("{member} is asked to {kind:change} {who:member} as {operation}")
 def ask_change(play: Play, member: str, kind: str, who: str, operation: str) -> None:
-    """Of the members: one change, asked for once, through any member."""
+    """Requests one membership change, without retries."""
     if operation in play.operations:
         raise ScenarioError(f"there is a {operation} already")
     play.submitted += 1
@@ -26,19 +26,19 @@ def ask_change(play: Play, member: str, kind: str, who: str, operation: str) -> 
 
 @_step("{member} joins through {other:member}[ as a {learner:learner}]")
 def joins(play: Play, member: str, other: str, learner: str | None) -> None:
-    """A new member starts with an empty disk and the configuration that another one shows it."""
+    """A new member starts with an empty disk and the other's configuration."""
     play.world.join(member, other, wants_vote=learner is None)
 
 
 @_step("a learner may lack {number} entries")
 def may_lack(play: Play, number: int) -> None:
-    """When it is promoted; usually 100."""
+    """The lag allowed at promotion. The default is 100."""
     play.world.patch(membership_changes, "CAUGHT_UP_ENTRIES", number)
 
 
 @_step("{member} loses its disk")
 def loses_disk(play: Play, member: str) -> None:
-    """A stopped member; its next start makes a new one, with another incarnation."""
+    """Wipes a stopped member's disk. It restarts with a new incarnation."""
     one = play.world.nodes[member]
     if one.core is not None:
         raise ScenarioError(f"{member} is up; crash it first")

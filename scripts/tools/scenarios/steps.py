@@ -20,13 +20,13 @@ _sentence = STEPS.sentence
 
 @_sentence("timers fire in the order {order}")
 def timers(play: Play, order: Sequence[str]) -> None:
-    """Who loses patience first, from now on; without it n1 before n2 and so on."""
+    """Sets which member times out first. The default order is n1, n2 and so on."""
     play.world.patience = list(order)
 
 
 @_sentence("{count:number} members/member")
 def members(play: Play, count: int) -> None:
-    """New, connected, with empty disks; nobody leads."""
+    """Starts connected members with empty disks and no leader."""
     play.world.found(count)
 
 
@@ -35,26 +35,26 @@ def members(play: Play, count: int) -> None:
 
 @_sentence("pass {time}")
 def let_time_pass(play: Play, time: float) -> None:
-    """Everybody looks at the clock; messages stay where they are."""
+    """Time passes for all members, but no message is delivered."""
     play.world.run(time, flowing=False)
 
 
 @_sentence("run {time}")
 def run(play: Play, time: float) -> None:
-    """Time passes and messages flow, but for those held back."""
+    """Time passes and messages are delivered, except held ones."""
     play.world.run(time)
 
 
 @_sentence("run until {text}")
 def run_until(play: Play, text: str) -> None:
-    """Until an expectation holds."""
+    """The same, until an expectation holds."""
     if not play.world.run(RUN_SECONDS, lambda: play.expect(text).holds):
         raise ScenarioError(f"not within {RUN_SECONDS:.0f} s; {play.expect(text).actual}")
 
 
 @_sentence("{member} times out")
 def times_out(play: Play, member: str) -> None:
-    """Time passes for this member alone until it asks for pre-votes, which then lie on the wire."""
+    """Time passes for this member alone, until it sends pre-vote requests."""
     world = play.world
     for _ in range(round(TIMEOUT_SECONDS / STEP_SECONDS)):
         world.now += STEP_SECONDS
@@ -66,7 +66,7 @@ def times_out(play: Play, member: str) -> None:
 
 @_sentence("{member} campaigns")
 def campaigns(play: Play, member: str) -> None:
-    """It times out and wins its pre-vote; its vote requests then lie on the wire."""
+    """It times out, wins its pre-vote and sends vote requests."""
     world = play.world
     for _ in range(CAMPAIGN_ROUNDS):
         times_out(play, member)
@@ -83,13 +83,13 @@ def campaigns(play: Play, member: str) -> None:
 
 @_sentence("deliver all")
 def deliver_all(play: Play) -> None:
-    """Everything, and what follows from it, until nothing is on the way at this moment."""
+    """Delivers all messages and the replies to them, until none is in flight."""
     play.world.flow()
 
 
 @_sentence("deliver {kind}[ from {a:member}][ to {b:member}][, {times:number} times]")
 def deliver(play: Play, kind: str, a: str | None, b: str | None, times: int | None) -> None:
-    """Those that lie on the wire now, in order."""
+    """Delivers those in flight, in order."""
     taken = _taken(play, kind, a, b)
     for packet in taken:
         for _ in range(times or 1):
@@ -98,7 +98,7 @@ def deliver(play: Play, kind: str, a: str | None, b: str | None, times: int | No
 
 @_sentence("deliver the newest {kind}[ from {a:member}][ to {b:member}]")
 def deliver_newest(play: Play, kind: str, a: str | None, b: str | None) -> None:
-    """The last one overtakes the others, which stay on the wire."""
+    """Delivers only the last one, ahead of the others."""
     *others, newest = _taken(play, kind, a, b)
     play.world.wire = others + play.world.wire
     play.world.deliver(newest)
@@ -106,7 +106,7 @@ def deliver_newest(play: Play, kind: str, a: str | None, b: str | None) -> None:
 
 @_sentence("deliver the first {kind}[ from {a:member}][ to {b:member}]")
 def deliver_first(play: Play, kind: str, a: str | None, b: str | None) -> None:
-    """The first one alone; the others stay on the wire."""
+    """Delivers only the first one."""
     first, *others = _taken(play, kind, a, b)
     play.world.wire = others + play.world.wire
     play.world.deliver(first)
@@ -127,7 +127,7 @@ def _taken(play: Play, kind: str, a: str | None, b: str | None) -> list[Packet]:
 
 @_sentence("keep a copy of {kind}[ from {a:member}][ to {b:member}]")
 def keep_copy(play: Play, kind: str, a: str | None, b: str | None) -> None:
-    """For `deliver the copies`: what an old connection or a slow network brings once more."""
+    """Saves them for `deliver the copies`."""
     play.copies = [
         packet for packet in play.world.wire + play.world.held if words.matches(kind, a, b)(packet)
     ]
@@ -137,14 +137,14 @@ def keep_copy(play: Play, kind: str, a: str | None, b: str | None) -> None:
 
 @_sentence("deliver the copies")
 def deliver_copies(play: Play) -> None:
-    """Once more, or late."""
+    """Delivers the saved copies, as duplicates or late messages."""
     for packet in play.copies:
         play.world.deliver(packet)
 
 
 @_sentence("hold {kind}[ from {a:member}][ to {b:member}]")
 def hold(play: Play, kind: str, a: str | None, b: str | None) -> None:
-    """Those on the way and those still to come are kept back."""
+    """Holds back those in flight, and later ones."""
     rule = words.matches(kind, a, b)
     play.world.holds.append(rule)
     play.world.held += play.world.take(rule)
@@ -152,7 +152,7 @@ def hold(play: Play, kind: str, a: str | None, b: str | None) -> None:
 
 @_sentence("release {kind}[ from {a:member}][ to {b:member}]")
 def release(play: Play, kind: str, a: str | None, b: str | None) -> None:
-    """What was held back is on the way again; nothing is held from now on."""
+    """Puts held messages back in flight, and stops holding."""
     world = play.world
     rule = words.matches(kind, a, b)
     freed = [packet for packet in world.held if rule(packet)]
@@ -166,26 +166,26 @@ def release(play: Play, kind: str, a: str | None, b: str | None) -> None:
 
 @_sentence("cut off {those:members}")
 def cut_off(play: Play, those: Sequence[str]) -> None:
-    """Nothing goes between these and the rest, and nobody notices."""
+    """Silently partitions them from the rest."""
     everybody = play.world.ids
     play.world.cut({(a, b) for a in everybody for b in everybody if (a in those) != (b in those)})
 
 
 @_sentence("cut {ones:members} from {others:members}")
 def cut_between(play: Play, ones: Sequence[str], others: Sequence[str]) -> None:
-    """Both ways, silently."""
+    """A silent partition in both directions."""
     play.world.cut({(a, b) for a in ones for b in others} | {(b, a) for a in ones for b in others})
 
 
 @_sentence("cut the way from {a:member} to {others:members}")
 def cut_one_way(play: Play, a: str, others: Sequence[str]) -> None:
-    """One way, silently."""
+    """A silent partition in one direction."""
     play.world.cut({(a, b) for b in others})
 
 
 @_sentence("heal")
 def heal(play: Play) -> None:
-    """All ways are open; connections that lost something are made anew."""
+    """Ends all partitions. Connections that lost messages are reopened."""
     play.world.heal()
 
 
@@ -197,33 +197,33 @@ def break_links(play: Play, member: str) -> None:
 
 @_sentence("the links of {member} are made anew")
 def connect(play: Play, member: str) -> None:
-    """To all that live."""
+    """Reconnects it to all running members."""
     play.world.connect(member)
 
 
 @_sentence("crash {those:members}")
 def crash(play: Play, those: Sequence[str]) -> None:
-    """What was not on the disk is lost; connections break, and everybody notices."""
+    """Unsynced data is lost. Connections break, and everybody notices."""
     for member in those:
         play.world.crash(member)
 
 
 @_sentence("restart {those:members}")
 def restart(play: Play, those: Sequence[str]) -> None:
-    """With what is on the disk; connections are made anew."""
+    """They start from their disks and reconnect."""
     for member in those:
         play.world.restart(member)
 
 
 @_sentence("freeze {member}")
 def freeze(play: Play, member: str) -> None:
-    """The process stands still; its connections stay, and what arrives waits."""
+    """Suspends the process. Its connections stay open, and messages queue up."""
     play.world.nodes[member].frozen = True
 
 
 @_sentence("thaw {member}")
 def thaw(play: Play, member: str) -> None:
-    """It goes on where it was, and what waited arrives."""
+    """Resumes it, and delivers the queued messages."""
     world = play.world
     world.nodes[member].frozen = False
     world.wire += [packet for packet in world.held if packet.receiver == member]
@@ -235,37 +235,37 @@ def thaw(play: Play, member: str) -> None:
 
 @_sentence("the disk of {member} waits")
 def disk_waits(play: Play, member: str) -> None:
-    """From now on nothing gets onto it before `sync`, so nothing that rests on it leaves."""
+    """Its writes, and the messages that depend on them, wait for `sync`."""
     play.world.nodes[member].disk_waits = True
 
 
 @_sentence("sync {member}")
 def sync(play: Play, member: str) -> None:
-    """What was decided so far is durable now, and what rested on it leaves."""
+    """Makes pending writes durable, and sends the messages that depend on them."""
     play.world.nodes[member].sync()
 
 
 @_sentence("sync {member} and crash it before anything leaves")
 def sync_and_crash(play: Play, member: str) -> None:
-    """The smallest gap there is: durable, but not acknowledged."""
+    """The writes are durable, but not acknowledged."""
     play.world.nodes[member].write()
     play.world.crash(member)
 
 
 @_sentence("the disk of {member} works again")
 def disk_works(play: Play, member: str) -> None:
-    """What waited becomes durable, and leaves."""
+    """Syncs it, and makes later writes instant again."""
     play.world.nodes[member].disk_waits = False
     play.world.nodes[member].turn()
 
 
 @_sentence("{member} takes a snapshot")
 def snapshot(play: Play, member: str) -> None:
-    """Of everything applied; the log before it is forgotten."""
+    """It covers everything applied, and the log before it is deleted."""
     play.world.nodes[member].snapshot()
 
 
 @_sentence("snapshots travel in pieces of {size:number} bytes")
 def piece_size(play: Play, size: int) -> None:
-    """Usually 256 KiB."""
+    """The default is 256 KiB."""
     play.world.patch(snapshot_transfer, "CHUNK_BYTES", size)
