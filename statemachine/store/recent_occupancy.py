@@ -70,12 +70,28 @@ class OccupancyHistory:
                 bits = bits & ~mask if taken else bits | mask
         return bits
 
+    def seats_changed(self, index: int, start_cell: int, end_cell: int, most: int) -> set[int] | None:
+        """The `id` of the bitmaps of each seat on which a cell of `[start_cell, end_cell)` was taken or freed after an entry.
+
+        None if that entry is forgotten, or more than `most` changes have followed it.
+        """
+        first = self._first_after(index)
+        if index < self.floor or len(self._changes) - first > most * _SIZE:
+            return None
+        later = _CHANGE.iter_unpack(self._changes[first:])
+        return {seat for seat, _, start, end, _ in later if start < end_cell and start_cell < end}
+
+    def _first_after(self, index: int) -> int:
+        """The offset of the first change after an entry."""
+        changes = self._changes
+        offsets = range(0, len(changes), _SIZE)
+        return bisect_right(offsets, index, key=lambda at: _CHANGE.unpack_from(changes, at)[1]) * _SIZE
+
     def _after(self, index: int, days: dict[int, int]) -> Iterator[tuple[int, int, bool]]:
         """The changes of one seat after an entry, newest first."""
         changes, seat = self._changes, id(days).to_bytes(8, "little")
-        end = len(changes)
-        older = bisect_right(range(0, end, _SIZE), index, key=lambda at: _CHANGE.unpack_from(changes, at)[1])
-        while (at := changes.rfind(seat, older * _SIZE, end)) >= 0:
+        first, end = self._first_after(index), len(changes)
+        while (at := changes.rfind(seat, first, end)) >= 0:
             if at % _SIZE == 0:  # else other fields happen to hold these bytes
                 yield _CHANGE.unpack_from(changes, at)[2:]
             end = at + len(seat) - 1

@@ -164,3 +164,12 @@ async def test_a_report_gets_its_share_of_a_busy_node(monkeypatch, others_ms: in
     async for _ in utilisation_tally._sliced(range(2_000)):
         now += 0.0001
     assert most_pauses / 3 < pauses <= most_pauses
+
+
+async def test_a_day_is_rebuilt_whole_after_many_changes(node, monkeypatch) -> None:
+    alice, _ = await furnish(node, random.Random(1))
+    path = f"/api/v1/spaces/hq/availability?date={DAY}"
+    await good(await node.get(path))
+    monkeypatch.setattr(availability, "CHANGES_PER_SEAT", 0)
+    assert await book(node, alice, SEATS[-1], DAY, 10)
+    assert (await good(await node.get(path)))["seats"][-1]["slots"].count("taken") == 1

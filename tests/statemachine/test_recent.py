@@ -67,3 +67,16 @@ def test_any_history_is_undone_exactly() -> None:
     assert 0 < recent.floor < 399
     for index in range(recent.floor, 400):
         assert seen[index] == tuple(recent.cells_as_of(index, days, *window) for days in seats), index
+
+
+def test_the_seats_that_changed_are_named_or_unknown() -> None:
+    recent, first, second = OccupancyHistory(limit=3), {}, {}
+    for recent.index, days, start_cell in ((1, first, 0), (2, second, 10), (3, first, 20)):
+        recent.note(days, start_cell, start_cell + 10, True)
+    assert recent.seats_changed(0, 0, 30, 3) == {id(first), id(second)}
+    assert recent.seats_changed(1, 0, 20, 3) == {id(second)}
+    assert recent.seats_changed(3, 0, 30, 0) == set()
+    assert recent.seats_changed(0, 0, 30, 2) is None
+    recent.note(second, 10, 20, False)
+    assert recent.seats_changed(0, 0, 30, 9) is None
+    assert recent.seats_changed(1, 0, 20, 9) == {id(second)}

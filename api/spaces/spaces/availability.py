@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from datetime import date
 from functools import lru_cache
-from itertools import pairwise, repeat
+from itertools import pairwise
 from typing import NamedTuple
 
 import msgspec
@@ -37,6 +37,9 @@ from deskraft.statemachine.store.occupancy import SeatDays
 MAX_REMEMBERED_PAGES = 512  # beyond it: day pages are rebuilt
 MAX_REMEMBERED_ROWS = 4_096  # of all pages; some megabytes
 BLOCK_SEATS = 32
+CHANGES_PER_SEAT = (
+    16  # reading this many of the latest bookings and cancellations costs as much as rebuilding a seat's row
+)
 
 
 class Wanted(NamedTuple):
@@ -85,9 +88,9 @@ class DayPage:
     """One space on one day, for one revision of its rules."""
 
     __slots__ = (
-        "_assigned", "_assignments", "_bitmaps", "_block_changed", "_blocks", "_built",
+        "_assigned", "_assignments", "_block_changed", "_block_of", "_blocks", "_built",
         "_checked", "_days", "_first_bit", "_first_day", "_head", "_last_day", "_listed", "_name",
-        "_places", "_revision", "_seat_days", "_slot_cells", "_slot_count", "_start_cell",
+        "_places", "_revision", "_slot_cells", "_slot_count", "_start_cell", "_watched",
     )  # fmt: skip
 
     def __init__(self, state: State, space: Space, day: date, wanted: Wanted) -> None:
@@ -118,7 +121,7 @@ class DayPage:
         ]
         self._blocks = [seats[at : at + BLOCK_SEATS] for at in range(0, len(seats), BLOCK_SEATS)]
         self._places = {seat.id: place for place, seat in enumerate(seats)}
-        self._seat_days = [seat.days for seat in seats]
+        self._block_of = {id(seat.days): place // BLOCK_SEATS for place, seat in enumerate(seats)}
         self._slot_cells = space.slot_cells
         self._slot_count = window.slot_count
         self._start_cell = window.start_cell
@@ -128,9 +131,9 @@ class DayPage:
         gap = max((seat.gap for seat in seats), default=0)  # it may reach in from the days around
         last_day = max(self._last_day, (edges[-1] - 1 + gap) // CELLS_PER_DAY)
         watched = range((window.start_cell - gap) // CELLS_PER_DAY, last_day + 1)
+        self._watched = edges[0] - gap, edges[-1] + gap
         self._days = [(each, day_name(space.id, each)) for each in watched]
-        self._bitmaps = self._read_bitmaps()  # as they were at the log index `_checked`
-        self._checked = state.index
+        self._checked = state.index  # up to which `_block_changed` is complete
         self._block_changed = [state.index] * len(self._blocks)
 
     def is_current(self, state: State, space: Space) -> bool:
@@ -162,7 +165,7 @@ class DayPage:
         content = kept.get(name, changed_index, now_ms)
         if content is None:
             if changed_index > self._checked:
-                self._find_changed_blocks(state.index)
+                self._find_changed_blocks(state)
             viewer = Viewer(begun, closed)
             mine = self._bits_of_user(state, space.id, reader_id) if has_some else {}
             pieces = [self._head, *self._seat_pieces(kept, state.index, viewer, mine)]
@@ -173,17 +176,15 @@ class DayPage:
             content = kept.keep(name, JoinedContent(pieces), state.index)
         return content
 
-    def _read_bitmaps(self) -> list[list[int | None]]:
-        """For each UTC day of the window, the bitmap of each seat. The loop over the seats runs in C."""
-        return [list(map(dict.get, self._seat_days, repeat(day))) for day, _ in self._days]
-
-    def _find_changed_blocks(self, index: int) -> None:
-        bitmaps = self._read_bitmaps()
-        for before, now in zip(self._bitmaps, bitmaps, strict=True):
-            for number, at in enumerate(range(0, len(now), BLOCK_SEATS)):
-                if before[at : at + BLOCK_SEATS] != now[at : at + BLOCK_SEATS]:
-                    self._block_changed[number] = index
-        self._bitmaps, self._checked = bitmaps, index
+    def _find_changed_blocks(self, state: State) -> None:
+        most = len(self._places) * CHANGES_PER_SEAT
+        seats = state.occupancy.recent.seats_changed(self._checked, *self._watched, most)
+        if seats is None:
+            self._block_changed = [state.index] * len(self._blocks)
+        else:
+            for seat in seats & self._block_of.keys():
+                self._block_changed[self._block_of[seat]] = state.index
+        self._checked = state.index
 
     def _seat_pieces(
         self, kept: KeptAnswers, index: int, viewer: Viewer, mine: dict[str, int]
