@@ -111,16 +111,23 @@ def seat_filter(
             return denial, None
     day, mask = day_masks(start_cell, end_of(want))[0]
 
+    bitmaps = state.occupancy.seats(space.id)
+
     def is_bookable(seat_id: str) -> bool:
         return (
-            not state.seat_cells(space.id, seat_id, day) & mask  # the usual reason, and the cheapest to see
+            not bitmaps[seat_id].get(day, 0) & mask  # the usual reason, and the cheapest to see
             and seat_id != left_id
             and seat_id not in rooms
             and wanted.has(state, space.id, seat_id)
-            and hiding_zone(state, closed, space.id, seat_id) is None
-            and decision.seat_breach(state, context, closed, want, seat_id, leaving) is None
+            and not (closed and is_closed(seat_id))
             and (payer is None or payer.breach(seat_id) is None)
             and is_free(state, with_seat(want, seat_id))
+        )
+
+    def is_closed(seat_id: str) -> bool:
+        return (
+            hiding_zone(state, closed, space.id, seat_id) is not None
+            or decision.seat_breach(state, context, closed, want, seat_id, leaving) is not None
         )
 
     return None, is_bookable

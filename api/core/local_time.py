@@ -184,15 +184,20 @@ def cell_of_local(space: Space, day: date, at: time) -> int:
 
     Raises `Refusal` when the clock never shows it, shows it twice, or no cell begins then.
     """
-    zone = zone_of(space.timezone)
+    return _cell_of_local(space.timezone, day, at)
+
+
+@lru_cache(maxsize=MAX_REMEMBERED_TIMES)
+def _cell_of_local(zone_name: str, day: date, at: time) -> int:
+    zone = zone_of(zone_name)
     naive = datetime.combine(day, at)
     first, second = naive.replace(tzinfo=zone), naive.replace(tzinfo=zone, fold=1)
     if first.astimezone(UTC).astimezone(zone).replace(tzinfo=None) != naive:
-        detail = f"On {day} the clocks of {space.timezone} jump over {at:%H:%M}."
+        detail = f"On {day} the clocks of {zone_name} jump over {at:%H:%M}."
         raise Refusal("nonexistent-time", detail, errors=[("/time", "does not exist on that day")])
     if first.utcoffset() != second.utcoffset():
         detail = (
-            f"On {day} the clocks of {space.timezone} show {at:%H:%M} twice. "
+            f"On {day} the clocks of {zone_name} show {at:%H:%M} twice. "
             "Book with `starts_at` and an offset instead."
         )
         raise Refusal("ambiguous-time", detail, errors=[("/time", "exists twice on that day")])

@@ -12,6 +12,7 @@ one. The exception is a later start on another date: a booking counts on the dat
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import lru_cache
 from typing import TypeVar
 
 from deskraft.statemachine.accounts.users.model import NOBODY
@@ -20,11 +21,11 @@ from deskraft.statemachine.booking.assignments import seating
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.policies import (
-    DAY_MS,
     MINUTE_MS,
     Breach,
     bookings_of,
     day_after,
+    horizon_ms,
     is_staff,
     lookup_work,
     policy_for,
@@ -46,7 +47,8 @@ class Change:
     """A wanted place, compared with what its user holds."""
 
     __slots__ = (
-        "actor_id", "beside", "context", "end", "gained", "had", "leaving_id", "policy", "room", "start", "tables", "user_id", "want",
+        "actor_id", "approved", "beside", "context", "end", "gained", "had", "leaving_id", "policy", "room", "start", "tables", "used",
+        "user_id", "want",
     )  # fmt: skip
 
     def __init__(
@@ -63,15 +65,11 @@ class Change:
         self.tables, self.context, self.actor_id, self.user_id = tables, context, actor_id, user_id
         self.policy, self.want = policy, want
         self.room = tables.spaces.is_room(want.space_id, want.seat_id)
-        self.beside = [
-            (
-                each.booking_id,
-                each.space_id,
-                each.start_cell,
-                each.start_cell + each.slots * each.grid.slot_cells,
-            )
-            for each in self.alike(beside)
-        ]
+        self.approved = tables.requests.approved_of(user_id)
+        self.used = tables.bookings.partly_used(user_id, want.space_id)
+        self.beside: list[Place] = []
+        for each in self.alike(beside) if beside else ():
+            self.beside.append((each.booking_id, each.space_id, *range_of(each)))
         self.start, self.end = start, end = range_of(want)
         self.leaving_id = "" if leaving is None else leaving.id
         self.had = had = leaving if leaving is not None and leaving.space_id == want.space_id else None
@@ -95,18 +93,17 @@ class Change:
 
     def other_places(self, first: int, last: int, *, used: bool = False) -> list[Place]:
         """What else the user holds that touches a range, in any space. `used`: and what they used of cancelled bookings in this space."""
-        tables, user_id = self.tables, self.user_id
-        places = [
-            (each.id, each.space_id, each.start_cell, each.end_cell)
-            for each in self.alike(bookings_of(tables, user_id, first, last))
-        ]
-        places += self.beside
-        for booking_id, place in tables.requests.approved_of(user_id).items():
+        places = self.beside.copy()
+        for each in self.alike(bookings_of(self.tables, self.user_id, first, last)):
+            places.append((each.id, each.space_id, each.start_cell, each.end_cell))
+        for booking_id, place in self.approved.items():
             if self.is_alike(place):
                 places.append((booking_id, place.space_id, place.start_cell, place.end_cell))
-        for each in tables.bookings.partly_used(user_id, self.want.space_id) if used else ():
+        for each in self.used if used else ():
             if used_cells(each) > SHORT_VISIT_CELLS and self.is_alike(each):
                 places.append((each.id, each.space_id, each.start_cell, each.cancelled_at_ms // CELL_MS))
+        if not places:
+            return places
         return [each for each in places if each[2] < last and first < each[3] and each[0] != self.leaving_id]
 
     def fixed_desks(self) -> list[tuple[str, int]]:
@@ -137,43 +134,35 @@ class Change:
         for approval counts with the longer of its two places.
         """
         tables, user_id, space_id = self.tables, self.user_id, self.want.space_id
-
-        def counted(space: str, start: int, end: int) -> int:
-            return end - start if space == space_id and first <= start < last else 0
-
-        def present(booking_id: str) -> int:
-            booking = tables.bookings.by_id[booking_id]
-            return counted(booking.space_id, booking.start_cell, booking.end_cell) * self.is_alike(booking)
-
-        own = present(self.leaving_id) if self.leaving_id else 0
+        own = self._counted(tables.bookings.by_id[self.leaving_id], first, last) if self.leaving_id else 0
         others = tables.bookings.booked_cells(user_id, space_id, first, last) - own
         if space_id in tables.spaces.rooms:
-            held = list(bookings_of(tables, user_id, first, last))
-            self.context.work += len(held)
-            others -= sum(
-                counted(each.space_id, each.start_cell, each.end_cell)
-                for each in held
-                if not self.is_alike(each)
-            )
+            for each in bookings_of(tables, user_id, first, last):
+                self.context.work += 1
+                if each.space_id == space_id and first <= each.start_cell and not self.is_alike(each):
+                    others -= each.end_cell - each.start_cell
         others += tables.archive.used_cells(
             user_id, rooms_key(space_id) if self.room else space_id, first, last
         )
-        others += sum(
-            [end - start for _, at, start, end in self.beside if at == space_id and first <= start < last]
-        )
-        used = tables.bookings.partly_used(user_id, space_id)
-        others += sum(
-            used_cells(each) for each in used if first <= each.start_cell < last and self.is_alike(each)
-        )
-        for booking_id, place in tables.requests.approved_of(user_id).items():
-            if not self.is_alike(place):
-                continue
-            more = max(0, counted(place.space_id, place.start_cell, place.end_cell) - present(booking_id))
+        for _, at, start, end in self.beside:
+            if at == space_id and first <= start < last:
+                others += end - start
+        for each in self.used:
+            if first <= each.start_cell < last and self.is_alike(each):
+                others += used_cells(each)
+        for booking_id, place in self.approved.items():
+            present = self._counted(tables.bookings.by_id[booking_id], first, last)
+            more = max(0, self._counted(place, first, last) - present)
             if booking_id == self.leaving_id:
                 own += more
             else:
                 others += more
         return others, own
+
+    def _counted(self, place: Booking | Alternative, first: int, last: int) -> int:
+        """The cells of a place that count against the quota of a period."""
+        counts = place.space_id == self.want.space_id and first <= place.start_cell < last
+        return place.end_cell - place.start_cell if counts and self.is_alike(place) else 0
 
 
 def first_breach(
@@ -189,10 +178,9 @@ def first_breach(
     policy = policy_for(tables, user_id, want.space_id, want.seat_id) or NO_POLICY
     if policy == NO_POLICY and not tables.spaces.exclusive and user_id not in tables.accounts.own_limits:
         return None
-    context.work += lookup_work(tables, policy, user_id, want) + len(beside) // 2
-    context.work += len(tables.requests.approved_of(user_id)) * 2
-    context.work += len(tables.bookings.partly_used(user_id, want.space_id)) * 2
     change = Change(tables, context, actor_id, user_id, policy, want, leaving, beside)
+    context.work += lookup_work(tables, policy, user_id, want) + len(beside) // 2
+    context.work += (len(change.approved) + len(change.used)) * 2
     if not change.gained and change.had is not None and change.had.start_cell == change.start:
         return None
     for check in CHECKS:
@@ -215,15 +203,17 @@ def _too_early_or_late(change: Change) -> Breach | None:
     policy, now_ms = change.policy, change.context.now_ms
     if not change.gained or not (policy.horizon_days or policy.notice_minutes):
         return None
-    if change.actor_id and is_staff(change.tables, change.actor_id, change.want.space_id):
+    opens_ms, earliest_ms = horizon_ms(policy, change.start), now_ms + policy.notice_minutes * MINUTE_MS
+    breach: Breach
+    if now_ms < opens_ms:
+        breach = "beyond-horizon", Limit(policy.horizon_days, opens_ms)
+    elif policy.notice_minutes and change.gained[0][0] * CELL_MS < earliest_ms:
+        breach = "too-late-to-book", Limit(policy.notice_minutes, next_cell=-(-earliest_ms // CELL_MS))
+    else:
         return None
-    opens_ms = change.start * CELL_MS - policy.horizon_days * DAY_MS
-    if policy.horizon_days and now_ms < opens_ms:
-        return "beyond-horizon", Limit(policy.horizon_days, opens_ms)
-    earliest_ms = now_ms + policy.notice_minutes * MINUTE_MS
-    if policy.notice_minutes and change.gained[0][0] * CELL_MS < earliest_ms:
-        return "too-late-to-book", Limit(policy.notice_minutes, next_cell=-(-earliest_ms // CELL_MS))
-    return None
+    return (
+        None if change.actor_id and is_staff(change.tables, change.actor_id, change.want.space_id) else breach
+    )
 
 
 def _too_long(change: Change) -> Breach | None:
@@ -281,6 +271,8 @@ def _seated_elsewhere(change: Change) -> Breach | None:
     if not (change.policy.one_seat_at_a_time or exclusive):
         return None
     places = change.other_places(change.start, change.end)
+    if not places:
+        return None
     ends = [(space_id, end) for _, space_id, start, end in places if change.gains_in(start, end)]
     if not change.room and change.user_id in change.tables.assignments.by_user:
         ends += change.fixed_desks()
@@ -330,6 +322,7 @@ CHECKS: tuple[Callable[[Change], Breach | None], ...] = (
 )
 
 
+@lru_cache(maxsize=4096)  # many ask for the same times; the function is pure, so members cannot diverge
 def date_of(grid: DayGrid, cell: int) -> Range:
     """The local date of a cell, so that bookings kept outside today's hours count too.
 

@@ -33,6 +33,7 @@ DECISION_VERSION = 3  # the version since when `decision.py` judges; before it, 
 
 MINUTE_MS = 60_000
 DAY_MS = 24 * 60 * MINUTE_MS
+FEW_DAYS = 8  # the UTC days of a local week
 
 
 def policy_for(tables: Tables, user_id: str, space_id: str, seat_id: str = "") -> Policy | None:
@@ -113,6 +114,11 @@ def release_ms(zone: ZoneRules, start_cell: int) -> int:
     return start_cell * CELL_MS - zone.release_minutes * MINUTE_MS if zone.release_minutes else 0
 
 
+def horizon_ms(policy: Policy, start_cell: int) -> int:
+    """From when on a start is within the policy's horizon; 0 without one."""
+    return start_cell * CELL_MS - policy.horizon_days * DAY_MS if policy.horizon_days else 0
+
+
 def lookup_work(tables: Tables, policy: Policy, user_id: str, want: BookSeat) -> int:
     """The work of a check: the user's bookings on the days that the policy looks at."""
     if policy == NO_POLICY and not tables.spaces.exclusive:
@@ -120,10 +126,10 @@ def lookup_work(tables: Tables, policy: Policy, user_id: str, want: BookSeat) ->
     start_cell, end_cell = range_of(want)
     gap = policy.gap_minutes // CELL_MINUTES
     near = _days_with_bookings(tables, start_cell - gap, end_cell + gap)
-    work = sum(1 + len(tables.bookings.live_on(user_id, day)) for day in near)
+    work = len(near) + len(tables.bookings.live_during(user_id, near))
     if policy.weekly_minutes or policy.monthly_minutes:
         period = _days_with_bookings(tables, *(want.grid.month if policy.monthly_minutes else want.grid.week))
-        work += sum(1 + len(tables.bookings.live_on(user_id, day)) for day in period) // 4
+        work += (len(period) + len(tables.bookings.live_during(user_id, period))) // 4
     return work
 
 
@@ -131,7 +137,9 @@ def _days_with_bookings(tables: Tables, start_cell: int, end_cell: int) -> Seque
     """The UTC days of `[start_cell, end_cell)` in order; of a very long range, only those on which somebody has a booking."""
     days = days_of(start_cell, end_cell)
     known = tables.bookings.live_by_day
-    return days if len(days) <= len(known) else sorted(day for day in known if day in days)
+    if len(days) <= FEW_DAYS or len(days) <= len(known):
+        return days
+    return sorted(day for day in known if day in days)
 
 
 def answer_due_ms(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from operator import attrgetter
 
 from msgspec.structs import asdict, force_setattr, replace
@@ -126,12 +126,11 @@ class BookingStore:
         period = space_id, first, end
         total = self._totals.get(user_id, period)
         if total is None:
-            ids = {each for day in days_of(first, end) for each in self.live_on(user_id, day)}
-            total = sum(
-                booking.end_cell - booking.start_cell
-                for booking in map(self.by_id.__getitem__, ids)
-                if first <= booking.start_cell < end and booking.space_id == space_id
-            )
+            ids, total = set(self.live_during(user_id, days_of(first, end))), 0
+            for booking_id in ids:
+                booking = self.by_id[booking_id]
+                if first <= booking.start_cell < end and booking.space_id == space_id:
+                    total += booking.end_cell - booking.start_cell
             if len(ids) > MAX_DAY_TUPLE:  # fewer are added up as fast as a total is kept
                 self._totals.put(user_id, period, total)
         return total
@@ -141,6 +140,14 @@ class BookingStore:
         of_day = self.live_by_day.get(day)
         ids = () if of_day is None else of_day.get(user_id, ())
         return (ids,) if isinstance(ids, str) else ids
+
+    def live_during(self, user_id: str, days: Iterable[int]) -> list[str]:
+        """`live_on` of each of these days, joined: a booking is listed once for each day that it touches."""
+        found: list[str] = []
+        for of_day in map(self.live_by_day.get, days):
+            if of_day is not None and (ids := of_day.get(user_id)):
+                found += (ids,) if isinstance(ids, str) else ids
+        return found
 
     def _note_change(self, booking: Booking, days: Sequence[int]) -> None:
         """Mark the views that show the booking, which touches these UTC days, as changed."""
@@ -216,7 +223,8 @@ class BookingStore:
 
     def partly_used(self, user_id: str, space_id: str) -> list[Booking]:
         """A user's bookings in a space that were cancelled after some use, in no particular order."""
-        return [self.by_id[each] for each in self.used_by_user.get(seat_name(space_id, user_id), ())]
+        ids = self.used_by_user.get(seat_name(space_id, user_id))
+        return [self.by_id[each] for each in ids] if ids else []
 
     def _leave_used(self, booking: Booking) -> None:
         if used := self.used_by_user.get(name := seat_name(booking.space_id, booking.user_id)):

@@ -10,7 +10,7 @@ service or somebody's fixed desk, so that nobody is offered a place that cannot 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, compress, islice
 
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -102,6 +102,10 @@ class Occupancy:
             if low < high:
                 bits |= ((1 << (high - low)) - 1) << (low - start_cell)
         return bits
+
+    def seats(self, space_id: str) -> Mapping[str, SeatDays]:
+        """The bitmaps of all seats of a space, listed or retired."""
+        return self._spaces[space_id]
 
     def seat(self, space_id: str, seat_id: str) -> SeatDays | None:
         """The bitmaps of one seat, listed or retired, or None when there never was such a seat."""

@@ -18,7 +18,7 @@ from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.prices import is_required_somewhere
 from deskraft.statemachine.context import ApplyContext
-from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Space
+from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Policy, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.spaces import SlotRefusalView
@@ -60,22 +60,21 @@ def limits_json(
     )
     content = kept.get(name, max(state.changes.of(reader_id), state.changes.of(SPACES)), now_ms)
     if content is None:
-        content = Content(_made(state, space, day, reader_id, now_ms))
+        content = Content(_made(state, space, day, reader_id, policy, now_ms))
         until_ms = (now_ms // policies.MINUTE_MS + 1) * policies.MINUTE_MS
         kept.keep(name, content, state.index, from_ms=now_ms, until_ms=until_ms)
     return content.body
 
 
-def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) -> bytes:
+def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy, now_ms: int) -> bytes:
     start_cell, count = window_of(space, day, state.spaces.rules.get(space.id))
     if not count:
         return b""
     context, zone = ApplyContext(0, now_ms), zone_of(space.timezone)
-    minutes = personal_limits.most_minutes(
-        state, context, reader_id, trial_place(state, space, start_cell, 1)
-    )
+    first_slot = trial_place(state, space, start_cell, 1)
+    minutes = personal_limits.most_minutes(state, context, reader_id, first_slot)
     longest = count if minutes is None else minutes // space.slot_minutes
-    payer = payer_for(state, context, reader_id, reader_id, trial_place(state, space, start_cell, 1))
+    payer = payer_for(state, context, reader_id, reader_id, first_slot)
     shown = [seat.id for seat in seats_shown(state, space, reader_id)] if payer else []
     unpaid = [each for each in shown if payer and payer.breach(each)]
     no_pass = payer.breach_of_all(shown) if payer else None
@@ -87,8 +86,7 @@ def _made(state: State, space: Space, day: date, reader_id: str, now_ms: int) ->
     refusals: list[SlotRefusalView | None] = [None] * count
     context.allow(MAX_WORK)
     # Who may book a run may book each slot of it. Only the horizon looks at the start alone, so a day that it cuts is judged slot by slot.
-    last = decide(count - 1, 1)
-    if last is not None and last[0] == "beyond-horizon":
+    if now_ms < policies.horizon_ms(policy, start_cell + (count - 1) * space.slot_cells):
         longest = 0
     number, denial = 0, None
     while number < count and not context.exhausted:
