@@ -281,9 +281,7 @@ def request_of(step: Step, known: dict[str, str]) -> tuple[str, dict[str, str], 
     headers.update({name: value.format_map(known) for name, value in step.headers.items()})
     data = step.raw
     if step.body is not None:
-        data = json.dumps(
-            {key: _filled(value, known) for key, value in step.body.items()}, ensure_ascii=False
-        )
+        data = json.dumps(_filled(step.body, known), ensure_ascii=False)
     if data is not None:
         headers["Content-Type"] = "application/json"
     return step.path.format_map(known), headers, data
@@ -302,6 +300,8 @@ async def _ask(step: Step, cluster: ProcessCluster, url: str, known: dict[str, s
 
 
 def _filled(value: Any, known: dict[str, str]) -> Any:
+    if isinstance(value, dict):
+        return {key: _filled(each, known) for key, each in value.items()}
     if isinstance(value, list):
         return [_filled(each, known) for each in value]
     return value.format_map(known) if isinstance(value, str) else value

@@ -130,8 +130,12 @@ PLANTS = {
 
 
 @pytest.fixture(scope="module")
-def differences(tmp_path_factory):
-    tree = recording.record(recording.ROOT, tmp_path_factory.mktemp("surface") / recording.FILE_NAME)
+def tree(tmp_path_factory):
+    return recording.record(recording.ROOT, tmp_path_factory.mktemp("surface") / recording.FILE_NAME)
+
+
+@pytest.fixture(scope="module")
+def differences(tree):
     return [
         (release, found)
         for release, file in recording.released().items()
@@ -141,6 +145,11 @@ def differences(tmp_path_factory):
 
 def test_every_release_has_a_recording():
     assert set(recording.released()) == {"a7b097a", *(folder.name for folder in kept.releases())}
+
+
+def test_a_release_would_record_every_command_and_key(tree):
+    assert not tree.untried, "add them to session.txt or every_key.yml in scripts/tools/release/surface"
+    assert [step.line for step in tree.session if "exception" in step.output.fixed] == []
 
 
 def test_the_surface_of_every_release_is_still_offered(differences):

@@ -17,7 +17,7 @@ from pathlib import Path
 
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.statemachine import released
-from deskraft.statemachine.versions import VERSION
+from deskraft.statemachine.versions import MIN_VERSION, VERSION
 from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.release import artifacts, checksums, kept, making, used_cluster, wheel
 from scripts.tools.release.surface import recording, session
@@ -33,6 +33,7 @@ SAID = {
 }
 SCRIPT = ROOT / "scripts" / "release"
 UNRELEASED = "\n## [Unreleased]\n"
+RUNS = f"runs versions {MIN_VERSION} to {VERSION}"
 
 
 def said(root: Path = ROOT) -> dict[str, str]:
@@ -113,9 +114,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     version = found["pyproject.toml"]
     if _is_tagged(version):
         return _refuse(f"v{version} is released already: name the next version")
-    if (runs := f"runs version {VERSION}") not in _changes(version):
+    if RUNS not in _changes(version):
         return _refuse(
-            f'CHANGELOG.md has to say of {version} that it "{runs}" of the rules, and how it is upgraded'
+            f'CHANGELOG.md has to say of {version} that it "{RUNS}" of the rules, and how it is upgraded'
         )
     if missing := kept.unheard(kept.logs_of(making.RECORDED_LOGS.parent)):
         return _refuse(

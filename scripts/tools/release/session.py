@@ -27,6 +27,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.member import Member
 from scripts.make_api_samples import SCENARIO, SPACES, request_of
 from scripts.tools.cluster.cluster import ADMIN_PASSWORD, write_config
+from scripts.tools.release.session_steps import STEPS
 
 CHEAP = Cost(memory_kib=8, passes=1, lanes=1)  # passwords are no subject here
 REMEMBERED = ("ETag", "Location", "Set-Cookie")
@@ -82,14 +83,17 @@ async def running_node(folder: Path) -> AsyncIterator[tuple[str, Member]]:
 
 
 async def record(url: str) -> Session:
-    """What is asked in the document, up to where nodes are stopped."""
+    """What is asked in the document, up to where nodes are stopped, and then `session_steps`."""
     exchanges = []
     known = {"origin": url}
     async with aiohttp.ClientSession() as client:
-        for step in takewhile(lambda step: not step.stop, SCENARIO):
+        for step in (*takewhile(lambda step: not step.stop, SCENARIO), *STEPS):
             path, headers, body = request_of(step, known)
             headers.pop("Deskraft-Min-Index", None)  # another run has other indexes
             received, exchange = await _ask(client, url, step.method, path, headers, body)
+            assert exchange.status == step.expect, (
+                f"{step.method} {path}: {exchange.status} {exchange.answer}"
+            )
             known.update({name: take(exchange.answer, received) for name, take in step.keep.items()})
             exchanges.append(exchange)
     return Session(url, exchanges)

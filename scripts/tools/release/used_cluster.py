@@ -53,6 +53,20 @@ READS_SINCE_2 = {
     "cat": ("/me/factors",),
     ADMIN_LOGIN: ("/admin/invitations", "/admin/service-accounts", "/admin/mail-texts", "/admin/settings", "/spaces/hq/requests"),
 }
+READS_SINCE_3 = {
+    "": ("/spaces/loft", "/spaces/loft/availability?date={day1}"),
+    "ada": (
+        "/me/passes", "/me/colleagues", "/assignments", "/bookings/{meeting}", "/bookings/{archived_meeting}", "/bookings/{ended}/history",
+        "/rooms?date={day1}&time=14:00&people=2",
+    ),
+    "bob": ("/me/passes", "/me/visibility", "/bookings/{meeting}", "/spaces/loft/people?date={day1}"),
+    ADMIN_LOGIN: ("/admin/spaces/loft", "/admin/passes", "/admin/passes/ledger", "/spaces/loft/assignments", "/spaces/loft/day?date={day1}"),
+}
+LOFT = {
+    "id": "loft", "name": "Loft", "timezone": "UTC", "opens": "00:00", "closes": "24:00", "slot_minutes": 30,
+    "seats": [{"id": "L1"}, {"id": "L2"}],
+}
+PAID_SEATS = {"id": "P1"}, {"id": "M1", "label": "Library", "kind": "room", "capacity": 4}
 # fmt: on
 
 
@@ -175,9 +189,9 @@ def differences(before: Any, now: Any, where: str) -> Iterator[str]:
         yield f"{where}: {now!r} instead of {before!r}"
 
 
-def _place(clock: Clock, seat_id: str, days: int, hour: int = 10) -> dict[str, Any]:
+def _place(clock: Clock, seat_id: str, days: int, hour: int = 10, space_id: str = "hq") -> dict[str, Any]:
     start = (clock.now() + timedelta(days=days)).replace(hour=hour, minute=0, second=0, microsecond=0)
-    return {"space_id": "hq", "seat_id": seat_id, "starts_at": start.isoformat()}
+    return {"space_id": space_id, "seat_id": seat_id, "starts_at": start.isoformat()}
 
 
 async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
@@ -191,6 +205,8 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
         names["archived"] = (await call.post("ada", "/bookings", old))["id"]
     await call.post("ada", f"/bookings/{names['archived']}/cancel", {"reason": "ill"})
     await call.post("bob", "/bookings", _place(clock, "A2", 1))
+    if rules >= 3:
+        await _begin_version_3(call, clock, names)
     cluster.kill_all()
     clock.jump(timedelta(days=10))
     for node in cluster:
@@ -201,9 +217,11 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
 
     await _use_version_1(call, clock, names)
     totp_secret = await _use_version_2(call, clock) if rules >= 2 else ""
+    if rules >= 3:
+        await _use_version_3(call, clock, names)
     wanted = [
         (user, path.format_map(names))
-        for reads in (READS, READS_SINCE_2)[:rules]
+        for reads in (READS, READS_SINCE_2, READS_SINCE_3)[:rules]
         for user, paths in reads.items()
         for path in paths
     ]
@@ -216,6 +234,10 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
 
     # The log tail. The cancellation promotes one of Bob's waitlist entries.
     await call.post("ada", f"/bookings/{names['wanted']}/cancel")
+    if rules >= 3:
+        await call.post("bob", f"/bookings/{names['meeting']}/attendees/decline")
+        await call.post("ada", f"/bookings/{names['paid']}/cancel")
+        await call.post("ada", f"{names['assignment']}/release", {"first": names["day3"]})
     last = _place(clock, "A9", 4)
     await call.post("ada", "/bookings", last, key="last")
     reads = [await call.read(user, path) for user, path in wanted]
@@ -270,3 +292,53 @@ async def _use_version_2(call: Caller, clock: Clock) -> str:
     await call.post("cat", "/me/factors", {"ticket": setup["ticket"], "name": "Phone", "code": code})
     await call.log_in("ada")  # an access token under the rotated key
     return str(setup["secret"])
+
+
+async def _begin_version_3(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    """On the first day: a meeting that will be archived, passes that will expire, and a booking that is under way ten days later."""
+    await call.log_in(ADMIN_LOGIN)
+    await call.post(ADMIN_LOGIN, "/admin/spaces", LOFT)
+    for seat in PAID_SEATS:
+        await call.post(ADMIN_LOGIN, "/admin/spaces/loft/seats", {"zone": "paid", **seat})
+    rules = {
+        "zone_rules": [{"zone": "paid", "groups": [], "passes_required": True}],
+        "room_policy": {"longest_minutes": 180},
+        "room_gap_minutes": 30,
+    }
+    await call.post(ADMIN_LOGIN, "/admin/spaces/loft", rules, "PATCH")
+    expiring = {"expires_on": (clock.now() + timedelta(days=5)).date().isoformat()}
+    for grant in ({"unit": "day", "amount": 3, **expiring}, {"unit": "room_hour", "amount": 2.5}):
+        await call.post(ADMIN_LOGIN, "/admin/passes", {"user_id": names["ada"], **grant})
+    await call.post("ada", "/bookings", _place(clock, "P1", 1, 16, "loft"))
+    names["archived_meeting"] = await _meet(call, clock, names)
+    hour_before = clock.now() + timedelta(days=10, hours=-1)
+    start = hour_before.replace(minute=0, second=0, microsecond=0).isoformat()
+    long_stay = {"space_id": "loft", "seat_id": "L2", "starts_at": start, "slots": 8}
+    names["ended"] = (await call.post("ada", "/bookings", long_stay))["id"]
+
+
+async def _meet(call: Caller, clock: Clock, names: dict[str, str]) -> str:
+    attendees = [{"user_id": names["bob"]}, {"name": "A guest", "email": "guest@example.org"}]
+    meeting = _place(clock, "M1", 1, 10, "loft") | {"subject": "Planning", "attendees": attendees}
+    return str((await call.post("ada", "/bookings", meeting))["id"])
+
+
+async def _use_version_3(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    names["day3"] = (clock.now() + timedelta(days=3)).date().isoformat()
+    await call.post("ada", "/me/display-name", {"display_name": "Ада Лавлейс"}, "PUT")
+    await call.post("bob", "/me/visibility", {"shown_to": "everybody"}, "PUT")
+    await call.post("ada", "/me/colleagues", {"logins": ["bob"]}, "PUT")
+    await call.post("ada", f"/bookings/{names['ended']}/end")
+    names["meeting"] = await _meet(call, clock, names)
+    await call.post(ADMIN_LOGIN, "/admin/passes", {"group_id": "founders", "unit": "day", "amount": 10})
+    names["paid"] = (await call.post("ada", "/bookings", _place(clock, "P1", 2, 10, "loft")))["id"]
+    await call.post("ada", "/bookings", _place(clock, "P1", 3, 10, "loft"))
+    desk = {"seat_id": "L1", "user_id": names["ada"], "from": names["day1"]}
+    assigned = await call.post(ADMIN_LOGIN, "/spaces/loft/assignments", desk)
+    names["assignment"] = f"/spaces/loft/assignments/{assigned['id']}"
+    await call.post("ada", f"{names['assignment']}/release", {"first": names["day1"]})
+    await call.post("bob", "/bookings", _place(clock, "L1", 1, 14, "loft"))
+    past = (clock.now() - timedelta(days=400)).date()
+    table = f"seat_id,starts_at,ends_at,login\nL2,{past} 10:00,{past} 12:00,ada\n"
+    history = {"what": "bookings", "space_id": "loft", "history": True, "csv": table}
+    await call.post(ADMIN_LOGIN, "/admin/import", history)

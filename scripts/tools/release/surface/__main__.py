@@ -20,10 +20,10 @@ from scripts.tools.release.surface.model import Node
 
 # The first release had no package `deskraft`. These are the modules of its client that it documented.
 FIRST_CLIENT = [f"client.{name}" for name in ("sync", "aio", "errors", "answers", "events", "premises")]
-# These run until they are stopped, print no JSON, or need stopped nodes or an authenticator. Their flags are still compared.
+# These run until they are stopped, print no JSON, or need stopped nodes, a browser or an authenticator. Their flags are still compared.
 NOT_IN_SESSION = {
     "node", "demo", "completion", "cluster move", "cluster recover", "factor add", "factor codes", "factor remove",
-    "factor keep",
+    "factor keep", "migrate", "sso test",
 }  # fmt: skip
 
 

@@ -78,8 +78,16 @@ def run(main: click.Command, nodes: Nodes, lines: list[str]) -> Iterator[Step]:
 def _initial_values(nodes: Nodes) -> dict[str, str]:
     today = datetime.now(UTC).date()
     values = {f"day{number}": (today + timedelta(days=2 + number)).isoformat() for number in range(1, 5)}
-    (nodes.folder / "people.csv").write_text("login\nlee\n", encoding="utf-8")
-    (nodes.folder / "closures.csv").write_text(f"date,reason\n{values['day4']},Repairs\n", encoding="utf-8")
+    past = today - timedelta(days=30)
+    tables = {
+        "people": "login\nlee",
+        "closures": f"date,reason\n{values['day4']},Repairs",
+        "assignments": f"seat_id,login,from\nL2,lee,{values['day1']}",
+        "passes": "login,unit,amount\nbob,day,5",
+        "history": f"seat_id,starts_at,ends_at,login\nL3,{past} 10:00,{past} 12:00,ada",
+    }
+    for name, text in tables.items():
+        (nodes.folder / f"{name}.csv").write_text(f"{text}\n", encoding="utf-8")
     Image.new("RGB", (320, 200), "white").save(nodes.folder / "plan.png")
     return values | {
         "year": str((today + timedelta(days=60)).year),
