@@ -173,10 +173,10 @@ async def _open_and_serve(
         loop.add_signal_handler(
             signal_number, log.info, "event=signal name=%s note=ignored", signal_number.name
         )
+    # Cached for `build_app`. Building the page blocks the loop, for seconds on a busy machine: peers and the watchdog must not see that.
+    calls_of(config.cluster, bundled=config.web.bundled)
     if watchdog is not None:
         watchdog.start(loop)
-    # Remembered for `build_app`. To make the page takes a while, in which a member would keep the others waiting.
-    calls_of(config.cluster, bundled=config.web.bundled)
     try:
         member = await _opened(config, node_id, data_dir, secret, certificates, stop)
     except (StorageError, FailStopError) as error:

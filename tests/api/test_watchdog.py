@@ -13,12 +13,14 @@ from contextlib import closing
 import pytest
 from msgspec.structs import replace
 
-from deskraft.api.server import watchdog
+from deskraft.api.server import process, watchdog
 from deskraft.api.server.watchdog import Watchdog
+from deskraft.node.config.cluster_file import load_config
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.registry import REGISTERED
+from scripts.tools.cluster.cluster import SPACES, write_config
 from scripts.tools.model.builders import World
 
 
@@ -44,6 +46,19 @@ async def test_a_loop_that_stands_still_ends_the_process(ends: list[str]) -> Non
     assert bitten.wait(10.0)  # on the loop, which is the point
     assert "event loop has been standing still" in ends[0]
     assert "threading." in ends[0] and "disk" not in ends[0]
+
+
+async def test_a_slow_build_of_the_page_does_not_end_a_starting_node(ends, tmp_path, monkeypatch):
+    async def stopped_while_opening(*_):
+        return None
+
+    write_config(tmp_path, 3, SPACES, {})
+    monkeypatch.setattr(process, "calls_of", lambda *_, **__: time.sleep(3 * watchdog.LOOP_SECONDS))
+    monkeypatch.setattr(process, "_opened", stopped_while_opening)
+    monkeypatch.setattr(asyncio.get_running_loop(), "add_signal_handler", lambda *_: None)
+    config, dog = load_config(tmp_path / "cluster.yml"), Watchdog(ends.append)
+    status = await process._open_and_serve(config, "n1", tmp_path, None, None, {}, None, dog, "", None)
+    assert (status, ends) == (process.EXIT_STOPPED, [])
 
 
 async def test_a_call_to_the_disk_is_named(ends, tmp_path, monkeypatch):
