@@ -28,6 +28,9 @@ bootstrap:
       required_group: staff
       first_login: create
       session_hours: 12
+      preset: entra
+      verified_claim: xms_edov
+      trusted_domains: [example.org]
 smtp: {host: mail.example.org, port: 587, security: starttls, from: "Desks <desks@example.org>", user: desks, password_env: SMTP_PASSWORD, page_url: "https://desks.example.org", ca_file: ca.pem, connections: 2, oauth: {token_url: "https://login.example.org/token", client_id: desks, scope: mail}}
 nats:
   servers: ["tls://nats.example.org:4222", "nats://127.0.0.1:4222"]
