@@ -81,6 +81,7 @@ async def test_an_account_is_linked_entered_and_unlinked(node: Node, open_page: 
 @pytest.mark.nightly
 async def test_another_site_asks_first_and_an_old_sign_on_is_renewed(node: Node, open_page: OpenPage) -> None:
     async with identity_provider(node) as idp:
+        idp.asked.clear()  # saving the provider has checked it
         idp.claims["auth_time"] = node.replica.now_ms() // 1000 - 3600
         page = await open_page("about:blank")
         await set_clock(page, node)
