@@ -147,7 +147,8 @@ class Keyring:
 
     def take_over(self, other: Keyring) -> bool:
         """Adopt the other's secrets in place, for all holders of this object or its `keys`. Returns whether anything changed."""
-        if (self.kids, self.backup_keys) == (other.kids, other.backup_keys):
+        own_lines, other_lines = ([key.line for key in each.backup_keys] for each in (self, other))
+        if (self.kids, own_lines) == (other.kids, other_lines):
             return False
         self._extracted, self.kids, self.active_kid = other._extracted, other.kids, other.active_kid
         self.backup_keys = other.backup_keys

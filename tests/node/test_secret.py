@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from deskraft.node.config.keyring import Keyring, SecretError
+from deskraft.node.storage.backup_key import RecoveryKey
 
 OLD = "old-" + "0" * 40
 NEW = "new-" + "1" * 40
@@ -83,6 +84,15 @@ def test_whoever_holds_keys_has_those_of_today() -> None:
     assert (tokens.active_kid, list(tokens.values())[1]) == (secret.kids[0], before)
     assert secret.take_over(Keyring([NEW]))
     assert (list(tokens), tokens.active) == ([secret.active_kid], secret.derive(b"tokens"))
+
+
+def test_an_unchanged_file_with_a_backup_key_is_no_change(tmp_path: Path) -> None:
+    """During a rotation, "took up secret" is the operator's proof that a member got the new file."""
+    path = _file(tmp_path, f"{OLD}\n")
+    secret = Keyring.load(path)
+    Keyring.add_backup_key(path, RecoveryKey.generate().backup_key)
+    assert secret.take_over(Keyring.load(path))
+    assert not secret.take_over(Keyring.load(path))
 
 
 def test_nothing_of_it_is_shown() -> None:
