@@ -199,6 +199,12 @@ def test_a_record_stays_small_and_knows_its_seeds(tmp_path: Path) -> None:
     assert (again.seeds, again.faults, again.count) == (record.seeds, {"crash": len(seeds)}, 120)
 
 
+def test_a_record_of_another_commit_is_replaced() -> None:
+    record = records.Record(versions={"abc": 2, "abc-dirty": 1})
+    assert records.resumed(record, "abc-dirty") is record
+    assert records.resumed(record, "def") == records.Record()
+
+
 def test_a_file_that_is_no_record_is_left_alone(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Nothing is run, and nothing overwritten."""
     path = tmp_path / "other.json"

@@ -22,6 +22,14 @@ STORMS = RESULTS / "storms.jsonl"
 RELIABILITY = DOCS / "operating" / "reliability.md"
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
 HOUR_SECONDS = 3600
+SHOWN = {  # the page's name for a case of `targets`, and which of its times it shows
+    "kill": ("The leader is killed", "first write"),
+    "minority": ("A minority is killed, with the leader", "first write"),
+    "stop": ("The leader hangs", "first write"),
+    "cut": ("The leader is cut off", "first write"),
+    "restart": ("A member restarts", "longest call"),
+    "transfer": ("Leadership is transferred", "longest call"),
+}
 KEPT = (
     "faults", "requests", "raw_requests", "raw_answered", "library_calls", "library_answered", "events", "webhook_deliveries",
     "asked_per_second", "after_kill_of_leader", "after_silence_of_leader", "after_handing_over", "memory_mib",
@@ -73,11 +81,31 @@ def _targets() -> str:
     results = [json.loads(path.read_text(encoding="utf-8")) for path in paths]
     if not results:
         return "Not measured yet."
-    where = "; ".join(
-        f"{result['members']} voters: {result['date']}, {result['machine']}, load average {result['load_average']} before"
-        for result in results
+    where = "; ".join(dict.fromkeys(f"{result['date']} on {result['machine']}" for result in results))
+    lines = [
+        f"| Event | Time | {' | '.join(str(result['members']) + ' voters' for result in results)} |",
+        "|---|---|" + "---|" * len(results),
+    ]
+    for name, (event, what) in SHOWN.items():
+        cells = [_spread(result["rows"].get(name), what) for result in results]
+        lines.append(f"| {event} | {what} | {' | '.join(cells)} |")
+    planned = [
+        row for result in results for name, row in result["rows"].items() if targets.CASES[name].gentle
+    ]
+    failed, calls = (sum(row[key] for row in planned) for key in ("library_failed", "library_calls"))
+    return "\n".join(
+        [
+            f"Median / slowest in milliseconds, measured {where}:",
+            "",
+            *lines,
+            "",
+            f"During restarts and transfers, {failed} of {calls:,} calls of the Python client failed.",
+        ]
     )
-    return f"Median / p90 / slowest in milliseconds. {where}.\n\n{targets.table(results)}"
+
+
+def _spread(row: Mapping[str, Any] | None, what: str) -> str:
+    return f"{row['seen'][what]['median_ms']:.0f} / {row['seen'][what]['max_ms']:.0f}" if row else ""
 
 
 def _hour() -> str:
@@ -86,38 +114,37 @@ def _hour() -> str:
         return "Not recorded yet."
     row = hours[-1]
     lines = [
-        f"{row['date']}, seed {row['seed']}: {sum(row['faults'].values())} faults of {len(row['faults'])} kinds.",
+        f"{row['date']}, seed {row['seed']}: {row['members']} members, {row['seconds'] / 60:g} minutes at {row['asked_per_second']:.0f} operations "
+        f"per second, {sum(row['faults'].values())} faults of {len(row['faults'])} kinds.",
         "",
-        f"| {row['seconds'] / 60:g} minutes, {row['members']} members | Target | Result |",
-        "|---|---|---|",
-        f"| operations per second, median | 300 | {row['asked_per_second']:.0f} |",
-        f"| raw requests to members that were up: answered | ≥ 99.9 % | {row['raw_answered']:.4%} of {row['raw_requests']:,} |",
-        f"| calls of the client library: answered | ≥ 99.99 % | {row['library_answered']:.4%} of {row['library_calls']:,} |",
-        f"| violations | 0 | {': '.join([str(row['violations']), *row.get('violated', ())])} |",
+        "| Measure | Result |",
+        "|---|---|",
+        f"| Violations | {': '.join([str(row['violations']), *row.get('violated', ())])} |",
+        f"| HTTP requests to running members that were answered | {row['raw_answered']:.4%} of {row['raw_requests']:,} |",
+        f"| Calls of the Python client that were answered | {row['library_answered']:.4%} of {row['library_calls']:,} |",
     ]
     if row.get("settle_seconds"):
         held = ", ".join(str(at_end) for _, at_end, _ in row["memory_mib"].values())
-        how = f"{row['archived']:,} bookings archived, and keys forgotten, after {row['settle_seconds'] / 60:g} minutes"
-        lines.append(f"| memory of each member at the end; {how} | ≤ 250 MiB | {held} MiB |")
+        lines.append(f"| Memory at the end, with {row['archived']:,} bookings archived | {held} MiB |")
     for key, what in (
         ("after_kill_of_leader", "the leader was killed"),
         ("after_silence_of_leader", "the leader fell silent"),
-        ("after_handing_over", "leadership was handed over"),
+        ("after_handing_over", "a leadership transfer"),
     ):
         if row[key]["count"]:
-            figures = f"{row[key]['median_ms']:.0f} / {row[key]['max_ms']:.0f} ms ({row[key]['count']} times)"
-            lines.append(
-                f"| until the next write was acknowledged after {what}: median / slowest | | {figures} |"
-            )
+            figures = f"{row[key]['median_ms']:.0f} / {row[key]['max_ms']:.0f} ms"
+            lines.append(f"| First write after {what}, median / slowest | {figures} |")
     return "\n".join(lines)
 
 
 def _simulated() -> str:
     record = json.loads((RESULTS / "simulation-campaign.json").read_text(encoding="utf-8"))
     seeds = sum(last - first + 1 for each in record["seeds"] for first, last in each["ranges"])
+    commits = list(dict.fromkeys(each.removesuffix("-dirty") for each in record["versions"]))
+    code = f"commit {commits[0]}" if len(commits) == 1 else f"{len(commits)} earlier commits"
     return (
-        f"{seeds:,} seeds, {record['simulated_hours']:.1f} simulated hours, {sum(record['faults'].values()):,} faults of "
-        f"{len(record['faults'])} kinds, {record['operations']:,} operations and {record['reads']:,} reads judged, "
+        f"{seeds:,} seeds on {code}: {record['simulated_hours']:.1f} simulated hours, {sum(record['faults'].values()):,} faults of "
+        f"{len(record['faults'])} kinds, {record['operations']:,} operations and {record['reads']:,} reads checked, "
         f"{_count([each for each in record['violations'] if not each['mended']])} open violations."
     )
 

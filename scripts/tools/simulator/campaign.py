@@ -38,7 +38,7 @@ GARBAGE_EVERY = 100_000
 def _arguments(argv: list[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="./scripts/simulate",
-        description="Run whole clusters in simulated time, with faults that a seed decides, and check every promise.",
+        description="Run whole clusters in simulated time, with seeded faults, and check every guarantee.",
         epilog="The last line is the verdict. A violation is reported with the command that runs it again.",
     )
     parser.add_argument("--seeds", type=int, default=20, metavar="N", help="how many seeds (default 20)")
@@ -57,12 +57,17 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
         type=int,
         default=1,
         metavar="T",
-        help="failpoints that are armed early in each world (default 1)",
+        help="failpoints that are armed early in each run (default 1)",
     )
     parser.add_argument(
         "--jobs", type=int, default=os.cpu_count() or 1, metavar="J", help="processes (default: all cores)"
     )
-    parser.add_argument("--record", type=Path, metavar="FILE", help="add the results to this JSON file")
+    parser.add_argument(
+        "--record",
+        type=Path,
+        metavar="FILE",
+        help="record the results in this JSON file; those of another commit are replaced",
+    )
     parser.add_argument(
         "--report",
         type=Path,
@@ -84,7 +89,7 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
     parser.add_argument(
         "--trace",
         action="store_true",
-        help="with one seed: describe the run in words, and draw it, whatever its end",
+        help="with one seed: describe and draw the run, even if it passes",
     )
     arguments = parser.parse_args(argv)
     if arguments.seeds < 1 or arguments.jobs < 1:
@@ -258,7 +263,7 @@ def main(argv: list[str] | None = None) -> int:
     """Run the seeds; 0 when nothing was violated, 1 otherwise."""
     arguments = _arguments(argv)
     try:
-        record = records.load(arguments.record)
+        record = records.resumed(records.load(arguments.record), records.code_version())
     except (OSError, ValueError) as error:
         print(f"simulate: {error}", file=sys.stderr)
         return 2

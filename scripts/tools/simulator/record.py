@@ -1,4 +1,4 @@
-"""What a campaign has found so far, in a JSON file that accumulates over many runs and versions of the code.
+"""What a campaign has found so far, in a JSON file that holds the runs of one commit.
 
 Seeds are kept as ranges, so the file stays small. A seed that has been recorded is not run again, so a campaign can be stopped at any moment
 and taken up by the same command.
@@ -120,6 +120,12 @@ def load(path: Path | None) -> Record:
     if record.format != FORMAT:
         raise ValueError(f"{path} has format {record.format}, this is format {FORMAT}: begin a new file")
     return record
+
+
+def resumed(record: Record, version: str) -> Record:
+    """The record if it is of this commit, or else a new one. Saving a tracked record makes the tree dirty, so that mark is ignored."""
+    commits = {each.removesuffix("-dirty") for each in (version, *record.versions)}
+    return record if len(commits) == 1 else Record()
 
 
 def save(path: Path | None, record: Record) -> None:
