@@ -42,7 +42,7 @@ class Node(Struct, frozen=True):
 
 
 class Finding(Struct, frozen=True):
-    """Something to mend. `member` is "" where it is about all of them."""
+    """A problem and its fix. `member` is "" where it is about all of them."""
 
     level: Level
     member: str
@@ -110,8 +110,8 @@ def findings(examined: Examined, now: datetime | None = None) -> list[Finding]:
                 "fault",
                 "",
                 "proxy",
-                f"events do not come live through {examined.public_url}: {examined.stream_fails_because}",
-                "Is that a proxy that keeps answers back until they are whole? docs/operating/install.md has tested configurations",
+                f"event streams do not pass through {examined.public_url}: {examined.stream_fails_because}",
+                "Turn off response buffering in the proxy. docs/operating/install.md has tested configurations",
             )
         )
     return sorted(found, key=lambda each: each.level)
@@ -135,7 +135,7 @@ def _no_majority(nodes: Mapping[str, Node]) -> Iterator[Finding]:
             "",
             "majority",
             f"there is no majority: of {len(voters)} voters, {' and '.join(down)} are down. Nobody can book or log in",
-            "Start them over their own data, and nothing is lost. Only if their disks are gone for good: deskraft cluster recover "
+            "Start them with their own data, and nothing is lost. Only if their disks are gone for good: deskraft cluster recover "
             "(docs/operating/runbook/lost-majority.md)",
         )
 
@@ -162,8 +162,8 @@ def _unheard(nodes: Mapping[str, Node]) -> Iterator[Finding]:
                     "fault",
                     member_id,
                     "address",
-                    f"does not hear {member.id}, which answers here",
-                    f"Open {member.raft} between the two machines, both ways. The log of {member_id} says what it met there",
+                    f"cannot reach {member.id}, which answers this client",
+                    f"Open {member.raft} between the two machines, in both directions. The log of {member_id} has the error",
                 )
 
 
@@ -216,7 +216,7 @@ def _upgrade(nodes: Mapping[str, Node]) -> Iterator[Finding]:
         text = "members run different programs: " + ", ".join(
             f"{id_} {name}" for id_, name in programs.items()
         )
-        fix = "Finish the upgrade: deskraft cluster upgrade status says who is missing"
+        fix = "Finish the upgrade: deskraft cluster upgrade status names the remaining members"
         yield Finding("warning", "", "version", text, fix)
 
 
@@ -231,7 +231,7 @@ def _backups(nodes: Mapping[str, Node], now: datetime) -> Iterator[Finding]:
             if made
             else "no backup has been made yet"
         )
-        fix = "If it was not asked for just now: the log of the node that leads says why, at event=backup-failed"
+        fix = "Unless the schedule is new, the leader's log has the reason at event=backup-failed"
         yield Finding("warning", "", "backup", text, fix)
 
 
@@ -276,42 +276,38 @@ def _machine(member_id: str, reported: Diagnosis, now: datetime) -> Iterator[Fin
     if abs(ahead) > CLOCK_WARNING_SECONDS:
         level: Level = "fault" if abs(ahead) >= CLOCK_FAULT_SECONDS else "warning"
         text = f"its clock is {abs(ahead):.1f} s {'ahead of' if ahead > 0 else 'behind'} the others"
-        yield finding(level, "clock", text, "Have the machine keep time: timedatectl set-ntp true")
+        yield finding(level, "clock", text, "Turn on NTP: timedatectl set-ntp true")
     for certificate in reported.certificates:
         left = certificate.ends_at - now
         if left < timedelta(days=CERTIFICATE_DAYS):
             level = "fault" if left < timedelta() else "warning"
-            text = f"the certificate of {certificate.setting} {'ended' if left < timedelta() else 'ends'} on {certificate.ends_at:%Y-%m-%d}"
+            text = f"the certificate of {certificate.setting} {'expired' if left < timedelta() else 'expires'} on {certificate.ends_at:%Y-%m-%d}"
             fix = "Renew it (deskraft cluster certs renew, for your own authority), then: deskraft cluster reload"
             yield finding(level, "certificate", text, fix)
     if reported.disk_free_bytes < reported.disk_reserve_bytes:
         text = f"its disk has {_mib(reported.disk_free_bytes)} MiB left, less than the reserve of {_mib(reported.disk_reserve_bytes)}"
-        fix = "Make room or enlarge the disk. Never touch the files of the node"
+        fix = "Free some space or enlarge the disk. Never delete the node's files"
         yield finding("fault", "disk", text, fix)
     if reported.sync_seconds > SLOW_SYNC_SECONDS:
         text = f"a sync of its disk takes {reported.sync_seconds * 1000:.0f} ms on average: each booking waits for one"
         yield finding("warning", "disk", text, "Give the node a disk of its own, or a faster one (SSD)")
     if reported.stalls > STALLS:
-        text = f"it stood still for more than 0.2 s {reported.stalls} times in five minutes"
+        text = f"it stalled for more than 0.2 s {reported.stalls} times in five minutes"
         yield finding("warning", "speed", text, "Give it a core of its own, without a CPU limit or swap")
     if reported.open_files > FULL_SHARE * reported.max_open_files or reported.max_open_files < FEW_FILES:
         level = "fault" if reported.open_files > FULL_SHARE * reported.max_open_files else "warning"
-        text = (
-            f"it may have {reported.max_open_files} files and connections open, and has {reported.open_files}"
-        )
-        yield finding(level, "files", text, "LimitNOFILE=65536 in its unit, or ulimit -n, then restart it")
+        text = f"its limit of open files is {reported.max_open_files}, and {reported.open_files} are open"
+        yield finding(level, "files", text, "Set LimitNOFILE=65536 in its unit, or ulimit -n, and restart it")
     if reported.memory_bytes > FULL_SHARE * reported.max_memory_bytes:
-        text = f"it holds {_mib(reported.memory_bytes)} of {_mib(reported.max_memory_bytes)} MiB of memory"
+        text = f"it uses {_mib(reported.memory_bytes)} of {_mib(reported.max_memory_bytes)} MiB of memory"
         yield finding(
-            "fault", "memory", text, "Give the machine or the container more, before the kernel ends the node"
+            "fault", "memory", text, "Add memory to the machine or container before the kernel kills the node"
         )
     elif (wanted := 2 * (IDLE_BYTES + reported.bookings * BOOKING_BYTES)) > reported.max_memory_bytes:
-        text = f"it has {_mib(reported.max_memory_bytes)} MiB of memory, and {reported.bookings} bookings call for {_mib(wanted)}"
-        yield finding(
-            "warning", "memory", text, "Give it more: catching up by a snapshot holds the data twice"
-        )
+        text = f"it has {_mib(reported.max_memory_bytes)} MiB of memory, and {reported.bookings} bookings need {_mib(wanted)}"
+        yield finding("warning", "memory", text, "Add memory: installing a snapshot holds the state twice")
     if reported.backup_trouble:
-        fix = "Mend what it names, and look at the schedule: deskraft cluster backups"
+        fix = "Fix that error, and check the schedule: deskraft cluster backups"
         yield finding("fault", "backup", f"its last backup failed: {reported.backup_trouble}", fix)
     if reported.unknown_timezones:
         text = f"its time zone database lacks {', '.join(reported.unknown_timezones)}: it cannot serve these spaces"

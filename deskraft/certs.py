@@ -35,17 +35,17 @@ def _with_folder(command: AnyCommand) -> AnyCommand:
         type=click.Path(path_type=Path, file_okay=False),
         default=Path("certs"),
         show_default=True,
-        help="The folder of the authority.",
+        help="The CA's folder.",
     )(command)
 
 
 @click.group()
 @context.everywhere
 def certs() -> None:
-    """Make certificates for the nodes, by a private authority.
+    """Create node certificates with a private CA.
 
-    For clusters without an authority of their own. The folder that it works in belongs on none of the nodes: whoever has
-    ca.key can pose as any of them.
+    For clusters that have no CA of their own. Keep its folder off the nodes: the holder of ca.key can impersonate
+    any of them.
 
     \b
     Examples:
@@ -66,9 +66,9 @@ def certs() -> None:
 @_with_folder
 @context.everywhere
 def init(config_path: Path, folder: Path, days: int) -> None:
-    """Make an authority and the nodes' certificates.
+    """Create a CA and the nodes' certificates.
 
-    One for each node of cluster.yml, with the hosts of its addresses there. They serve clients (tls) and members (peer_tls).
+    Each node of cluster.yml gets one for the hosts of its addresses. They work for both tls and peer_tls.
 
     \b
     Example:
@@ -88,10 +88,10 @@ def init(config_path: Path, folder: Path, days: int) -> None:
 
     _show(
         _done(make),
-        f"Keep {folder / 'ca.key'} away from the nodes. Copy ca.pem and a node's own two files to each machine, and say in cluster.yml:",
+        f"Keep {folder / 'ca.key'} away from the nodes. Copy ca.pem and a node's own two files to each machine, and add to cluster.yml:",
         f'  peer_tls: {{cert_file: "{folder}/{{id}}.pem", key_file: "{folder}/{{id}}.key", ca_file: {folder}/ca.pem, mode: accept}}',
         f'  tls: {{cert_file: "{folder}/{{id}}.pem", key_file: "{folder}/{{id}}.key", mode: accept}}',
-        "Then restart one node after the other, and require it: mode: require, deskraft cluster reload.",
+        "Restart the nodes one at a time. Then set mode: require and run: deskraft cluster reload",
     )
 
 
@@ -107,7 +107,7 @@ def init(config_path: Path, folder: Path, days: int) -> None:
 @_with_folder
 @context.everywhere
 def issue(node_id: str, hosts: tuple[str, ...], folder: Path, days: int) -> None:
-    """Make a certificate for one more node, or for other hosts.
+    """Issue a certificate for a new node, or for other hosts.
 
     \b
     Example:
@@ -130,10 +130,10 @@ def issue(node_id: str, hosts: tuple[str, ...], folder: Path, days: int) -> None
 @_with_folder
 @context.everywhere
 def renew(node_ids: tuple[str, ...], folder: Path, days: int) -> None:
-    """Make new certificates and keys for the same hosts.
+    """Issue new certificates and keys for the same hosts.
 
-    For these nodes, or for all that have one. Copy them to the machines, then run deskraft cluster reload: nobody has to
-    restart.
+    For the named nodes, or for all that have one. Copy them to the machines, then run deskraft cluster reload; no
+    restart is needed.
 
     \b
     Examples:

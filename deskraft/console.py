@@ -109,7 +109,7 @@ def main() -> None:
     "--config",
     "config_path",
     type=click.Path(path_type=Path),
-    help="The cluster's birth certificate [default: cluster.yml]; with --join only what it says of mail, broker, webhooks and TLS.",
+    help="The configuration file [default: cluster.yml]. With --join, its nodes, paths and bootstrap are ignored.",
 )
 @click.option("--id", "node_id", required=True, metavar="ID", help="Which member this is.")
 @click.option(
@@ -120,18 +120,16 @@ def main() -> None:
 @click.option(
     "--join",
     metavar="URL[,URL…]",
-    help="Nodes of the living cluster that added this one.",
+    help="Nodes of the running cluster to join.",
 )
 @click.option("--raft", metavar="HOST:PORT", help="With --join: where the other members reach this one.")
 @click.option("--api", metavar="HOST:PORT", help="With --join: where clients reach it.")
 @click.option("--bind-raft", metavar="HOST:PORT", help="With --join: where to listen instead of --raft.")
 @click.option("--bind-api", metavar="HOST:PORT", help="With --join: where to listen instead of --api.")
 @click.option("--secret-file", type=click.Path(path_type=Path), help="With --join: the members' secret.")
-@click.option("--learner", is_flag=True, help="With --join: follow and serve, never ask to vote.")
-@click.option(
-    "--check", is_flag=True, help="Read all files and variables, say what is wrong, and start nothing."
-)
-@click.option("--unbundled", is_flag=True, help="Serve the page's scripts one by one, for who changes them.")
+@click.option("--learner", is_flag=True, help="With --join: stay a learner, which serves but never votes.")
+@click.option("--check", is_flag=True, help="Check the configuration, folder and ports without starting.")
+@click.option("--unbundled", is_flag=True, help="Serve the page's scripts unbundled, for debugging.")
 def node(
     config_path: Path | None,
     node_id: str,
@@ -148,14 +146,14 @@ def node(
 ) -> None:
     """Run one member in the foreground.
 
-    SIGTERM or Ctrl-C ends it gracefully: leadership is handed over, requests are finished, exit status 0. A
-    mistake in cluster.yml, an unusable secret, or no administrator's password where the cluster is to be
-    born is one line and exit status 2.
+    SIGTERM or Ctrl-C stops it gracefully: it transfers leadership, finishes its requests and exits with 0. An
+    invalid cluster.yml, an unusable secret, or a missing administrator's password at the first start gives a
+    one-line error and exit status 2.
 
-    A member that is not in cluster.yml is added first (deskraft cluster add), and started with --join. Over an
-    empty folder it asks those nodes who the members are; later it needs nobody for its start. Give it the
-    cluster.yml of the others as well where that names certificates, a mail server, a broker or webhooks: without
-    it the others refuse it, or these wait while it leads. A member that was removed from the cluster ends with exit status 0.
+    For a member that is not in cluster.yml, run deskraft cluster add, then start it with --join. With an empty
+    folder it fetches the member list from those nodes; later starts do not need them. Also pass --config if the
+    cluster uses TLS, mail, a broker or webhooks: otherwise the other members refuse it, or deliveries wait while it
+    leads. A member that was removed from the cluster exits with 0.
 
     \b
     Examples:
@@ -209,7 +207,7 @@ def _run_founder(
     assert config.bootstrap is not None  # cluster.yml has one
     password_env = config.bootstrap.admin_password_env
 
-    no_password = f"set {password_env}: it becomes the administrator's password when the cluster is born"
+    no_password = f"set {password_env}: it becomes the administrator's password at the first start"
 
     from deskraft.api.server.join import exists
     from deskraft.api.server.preflight import start_obstacle

@@ -209,9 +209,7 @@ def ensure_recovery_key(secret_file: Path, path: Path) -> None:
     else:
         key = RecoveryKey.generate()
         write_private(path, f"{key.text}\n".encode())
-        say(
-            f"made {path}, which opens the demo's backups; that of a real cluster is kept away from its nodes"
-        )
+        say(f"made {path}, which opens the demo's backups; in production, keep this key away from the nodes")
     Keyring.add_backup_key(secret_file, key.backup_key)
 
 
@@ -499,23 +497,23 @@ def config_or_sample(path: Path) -> Path:
     type=click.Path(path_type=Path),
     default=Path("cluster.yml"),
     show_default=True,
-    help="Which nodes there are; a sample is made where there is none.",
+    help="The configuration file; a sample is created if it is missing.",
 )
 @click.option("--nodes", type=click.IntRange(3, 5), help="How many nodes. [default: those of cluster.yml]")
 @click.option("--fresh", is_flag=True, help="Start over: remove the data of the nodes first.")
-@click.option("--unbundled", is_flag=True, help="Serve the page's scripts one by one, for who changes them.")
-@click.option("--empty", is_flag=True, help="Add no example bookings to the new cluster of the sample.")
+@click.option("--unbundled", is_flag=True, help="Serve the page's scripts unbundled, for debugging.")
+@click.option("--empty", is_flag=True, help="Leave out the sample office, members and bookings.")
 def demo(config_path: Path, nodes: int | None, fresh: bool, unbundled: bool, empty: bool) -> None:
-    """Start a whole cluster on this machine, and wait.
+    """Run a demo cluster on this machine.
 
-    Ctrl-C stops all nodes; the next start goes on with their data. The administrator's password is taken from
-    DESKRAFT_ADMIN_PASSWORD (the name is set in cluster.yml), or made and printed at the first start.
+    Ctrl-C stops all nodes; the next start keeps their data. The administrator's password comes from
+    DESKRAFT_ADMIN_PASSWORD (cluster.yml names the variable), or is generated and printed at the first start.
 
     \b
     Examples:
       deskraft demo              three nodes
-      deskraft demo --fresh      the same, from nothing
-      deskraft demo --nodes 5    five nodes (over the data of three this is refused)
+      deskraft demo --fresh      the same, with new data
+      deskraft demo --nodes 5    five nodes (refused if there is data of three)
     """
     options = ["--unbundled"] if unbundled else []
     try:

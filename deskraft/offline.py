@@ -38,7 +38,7 @@ _with_config = click.option(
     type=click.Path(path_type=Path),
     default=Path("cluster.yml"),
     show_default=True,
-    help="The cluster.yml of the cluster that is made or examined.",
+    help="The cluster's configuration file.",
 )
 
 
@@ -105,17 +105,17 @@ def _config(path: Path) -> Config:
 
 @click.command()
 @_with_config
-@_with_recovery_key("Take this recovery key again, as after a restore, instead of a new one.")
-@click.option("--another", is_flag=True, help="Although there is one: each of them opens later backups.")
+@_with_recovery_key("Reuse this recovery key, for example after a restore.")
+@click.option("--another", is_flag=True, help="Add a second recovery key; each one opens later backups.")
 @click.option(
     "--host", "hosts", metavar="HOST", multiple=True, help="Name or address of a member; give 3 or 5."
 )
 @click.option("--name", help="With --host: the name of the cluster. [default: desks]")
-@click.option("--public-url", metavar="URL", help="With --host: the address that people will type.")
+@click.option("--public-url", metavar="URL", help="With --host: the cluster's public address.")
 @click.option(
     "--registration",
     type=click.Choice(["invitation", "domain", "closed", "open"]),
-    help="Who may make an account; written to cluster.yml. [default: open, with a warning]",
+    help="Who may register; written to cluster.yml. [default: open, with a warning]",
 )
 @click.option(
     "--domain", "domains", metavar="DOMAIN", multiple=True, help="With --registration domain: a mail domain."
@@ -133,12 +133,12 @@ def init(
 ) -> None:
     """Prepare a cluster: its files, secret and recovery key.
 
-    With --host it first writes a commented cluster.yml for these hosts and, beside it, their certificates and the
-    administrator's first password.
+    With --host it first writes a commented cluster.yml for these hosts, their certificates and the administrator's
+    first password.
 
-    The secret file that cluster.yml names is made when it is missing, and gets what backups are made with. The
-    recovery key is shown on standard output, once, and kept nowhere. Without it nobody can open a backup, you
-    included: print it, or put it into a password manager, in two places that are no members of the cluster.
+    It creates the secret file if that is missing, and adds the backup key to it. The recovery key is printed once,
+    on standard output, and is not stored. No backup opens without it, so keep it in two places outside the cluster,
+    such as on paper and in a password manager.
 
     \b
     Examples:
@@ -165,7 +165,7 @@ def init(
         if known and not another:
             context.fail(
                 f"{path} has the backup key of a recovery key already ({known[0].recipient}), and nothing was changed. "
-                "If that recovery key is lost, take the line backup-key out of the file and repeat; for a second one, say --another"
+                "If that recovery key is lost, remove the backup-key line from the file and repeat; to add a second one, pass --another"
             )
         if any(each.line == key.backup_key.line for each in known):
             context.fail(f"{path} has the backup key of this recovery key already")
@@ -179,8 +179,8 @@ def init(
     except SecretError as error:
         context.fail(str(error))
     terminal.echo(
-        f"{path} is ready. Copy it to every member, for the account that runs the node alone (mode 0600); "
-        "members that run take it up by deskraft cluster reload.",
+        f"{path} is ready. Copy it to every member, readable only by the node's account (mode 0600). "
+        "For running members, then run: deskraft cluster reload",
         err=True,
     )
     if registration is None and not (config.bootstrap and config.bootstrap.registration):
@@ -227,9 +227,9 @@ def _show(key: RecoveryKey, cluster: str) -> None:
 @click.option(
     "--data-dir",
     type=click.Path(path_type=Path),
-    help="The folder of one member that is stopped, or of several: their folders in it.",
+    help="A stopped member's folder, or a folder that holds several.",
 )
-@_with_recovery_key("The recovery key that FILE is to be proved with.")
+@_with_recovery_key("The recovery key to verify FILE with.")
 @_with_secret_file
 @_with_config
 @context.everywhere
@@ -240,12 +240,12 @@ def verify(
     secret_file: Path | None,
     config_path: Path,
 ) -> None:
-    """Prove that nothing is lost, doubled or damaged.
+    """Verify that nothing is lost, duplicated or damaged.
 
-    Of all members, of a stopped member's files, or of a backup. Without FILE and --data-dir every running
-    member reports the digest of its state at one entry of the log. With --data-dir journal and snapshots are read
-    whole and replayed; nothing there is changed. A backup is proved with the recovery key or, if the cluster had
-    none, with its secret file; without either only damage is found. Exit status 0: proved, 1: not.
+    Without FILE and --data-dir, it compares the state digests of all running members at one log entry. With
+    --data-dir it reads and replays the journal and snapshots of a stopped member, and changes nothing. A backup
+    FILE is verified with the recovery key or, if the cluster had none, with its secret file; without either it is
+    only checked for damage. Exit status 0: proved, 1: not.
 
     \b
     Examples:
@@ -351,15 +351,15 @@ def restore(
     drill: bool,
     revoke_access: bool,
 ) -> None:
-    """Make the folders of a new cluster's members from a backup.
+    """Create a new cluster's data folders from a backup.
 
-    All at once and offline. FILE may also be a folder or s3://BUCKET/PREFIX: then the newest scheduled backup
-    there is taken. With --drill it is proved and restored, and a member is started from it that reads, writes and
-    sends nothing to anybody. That is safe beside a running cluster.
+    It works offline and creates the folders of all members at once. FILE may also be a folder or
+    s3://BUCKET/PREFIX, to use the newest scheduled backup there. --drill restores into a temporary folder and
+    starts one isolated member, which is safe beside a running cluster.
 
-    The members are the nodes of cluster.yml; its name must be that of the backup, its spaces and administrator
-    are not asked. Folders that are not empty are left alone. Copy each folder to its machine and start the
-    nodes as always. Everybody has to log in again; members of the old cluster are refused.
+    The members are the nodes of cluster.yml. Its cluster name must match the backup; its spaces and administrator
+    are ignored. Folders that are not empty are never overwritten. Copy each folder to its machine and start the
+    nodes. Everybody has to log in again, and members of the old cluster are refused.
 
     Blocks, demotions and erasures made after the backup are undone: repeat them. The command lists the restored
     administrators, staff, calendar feeds and kiosks.
@@ -387,7 +387,7 @@ def restore(
                 key = _opening_key(path, key_path, secret_file, config_path)
             if key is None:
                 raise click.UsageError(
-                    "this backup opens with the recovery key, which deskraft init showed: put it into a file and say --identity KEYFILE. "
+                    "this backup opens with the recovery key, which deskraft init showed: put it into a file and pass --identity KEYFILE. "
                     "If the cluster never ran init, name the secret file that it had then: --secret-file FILE"
                 )
             if config is None:
@@ -428,7 +428,7 @@ def _positions(_context: click.Context, _option: click.Parameter, names: tuple[s
     type=click.Path(path_type=Path),
     multiple=True,
     required=True,
-    help="The folder of a member that is left, or of several. Repeat it for each.",
+    help="A surviving member's folder, or a folder that holds several; repeatable.",
 )
 @_with_config
 @click.option(
@@ -444,19 +444,19 @@ def _positions(_context: click.Context, _option: click.Parameter, names: tuple[s
 def recover(
     data_dirs: tuple[Path, ...], config_path: Path, skip: set[Position], resume: bool, yes: bool
 ) -> None:
-    """Make a new cluster after a lost majority or a failing entry.
+    """Rebuild a cluster after a lost majority or a failing entry.
 
-    Without --skip or --resume, only when most voters are lost for good, with their disks: what they alone had confirmed is gone. The files of
-    the members that are left are replayed and proved; the best of them begins the new cluster, with the nodes of
-    cluster.yml. Before that it says how far they reach, and asks. Without a terminal and without --yes that is all.
+    Without --skip or --resume, use it only when a majority of the voters' disks is permanently lost: writes that
+    only they had stored are gone. It verifies the surviving members' files and creates a new cluster, with the
+    nodes of cluster.yml, from the most complete one. It first shows what may be lost and asks; without a terminal
+    it continues only with --yes.
 
-    Folders that are in the way are renamed and kept. Copy each new folder to its machine and start the nodes as
-    always. All sessions, access tokens, invitations and password reset links end; members of the old cluster are
-    refused.
+    Existing folders are renamed and kept. Copy each new folder to its machine and start the nodes. All sessions,
+    access tokens, invitations and password reset links end, and members of the old cluster are refused.
 
-    With --skip, when every node stops at the same command or timer: everything else is replayed, the audit log
+    Use --skip when every node stops at the same command or timer. Everything else is replayed, the audit log
     records the skip, and sessions and tokens stay valid. Only a step that really fails is skipped. A skipped timer
-    stays suspended until --resume, which is for after the program has been corrected.
+    stays suspended until you run --resume with a corrected release.
 
     \b
     Examples:
@@ -505,7 +505,7 @@ def recover(
         *(f"kept {old} as {new}" for old, new in kept.items()),
         *(f"made {folder}" for folder in folders),
         f"A new cluster, founding {made.founding}, whose log goes on at entry {made.index}.",
-        "Copy each folder to its machine and start the nodes as always. What was kept holds everybody's data: delete it when all is well.",
+        "Copy each folder to its machine and start the nodes as usual. What was kept holds everybody's data: delete it when all is well.",
     )
 
 
@@ -554,14 +554,14 @@ def _prospect(survivor: Survivor) -> str:
     """What a recovery keeps, and what it may lose."""
     lost, unconfirmed = " and ".join(survivor.lost), survivor.index - survivor.confirmed
     lines = [
-        f"{survivor.node_id} has most: its log ends with entry {survivor.index} of term {survivor.term}, "
-        f"the last change in it is of {survivor.at:%Y-%m-%d %H:%M:%S} UTC.",
+        f"{survivor.node_id} has the longest log: it ends with entry {survivor.index} of term {survivor.term}, "
+        f"and its last change was made at {survivor.at:%Y-%m-%d %H:%M:%S} UTC.",
     ]
     if survivor.skipped or survivor.resumed:
         lines += _prospect_of_steps(survivor)
     else:
         lines.append(
-            f"LOST: what {lost} confirmed after that without {survivor.node_id}. Nobody can say how much it was, or whether there was any."
+            f"LOST: what {lost} confirmed after that without {survivor.node_id}. It is unknown whether there was anything, or how much."
         )
         lines.append(
             "ENDED: all sessions, access tokens (those of service accounts too), invitations and password reset links. "
@@ -569,7 +569,7 @@ def _prospect(survivor: Survivor) -> str:
         )
     lines += [
         f"MISSING: segment {number} of the archive. Booking will work; history, backups and new members will not, until you "
-        f"bring a sound copy of the file or run: deskraft cluster give-up-segment {number}"
+        f"supply an intact copy of the file or run: deskraft cluster give-up-segment {number}"
         for number in survivor.missing_segments
     ]
     if unconfirmed:
@@ -601,7 +601,7 @@ def _agreed(config: Config, survivor: Survivor) -> bool:
     if context.wants_json() or not sys.stdin.isatty():
         return False
     nodes = ", ".join(config.nodes)
-    question = f"Give up {' and '.join(survivor.lost)} for good, and make a new cluster of {nodes}?"
+    question = f"Give up {' and '.join(survivor.lost)} permanently, and make a new cluster of {nodes}?"
     if survivor.skipped or survivor.resumed:
         question = f"Make a new cluster of {nodes} in this way?"
     return click.confirm(question, err=True)
@@ -612,10 +612,10 @@ def _agreed(config: Config, survivor: Survivor) -> bool:
 @click.option("--secret-file", required=True, type=click.Path(path_type=Path), help="The members' secret.")
 @context.everywhere
 def recovery_code(login: str, secret_file: Path) -> None:
-    """Let in an administrator who lost all factors.
+    """Create a code for an administrator who lost all factors.
 
-    Prints a code that is typed after the password, instead of a recovery code. No node is asked, so
-    LOGIN is not looked up.
+    Enter the code after the password, in place of a recovery code. The command works offline, so it does not check
+    that LOGIN exists.
 
     \b
     Example:

@@ -35,7 +35,7 @@ secret_file: secret          # authenticates members and signs tokens
 tls: {cert_file: "certs/{id}.pem", key_file: "certs/{id}.key"}
 peer_tls: {cert_file: "certs/{id}.pem", key_file: "certs/{id}.key", ca_file: certs/ca.pem}
 
-# The address that people type, and the proxies whose X-Forwarded-For is believed.
+# The public address, and the proxies whose X-Forwarded-For is trusted.
 $public_url
 # trusted_proxies: [10.0.0.10]
 

@@ -59,7 +59,7 @@ class AdminRequests:
             await asyncio.sleep(PAUSE_SECONDS)
         if unsure:
             raise OutcomeUnknownError(
-                f"the change may or may not come to be ({why}); ask again to learn which"
+                f"the change may or may not take effect ({why}); ask again to learn which"
             )
         raise UnavailableError(f"nothing was changed: {why}")
 

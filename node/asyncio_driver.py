@@ -372,7 +372,7 @@ class Driver:
         """See `Port`."""
         self.removed = isinstance(cause, NoPlaceError) and cause.removed
         if not isinstance(cause, (FailStopError, OSError)):
-            log.error("this is a defect of the program", exc_info=cause)
+            log.error("this is a bug", exc_info=cause)
         log.critical("%s stops: %s", self.node_id, message)
         self._end(message)
 

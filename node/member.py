@@ -467,7 +467,7 @@ class Member:
                 return f"another program runs on {', '.join(others)}: run releases on every node that work together"
             return core.birth.why_waiting() or "no leader is known"
         if not core.state.born:
-            return "the cluster has not been born yet"
+            return "the cluster has not been bootstrapped yet"
         lag = core.guard.commit_index - core.applied_index
         if lag > LAG_LIMIT_ENTRIES:
             return f"this node is {lag} entries behind"
@@ -480,7 +480,7 @@ class Member:
         if (
             index_is_overdue or self._driver.pipeline.forgetting.is_overdue(core)
         ) and not self._driver.pipeline.room.low:
-            return "this node still has to forget who was erased while it was away"
+            return "this node still has files with accounts that were erased while it was down"
         return None
 
     def _reads_work(self, now: float) -> bool:

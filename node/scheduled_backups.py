@@ -111,7 +111,7 @@ class ScheduledBackups:
                 await self.turn()
             except Exception as error:
                 self._failed(f"this node failed: {type(error).__name__}")
-                log.exception("a scheduled backup failed: this is a defect of the program")
+                log.exception("a scheduled backup failed: this is a bug")
             await asyncio.sleep(until_next(POLL_SECONDS))
 
     async def turn(self) -> None:

@@ -16,8 +16,8 @@ from environment import ROOT, SetupError, ensure
 EXAMPLES = """\
 examples:
   ./scripts/run              three nodes; a second run keeps the data
-  ./scripts/run --fresh      the same, from nothing
-  ./scripts/run --nodes 5    five nodes (over the data of three this is refused)
+  ./scripts/run --fresh      the same, with new data
+  ./scripts/run --nodes 5    five nodes (refused if there is data of three)
 
 Ctrl-C stops all nodes. The administrator's password is taken from DESKRAFT_ADMIN_PASSWORD (the name is set in
 cluster.yml), or made and printed at the first start."""
@@ -36,10 +36,10 @@ def main() -> NoReturn:
     )
     parser.add_argument("--fresh", action="store_true", help="start over: remove the data of the nodes first")
     parser.add_argument(
-        "--unbundled", action="store_true", help="serve the page's scripts one by one, for who changes them"
+        "--unbundled", action="store_true", help="serve the page's scripts unbundled, for debugging"
     )
     parser.add_argument(
-        "--empty", action="store_true", help="add no example bookings to the new cluster of the sample"
+        "--empty", action="store_true", help="leave out the sample office, members and bookings"
     )
     parser.add_argument("--config", type=Path, default=ROOT / "cluster.yml", help="default: %(default)s")
     chosen = parser.parse_args()

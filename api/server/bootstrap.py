@@ -75,7 +75,9 @@ async def give_birth(
                 timeout_seconds=ATTEMPT_SECONDS,
             )
             if outcome.code not in ("ok", "already-born", "deadline-passed"):
-                raise RuntimeError(f"the cluster cannot be born from this cluster.yml: {outcome.code}")
+                raise RuntimeError(
+                    f"the cluster cannot be bootstrapped from this cluster.yml: {outcome.code}"
+                )
             log.info("event=birth outcome=%s index=%d", outcome.code, outcome.index)
         except (UnavailableError, OutcomeUnknownError, OverloadedError):
             pass  # no leader yet, or it has just changed: the loop asks again until it is known

@@ -189,7 +189,7 @@ def _names(record: ClusterStatus, join: Join) -> bool:
         raise JoinError(
             EXIT_USAGE,
             f"{join.node_id} is a member at {member.raft} (peers) and {member.api} (API): start it with "
-            f"--raft {member.raft} --api {member.api}, or remove it and add it anew",
+            f"--raft {member.raft} --api {member.api}, or remove it and add it again",
         )
     if member.incarnation:
         verdict = Verdict("other-disk", final=True, index=record.configuration_index)

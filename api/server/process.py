@@ -373,7 +373,7 @@ async def _wait_for_the_end(member: Member, birth: asyncio.Task[None], stop: asy
                 return None
             error = birth.exception()
             if error is not None:
-                return f"the cluster cannot be born: {error}"
+                return f"the cluster cannot be bootstrapped: {error}"
             waiting.discard(birth)
     finally:
         stop_requested.cancel()

@@ -126,20 +126,20 @@ class Watchdog:
                     reached, stuck = now, 0
             if ending * POLL_SECONDS >= STOP_SECONDS:
                 why = _why_not_ended(loop_thread, stands_still=silent > _POLLS_PER_BEAT)
-                self._end(f"it has not come to its end within {STOP_SECONDS:g} s: {why}")
+                self._end(f"it has not stopped within {STOP_SECONDS:g} s: {why}")
                 return
             if not ending and (
                 stuck * POLL_SECONDS >= LOOP_SECONDS or silent * POLL_SECONDS >= APPLY_SECONDS
             ):
                 where = _activity(sys._current_frames().get(loop_thread))
-                self._end(f"its event loop has been standing still for {silent * POLL_SECONDS:.0f} s {where}")
+                self._end(f"its event loop has been blocked for {silent * POLL_SECONDS:.0f} s {where}")
                 return
 
 
 def _why_not_ended(loop_thread: int, *, stands_still: bool) -> str:
     frames = sys._current_frames()
     if stands_still:
-        return f"its event loop stands still {_activity(frames.get(loop_thread))}"
+        return f"its event loop is blocked {_activity(frames.get(loop_thread))}"
     if waiting := [frame for frame in frames.values() if _waits_for_disk(frame)]:
         return f"a thread is {_activity(waiting[0])}"
     return "its event loop runs, and no thread is in a call to the disk"

@@ -229,7 +229,7 @@ def versions(seen: Cluster) -> list[str]:
         messages.append("An administrator holds this version: deskraft cluster upgrade --release")
     elif waits_for:
         messages.append(
-            f"Version {seen.version + 1} waits for {', '.join(waits_for)}: upgrade or start them, or remove who will not come back"
+            f"Version {seen.version + 1} waits for {', '.join(waits_for)}: upgrade or start them, or remove those that will not return"
         )
     return messages
 

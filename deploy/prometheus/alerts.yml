@@ -22,7 +22,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A member does not hear {{ $labels.member }}"
+          summary: "A member cannot reach {{ $labels.member }}"
           runbook: "runbook.md#a-node-died"
       - alert: DeskraftNoRoom
         expr: max by (job) (deskraft_no_room) == 1
@@ -35,14 +35,14 @@ groups:
         for: 10s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has less than its reserve of disk left"
+          summary: "{{ $labels.instance }} is below its disk reserve"
           runbook: "runbook.md#the-disks-are-nearly-full"
       - alert: DeskraftArchiveDamaged
         expr: deskraft_archive_damaged_segments > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} gets no sound copy of a file of its archive"
+          summary: "{{ $labels.instance }} cannot get an intact copy of an archive file"
           runbook: "runbook.md#no-member-has-an-intact-segment"
       - alert: DeskraftSnapshotsBlocked
         expr: deskraft_archive_blocks_snapshots == 1
@@ -56,14 +56,14 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} loses its reserve of disk within a week, as it goes now"
+          summary: "{{ $labels.instance }} will fall below its disk reserve within a week"
           runbook: "runbook.md#the-disks-are-nearly-full"
       - alert: DeskraftBackupOld
         expr: time() - max by (job) (deskraft_backup_timestamp_seconds) > 2 * max by (job) (deskraft_backup_every_seconds > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "No backup of {{ $labels.job }} has been made for twice the time between two"
+          summary: "No backup of {{ $labels.job }} has been made for twice the interval"
           runbook: "backup.md#scheduled-backups"
       - alert: DeskraftBackupFails
         expr: deskraft_backup_failing == 1
@@ -76,7 +76,7 @@ groups:
         expr: deskraft_certificate_ends_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.setting }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "The {{ $labels.setting }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: "runbook.md#a-certificate-expires"
       - alert: DeskraftMemberSlow
         expr: max by (job, member) (deskraft_peer_lag_entries) > 1000
@@ -110,14 +110,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} stands still for more than 0.2 s again and again: the machine is overloaded"
+          summary: "{{ $labels.instance }} repeatedly stalls for more than 0.2 s: the machine is overloaded"
           runbook: "runbook.md#a-member-is-slow"
       - alert: DeskraftLagsBehind
         expr: deskraft_commit_index - deskraft_applied_index > 1000
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value | humanize }} entries behind what the cluster has agreed on"
+          summary: "{{ $labels.instance }} is {{ $value | humanize }} entries behind the commit index"
           runbook: "runbook.md#a-member-is-slow"
       - alert: DeskraftRequestsFail
         expr: sum by (job) (rate(deskraft_http_requests_total{status=~"5.."}[5m])) / sum by (job) (rate(deskraft_http_requests_total[5m])) > 0.01
@@ -131,11 +131,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.sink }} does not take its events; deskraft sink letters {{ $labels.sink }} says why"
+          summary: "{{ $labels.sink }} does not accept its events; deskraft sink letters {{ $labels.sink }} says why"
           runbook: "monitoring.md#alerts"
       - alert: DeskraftSinkMissedEvents
         expr: max by (job, sink) (increase(deskraft_outbox_missed_total[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.sink }} was away for too long, and {{ $value | humanize }} events will never reach it"
+          summary: "{{ $labels.sink }} was down for too long, and {{ $value | humanize }} events will never reach it"
           runbook: "monitoring.md#alerts"

@@ -123,7 +123,7 @@ def read_backup(path: Path) -> tuple[BackupHead, State]:
             return msgspec.msgpack.decode(_head(file), type=BackupHead), restore(_pieces(file, end))
     except (SnapshotError, ValueError) as error:
         raise CorruptBackupError(
-            f"{path.name} is no whole backup: {error}. Take another copy of it, or another backup"
+            f"{path.name} is not a complete backup: {error}. Take another copy of it, or another backup"
         ) from error
 
 

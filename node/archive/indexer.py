@@ -60,7 +60,7 @@ class Indexer:
             except Exception as error:  # a damaged file can make SQLite and its wrapper raise anything
                 if self._stopping:
                     return
-                log.warning("%s is built anew: %s", INDEX_NAME, error)
+                log.warning("%s is being rebuilt: %s", INDEX_NAME, error)
                 self.close()
                 remove(self._path)
                 self.redactions = view.redaction.serial
@@ -149,14 +149,14 @@ class Indexer:
         """On any thread. Raises StorageError."""
         index = self._usable(view)
         if index is None or index.rows < view.rows:
-            raise StorageError(f"{INDEX_NAME} is being built anew")
+            raise StorageError(f"{INDEX_NAME} is being rebuilt")
         try:
             return query(index)
         except _NOT_OF_THE_INDEX:
             raise
         except Exception as error:  # as in `step`
             self._doubted = index
-            raise StorageError(f"{INDEX_NAME} is damaged, and is built anew: {error}") from error
+            raise StorageError(f"{INDEX_NAME} is damaged, and is being rebuilt: {error}") from error
 
     def stop(self) -> None:
         """Let `step` end soon. On any thread."""

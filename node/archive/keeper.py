@@ -203,7 +203,7 @@ class ArchiveKeeper:
                 if segment in view.lost
                 else ""
             )
-            self._host.note(f"{segments.name_of(segment)} is sound again{lost}")
+            self._host.note(f"{segments.name_of(segment)} is intact again{lost}")
 
     def _drop_given_up(self) -> Sequence:
         """Rewrite the files of segments that were given up. Without room for that, the background check does it later."""
@@ -284,7 +284,7 @@ class ArchiveKeeper:
             yield from self._fetch(self._files, segment)
         if self.blocks_snapshots and self._retry_seconds >= ALARM_RETRY_SECONDS:
             self._host.alarm(
-                f"{self.obstacle()}, and no member gives a sound copy. No snapshot is written, so the journal grows. "
+                f"{self.obstacle()}, and no member supplies an intact copy. No snapshot is written, so the journal grows. "
                 + segments.last_resort(segment_of(self.stored))
             )
         while self.stored < self._goal.rows:

@@ -53,7 +53,7 @@ def name_of(segment: int) -> str:
 def last_resort(segment: int) -> str:
     """What an operator does about damage that no member can repair."""
     return (
-        "If no member has a sound copy, take the file from a backup, or give its bookings up: "
+        "If no member has an intact copy, take the file from a backup, or give its bookings up: "
         f"deskraft cluster give-up-segment {segment}"
     )
 

@@ -333,7 +333,7 @@ def _host(key: str, text: str, *, to_listen: bool) -> str:
             ) from None
         return text.lower()
     if ip.version == 6 and not bracketed:
-        raise Mistake(key, f"an IPv6 address stands in brackets: [{ip}]")
+        raise Mistake(key, f"an IPv6 address needs brackets: [{ip}]")
     if ip.is_multicast or (ip.is_unspecified and not to_listen):
         raise Mistake(
             key,
@@ -365,13 +365,13 @@ def _bootstrap(key: str, value: object, folder: Path) -> Bootstrap:
     seats = sum(len(space.seats) for space in spaces)
     if seats > MAX_SEATS_IN_ALL:
         raise Mistake(
-            spaces_key, f"{seats} seats in all; at most {MAX_SEATS_IN_ALL} can be born with the cluster"
+            spaces_key, f"{seats} seats in all; at most {MAX_SEATS_IN_ALL} can be created at bootstrap"
         )
     size_bytes = len(msgspec.msgpack.encode(spaces))
     if size_bytes > MAX_BIRTH_BYTES:
         raise Mistake(
             spaces_key,
-            f"{size_bytes} bytes of names and labels; at most {MAX_BIRTH_BYTES} can be born at once",
+            f"{size_bytes} bytes of names and labels; at most {MAX_BIRTH_BYTES} can be created at bootstrap",
         )
     return Bootstrap(login, password_env, spaces, backup=backup, oidc=oidc, registration=registration)
 

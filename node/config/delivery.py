@@ -316,7 +316,7 @@ def _nats_server(key: str, value: object) -> str:
     ):
         raise Mistake(key, f"{shown(text)} is no address of a server such as nats://127.0.0.1:4222")
     if parts.username is not None or parts.password is not None:
-        raise Mistake(key, "a password does not stand in the file; use user and password_env")
+        raise Mistake(key, "a password does not belong in the file; use user and password_env")
     return text
 
 
@@ -359,4 +359,4 @@ def _refuse_half(section: Section, **pair: str) -> None:
     missing = [name for name, value in pair.items() if not value]
     if len(missing) == 1:
         (there,) = pair.keys() - missing
-        raise Mistake(section.key(missing[0]), f"the key is missing; {there} stands beside it")
+        raise Mistake(section.key(missing[0]), f"the key is missing; {there} needs it")

@@ -138,7 +138,7 @@ class OutboxRunner:
                 try:
                     await self._turn()
                 except Exception:
-                    log.exception("the outbox begins anew: this is a defect of the program")
+                    log.exception("the outbox restarts: this is a bug")
                     await self._let_go()
                     self._defect = None
                     self.outbox = self._new_outbox()
@@ -209,9 +209,7 @@ class OutboxRunner:
             )
             good = outcome.ok
             if outcome.code == "malformed":
-                log.error(
-                    "a settlement of %s cannot be read: this is a defect of the program", action.sink_id
-                )
+                log.error("a settlement of %s cannot be read: this is a bug", action.sink_id)
         except (UnavailableError, OutcomeUnknownError, OverloadedError):
             good = False  # the state will show what has become of it
         self.outbox.executed(action.sink_id, good, time.monotonic())

@@ -61,7 +61,7 @@ class Birth:
         if not awaited:
             return ""
         listed = ", ".join(f"{id_} {'has data' if id_ in holders else 'is not here'}" for id_ in awaited)
-        return f"this disk is empty, and a cluster is born when all its nodes have met with empty disks: {listed}"
+        return f"this disk is empty, and a new cluster needs all its nodes, with empty disks: {listed}"
 
     def may_promise(self) -> bool:
         """Whether this member may vote, campaign and acknowledge. The permission is persisted before its

@@ -286,13 +286,13 @@ class Guard:
         if not matches and previous_index <= self.commit_index:
             raise FailStopError(
                 f"leader {peer_id} of term {message.term} disagrees about entry {previous_index}, which is committed "
-                f"here (commit index {self.commit_index}): a member has lost data it had promised"
+                f"here (commit index {self.commit_index}): a member has lost data it had acknowledged"
             )
         if matches:
             if entries and entries[0][1] <= self.commit_index:
                 raise FailStopError(
                     f"leader {peer_id} of term {message.term} wants to replace entry {entries[0][1]}, which is "
-                    f"committed here (commit index {self.commit_index}): a member has lost data it had promised"
+                    f"committed here (commit index {self.commit_index}): a member has lost data it had acknowledged"
                 )
             if not entries:
                 # All of it matches; what we have beyond is neither confirmed nor refuted, so it must not be truncated.

@@ -179,7 +179,7 @@ def _frames(path: Path) -> Iterator[bytes]:
             )
         if start != _MAGIC or left <= 0:
             raise CorruptBackupError(
-                f"{path.name} is no whole backup: it does not begin like one, or is cut short"
+                f"{path.name} is not a complete backup: it does not begin like one, or is cut short"
             )
         checksum = blake2b(start, digest_size=_HASH_BYTES)
         while left > 0:
@@ -191,7 +191,7 @@ def _frames(path: Path) -> Iterator[bytes]:
         checksum.update(_END)
         if left or file.read() != _END + checksum.digest():
             raise CorruptBackupError(
-                f"{path.name} is no whole backup: it is damaged or cut short. Take another copy of it, or another backup"
+                f"{path.name} is not a complete backup: it is damaged or cut short. Take another copy of it, or another backup"
             )
 
 

@@ -107,7 +107,7 @@ def read_identity(
     """
     if is_new(disk):
         if last_marked(disk) or any(name.endswith((".seg", ".dsk")) for name in disk.names()):
-            raise StorageError(f"the directory holds data but no {_IDENTITY}; it cannot be told whose it is")
+            raise StorageError(f"the directory holds data but no {_IDENTITY}; its owner is unknown")
         # Before the identity, so that a member without a journal is distinguished from one that has lost it.
         mark_last(disk, last_marked(disk), 0)
         return _write_identity(disk, DiskIdentity(_VERSION, cluster, node_id, make_incarnation(), birth))
@@ -184,8 +184,8 @@ def _refuse_other_voters(born_with: list[str], named: ConfigurationAt) -> None:
     if born_with != _voters(named):
         # Members that count different majorities could each confirm without the other.
         raise StorageError(
-            f"the cluster was born with {', '.join(born_with)} and cluster.yml names {', '.join(_voters(named))}: "
-            "the members of a living cluster are not changed in the file. Put the nodes back as they were"
+            f"the cluster was bootstrapped with {', '.join(born_with)} and cluster.yml names {', '.join(_voters(named))}: "
+            "editing the file does not change the members. Put the nodes back as they were"
         )
 
 
@@ -223,7 +223,7 @@ def refuse_unknown_address(opened: Opened, node_id: str, raft: str, api: str) ->
     if (_port(member.raft), _port(member.api)) != (_port(raft), _port(api)):
         raise StorageError(
             f"the cluster knows {node_id} at {member.raft} (peers) and {member.api} (API), and nobody would find it at {raft} and {api}: "
-            f"give it those addresses again, or say deskraft cluster move {node_id} --raft {raft} --api {api}. "
+            f"give it those addresses again, or run deskraft cluster move {node_id} --raft {raft} --api {api}. "
             "If that was said already, start it over an empty folder"
         )
 
@@ -235,7 +235,9 @@ def _port(address: str) -> str:
 def demand_journal(disk: Disk) -> None:
     """Raise CorruptJournalError where a member has lived and nothing of its journal is left, as in an incomplete copy of a directory."""
     if not is_new(disk) and last_marked(disk) is None and not any(n.endswith(".seg") for n in disk.names()):
-        raise CorruptJournalError("the journal is missing: what this member promised is forgotten")
+        raise CorruptJournalError(
+            "the journal is missing: this member's votes and acknowledged entries are lost"
+        )
 
 
 def open_storage(
@@ -264,7 +266,7 @@ def open_storage(
     if not recovered:
         # A member journals its term and vote before it can have a snapshot, and starting over leaves a frame as well.
         raise CorruptJournalError(
-            f"there is {names[-1]} and no journal: what this member promised since then is forgotten. "
+            f"there is {names[-1]} and no journal: this member's later votes and acknowledged entries are lost. "
             f"Do not delete anything by guess: {FETCH_ANEW}, or restore a backup"
         )
     head, state = snapshot_files.load(disk, names[-1], versions=versions)

@@ -61,8 +61,8 @@ class Room:
         self.low = measured.free_bytes < self.reserve_bytes * (REGAINED if was_low else 1)
         if self.low and not was_low:
             self._alarm(
-                f"the disk has {measured.free_bytes >> 20} MiB left, less than the reserve of {self.reserve_bytes >> 20}: make room; when "
-                "fewer than a quorum of the members have their reserve, the cluster takes nothing that would grow"
+                f"the disk has {measured.free_bytes >> 20} MiB left, less than the reserve of {self.reserve_bytes >> 20}: free some space; when "
+                "fewer than a quorum of the members have their reserve, the cluster refuses writes that add data"
             )
 
     @property
@@ -87,8 +87,8 @@ class Room:
             self._warned_at.pop(what, None)
             return ""
         why = (
-            f"the disk has {self.free_bytes >> 20} MiB left, and {what} waits until there are {wanted_bytes >> 20}: make room "
-            "before the journal has taken the rest, for then this member stops"
+            f"the disk has {self.free_bytes >> 20} MiB left, and {what} waits until there are {wanted_bytes >> 20}: free some space "
+            "before the journal fills the rest and this member stops"
         )
         now = self._monotonic()
         if now >= self._warned_at.get(what, float("-inf")) + WARN_AGAIN_SECONDS:

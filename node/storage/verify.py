@@ -84,7 +84,7 @@ class Examined(Struct):
         whose = f"{self.node_id} of {self.cluster}" if self.cluster else "of nobody known"
         return (
             f"{self.subject} ({whose}): entry {self.index}, digest {self.digest or '?'}; {self.bookings} bookings; "
-            f"{self.snapshots} snapshots, {self.entries} entries replayed, {self.outcomes} promised outcomes found"
+            f"{self.snapshots} snapshots, {self.entries} entries replayed, {self.outcomes} cached outcomes found"
         )
 
 
@@ -218,7 +218,7 @@ def _examine(
     scanned = scan_journal(disk, segment_bytes)
     if scanned and scanned[-1][2].torn_bytes:
         examined.notes.append(
-            f"{scanned[-1][2].torn_bytes} bytes of an unfinished write at the journal's end: nobody was told of it"
+            f"{scanned[-1][2].torn_bytes} bytes of an unfinished write at the journal's end: it was never acknowledged"
         )
     journal, _ = RaftLog.replay([payload for _, _, each in scanned for payload in each.payloads])
     names = snapshots.published(disk)
@@ -261,7 +261,7 @@ def _examine_archive(
                 folders.append(None)
                 continue
             folder, rows = copy
-            examined.notes.append(f"{error}: the copy in {folder} is sound")
+            examined.notes.append(f"{error}: the copy in {folder} is intact")
         folders.append(folder)
         if gone:
             gone = gone.difference(decode_facts(row.facts).id for row in rows if row.facts)
@@ -319,7 +319,7 @@ class _Replay:
                 examined.faults.append(f"{name}: another configuration than the journal's at that entry")
         elif self._begun and self._at > 1:
             examined.notes.append(
-                f"{name}: the journal does not lead here from entry {self._at}; begun anew from it"
+                f"{name}: the journal does not lead here from entry {self._at}; replaying from this snapshot"
             )
             self._keep_promises()
         self.state, self._at, self._begun = state, head.last_index, True

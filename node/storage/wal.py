@@ -146,7 +146,7 @@ def _demand_torn(
 ) -> None:
     """Raise CorruptJournalError unless what stands at `offset` is a write that was under way when the machine stopped."""
     if _whole_frame_behind(data, offset, rest_end, sequence):
-        raise CorruptJournalError(f"{name}: the frame at byte {offset} is damaged, and whole ones follow it")
+        raise CorruptJournalError(f"{name}: the frame at byte {offset} is damaged, and intact ones follow it")
     header = _header_at(data, offset)
     end = rest_end if header is None else offset + frame_size_bytes(header[1])
     if rest_end > end:
@@ -212,7 +212,7 @@ def _demand_last(marked: int | None, scanned: list[tuple[int, str, ScannedSegmen
             )
     elif marked > (scanned[-1][0] if scanned else 0):
         raise CorruptJournalError(
-            f"the journal's last segment, {segment_name(marked)}, is missing: what this member promised in it is forgotten"
+            f"the journal's last segment, {segment_name(marked)}, is missing: the votes and acknowledged entries in it are lost"
         )
 
 

@@ -128,7 +128,7 @@ def _for_members(files: TlsConfig, host: str) -> Certificate:
         text = f"the other members refuse it: {why}"
         if certificate.required:
             raise Mistake("peer_tls.cert_file", text)
-        log.warning("peer_tls.cert_file: %s; until it is renewed this node speaks in clear", text)
+        log.warning("peer_tls.cert_file: %s; until it is renewed this node's links are unencrypted", text)
     return certificate
 
 

@@ -328,7 +328,7 @@ class Mesh:
         older = self._accepted.get(peer_id)
         self._accepted[peer_id] = link
         if older is not None:
-            older.close("the peer connected anew")
+            older.close("the peer reconnected")
         self._settle_dialling()
         self._on_accepted(peer_id, link.introduction)
 
@@ -472,9 +472,9 @@ class _Dialling:
             self._silent += 1
             if self._silent & (self._silent - 1) == 0:
                 log.warning(
-                    "%s (%s:%d) closed our handshake, %d without an answer by now: %sare cluster, secret_file and program the same there?"
+                    "%s (%s:%d) closed our handshake, %d without an answer by now: %sare cluster, secret_file and release the same there?"
                     if in_time
-                    else "%s (%s:%d) leaves our handshake open, %d without an answer by now: %sdoes it hang, or is the way there cut?",
+                    else "%s (%s:%d) leaves our handshake open, %d without an answer by now: %sdoes it hang, or is the network cut?",
                     *where,
                     self._silent,
                     "does it refuse our certificate, or " if sealed else "",
@@ -505,6 +505,6 @@ def parse_address(raft: str) -> Address | None:
     host, _, port = raft.rpartition(":")
     host = host.removeprefix("[").removesuffix("]")
     if not host or not (port.isascii() and port.isdigit()) or not 0 < int(port) < 1 << 16:
-        log.warning("a member said that it listens at %r, which is no address", raft)
+        log.warning("a member said that it listens at %r, which is not an address", raft)
         return None
     return host, int(port)

@@ -108,7 +108,7 @@ async def test_a_repeated_replace_does_not_hit_the_new_disk(node: Node) -> None:
         ({"raft": "127.0.0.1"}, "/raft", 'is not "host:port"'),
         ({"raft": "127.0.0.1:0"}, "/raft", "bad port"),
         ({"api": "0.0.0.0:8004"}, "/api", "cannot be dialled"),
-        ({"api": "::1:8004"}, "/api", "stands in brackets"),
+        ({"api": "::1:8004"}, "/api", "needs brackets"),
         ({"api": "127.0.0.1:7004"}, "/api", "duplicate address 127.0.0.1:7004"),
         ({"raft": 7004}, "/raft", "Expected `str`"),
         ({"voter": True}, "/voter", "is not known here"),

@@ -44,7 +44,7 @@ async def test_a_loop_that_stands_still_ends_the_process(ends: list[str]) -> Non
     await asyncio.sleep(0.5)
     assert not ends
     assert bitten.wait(10.0)  # on the loop, which is the point
-    assert "event loop has been standing still" in ends[0]
+    assert "event loop has been blocked" in ends[0]
     assert "threading." in ends[0] and "disk" not in ends[0]
 
 
@@ -107,7 +107,7 @@ async def test_who_is_told_to_end_has_so_much_time(ends: list[str]) -> None:
         assert time.monotonic() - began < 10.0
         await asyncio.sleep(0.01)
     assert time.monotonic() - began >= 0.4
-    assert "not come to its end" in ends[0]
+    assert "not stopped" in ends[0]
 
 
 @pytest.mark.parametrize("pool", ["None", "ThreadPoolExecutor()"], ids=["of-the-loop", "another"])

@@ -345,7 +345,7 @@ def test_a_node_that_may_not_start_says_why_in_one_line(tmp_path: Path) -> None:
     secret.chmod(0o600)
     expected.append(("--id", "n9", "cluster.yml: nodes: there is no n9; known: n1, n2, n3"))
     outcomes.append(_node(tmp_path, "--id", "n9"))
-    password = "set DESKRAFT_ADMIN_PASSWORD: it becomes the administrator's password when the cluster is born"
+    password = "set DESKRAFT_ADMIN_PASSWORD: it becomes the administrator's password at the first start"
     expected.append(("--id", "n1", password))
     outcomes.append(_node(tmp_path, "--id", "n1"))
     for (_, _, message), outcome in zip(expected, outcomes, strict=True):

@@ -73,7 +73,7 @@ def test_removing(deskraft: Shell, node: FakeNode) -> None:
     assert (result.exit_code, result.stdout) == (0, "Removed n1; the node stops by itself.\n")
     node.on(f"DELETE {MEMBERS}/n1", problem(409, "would-lose-quorum"))
     result = deskraft("cluster", "remove", "n1")
-    assert (result.exit_code, "Bring back the voters" in result.stderr) == (1, True)
+    assert (result.exit_code, "Start the voters" in result.stderr) == (1, True)
 
 
 def test_a_removal_whose_answer_was_lost_is_done(deskraft: Shell, node: FakeNode) -> None:
@@ -106,7 +106,7 @@ def test_replacing_names_the_disk_that_is_given_up(deskraft: Shell, node: FakeNo
     node.on("GET /api/v1/cluster", ok(told))
     node.on(f"POST {MEMBERS}/n1/replace", DONE)
     result = deskraft("cluster", "replace", "n1")
-    assert (result.exit_code, "over an empty folder" in result.stdout) == (0, True)
+    assert (result.exit_code, "with an empty folder" in result.stdout) == (0, True)
     assert node.asked(f"POST {MEMBERS}/n1/replace")[0].body == {"incarnation": "d1"}
     node.on(f"POST {MEMBERS}/n1/replace", SO_ALREADY)
     assert deskraft("cluster", "replace", "n1").stdout.startswith("Nothing to do")
@@ -313,7 +313,7 @@ def test_what_the_next_version_waits_for(deskraft: Shell, node: FakeNode) -> Non
     node.on("GET /api/v1/cluster", ok(told))
     assert deskraft("cluster", "upgrade", "status").stdout.splitlines() == [
         "Version 1. Programs: n1, n2: 0.3.0 (runs 1 to 2); n3: 0.2.0 (runs 1)",
-        "Version 2 waits for n3: upgrade or start them, or remove who will not come back",
+        "Version 2 waits for n3: upgrade or start them, or remove those that will not return",
     ]
     assert "Version 2 waits for n3" in deskraft("cluster", "status").stdout
     assert json.loads(deskraft("cluster", "upgrade", "--json").stdout)["waits_for"] == ["n3"]

@@ -64,15 +64,15 @@ def test_nothing_is_found_where_nothing_is() -> None:
     [
         ({"clock_ahead_seconds": -2.0}, "warning", "clock", "2.0 s behind the others"),
         ({"clock_ahead_seconds": 6.0}, "fault", "clock", "6.0 s ahead of the others"),
-        ({"open_files": 60_000}, "fault", "files", "and has 60000"),
-        ({"max_open_files": 1_024}, "warning", "files", "may have 1024 files"),
+        ({"open_files": 60_000}, "fault", "files", "60000 are open"),
+        ({"max_open_files": 1_024}, "warning", "files", "open files is 1024"),
         ({"memory_bytes": 4 << 30}, "fault", "memory", "4096 of 4096 MiB"),
         ({"disk_free_bytes": 1 << 20}, "fault", "disk", "1 MiB left"),
         ({"sync_seconds": 0.05}, "warning", "disk", "takes 50 ms"),
         ({"unknown_timezones": ["Europe/Kyiv"]}, "fault", "time zones", "lacks Europe/Kyiv"),
         ({"timezone_data": "2024a"}, "warning", "time zones", "n1 2026b, n2 2024a"),
         ({"secrets": ["bb"]}, "fault", "secret", "n1 has aa; n2 has bb"),
-        ({"bookings": 2_000_000}, "warning", "memory", "2000000 bookings call for 5512"),
+        ({"bookings": 2_000_000}, "warning", "memory", "2000000 bookings need 5512"),
         ({"stalls": 40}, "warning", "speed", "40 times in five minutes"),
         ({"archive_rows": 900_000, "archive_indexed_rows": 7}, "warning", "archive", "7 of 900000"),
         (
@@ -94,13 +94,13 @@ def test_nothing_is_found_where_nothing_is() -> None:
             {"certificates": [CertificateView("tls", NOW + timedelta(days=3))]},
             "warning",
             "certificate",
-            "ends on 2026-12-04",
+            "expires on 2026-12-04",
         ),
         (
             {"certificates": [CertificateView("tls", NOW - timedelta(days=1))]},
             "fault",
             "certificate",
-            "ended on 2026-11-30",
+            "expired on 2026-11-30",
         ),
     ],
 )
@@ -121,7 +121,7 @@ def test_silence_is_told_from_a_way_that_is_shut() -> None:
     unheard = [msgspec.structs.replace(each, reachable=each.id != "n2") for each in told.members]
     shut = msgspec.structs.replace(both["n1"], cluster=msgspec.structs.replace(told, members=unheard))
     (found,) = findings(Examined({**both, "n1": shut}), NOW)
-    assert found.member == "n1" and "does not hear n2, which answers here" in found.found
+    assert found.member == "n1" and "cannot reach n2, which answers this client" in found.found
     assert "127.0.0.1:7002" in found.fix
 
 
@@ -192,7 +192,7 @@ def test_the_command_says_what_to_do(shell: Shell, node: FakeNode) -> None:
     assert result.exit_code == 1
     assert result.stdout.splitlines() == [
         "FAULT  n1: its clock is 7.0 s behind the others",
-        "  Have the machine keep time: timedatectl set-ntp true",
+        "  Turn on NTP: timedatectl set-ntp true",
         "Faults: 1. Warnings: 0. Nodes: n1.",
     ]
     told = json.loads(shell("cluster", "doctor", "--json").stdout)

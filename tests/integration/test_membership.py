@@ -179,7 +179,7 @@ async def test_a_lost_disk_is_refused_until_it_is_replaced(tmp_path: Path) -> No
                 assert said.splitlines()[-1].startswith("deskraft node: the cluster knows "), said
                 shutil.rmtree(victim.data_dir)
             await load.progress(SOME_ANSWERS)
-            assert "over an empty folder" in await operator.done("cluster", "replace", victim.id)
+            assert "with an empty folder" in await operator.done("cluster", "replace", victim.id)
             waiting = await member(cluster, victim.id)
             assert waiting is not None and (waiting.voter, waiting.incarnation) == (False, "")
             victim.start()

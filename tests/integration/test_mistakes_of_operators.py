@@ -242,7 +242,7 @@ async def test_a_member_with_another_secret_never_joins(tmp_path: Path) -> None:
         async def says_why() -> bool:
             assert stranger.alive, stranger.tail()
             told = any(
-                "are cluster, secret_file and program the same there" in line for line in stranger.last_run()
+                "are cluster, secret_file and release the same there" in line for line in stranger.last_run()
             )
             return told and all("unauthenticated" in node.log.read_text(encoding="utf-8") for node in others)
 

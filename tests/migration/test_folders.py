@@ -210,7 +210,7 @@ def test_a_backup_is_verified_and_damage_is_found(tmp_path):
     whole = BACKUP.read_bytes()
     for damaged in (whole[:-1], whole[:20], whole[:500] + bytes([whole[500] ^ 1]) + whole[501:]):
         (tmp_path / "damaged").write_bytes(damaged)
-        assert "no whole backup" in deskraft("cluster", "verify", tmp_path / "damaged", status=1).stderr
+        assert "not a complete backup" in deskraft("cluster", "verify", tmp_path / "damaged", status=1).stderr
 
 
 def test_the_old_rules_are_frozen_and_not_loaded_for_other_commands():

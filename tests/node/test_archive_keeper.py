@@ -177,7 +177,7 @@ def test_a_bad_file_is_named_and_repaired(why: str) -> None:
     member.wait()
     alarm, note = member.lines
     assert alarm.startswith(LAST) and why in alarm
-    assert (note, member.disk.image()) == (f"{LAST} is sound again", sound)
+    assert (note, member.disk.image()) == (f"{LAST} is intact again", sound)
 
 
 def test_bad_files_of_peers_are_refused_until_an_operator_brings_one() -> None:

@@ -221,7 +221,7 @@ MISTAKES = [
     ("127.0.0.1:8002", "127.0.0.1:-1", "nodes.n2.api: bad port '-1'"),
     ("127.0.0.1:8002", "127.0.0.1:http", "nodes.n2.api: bad port 'http'"),
     ("127.0.0.1:8002", "127.0.0.1", "nodes.n2.api: '127.0.0.1' is not \"host:port\""),
-    ("127.0.0.1:8002", "::1:8002", "nodes.n2.api: an IPv6 address stands in brackets: [::1]"),
+    ("127.0.0.1:8002", "::1:8002", "nodes.n2.api: an IPv6 address needs brackets: [::1]"),
     ("127.0.0.1:8002", "256.1.1.1:8002", "nodes.n2.api: bad host '256.1.1.1'"),
     ("127.0.0.1:8002", "no/host:8002", "nodes.n2.api: bad host 'no/host'"),
     ("127.0.0.1:8002", "0.0.0.0:8002", "nodes.n2.api: 0.0.0.0 cannot be dialled"),
@@ -336,7 +336,7 @@ def test_labels_too_long_to_be_born_at_once(tmp_path: Path) -> None:
     """All spaces are born in one command, whose size is bounded; the file is refused, not the birth."""
     seats = ", ".join(f'{{id: A{number}, label: "{"Д" * 100}"}}' for number in range(1, 1001))
     text = GOOD.replace('[A1, {id: A2, label: "У окна"}]', f"[{seats}]")
-    assert "at most 196608 can be born at once" in _mistake(tmp_path, text)
+    assert "at most 196608 can be created at bootstrap" in _mistake(tmp_path, text)
 
 
 def test_the_birth_of_cluster_yml_and_of_a_joining_member(tmp_path: Path) -> None:

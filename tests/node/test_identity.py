@@ -52,7 +52,7 @@ def test_a_directory_belongs_to_one_member_of_one_cluster(disk: Disk) -> None:
         identified(disk)
     disk.remove("identity.json")
     extend(reopened(disk), [2])
-    with pytest.raises(StorageError, match="cannot be told"):
+    with pytest.raises(StorageError, match="owner is unknown"):
         identified(disk)
 
 
@@ -110,7 +110,9 @@ def test_other_voters_are_refused_until_the_log_names_the_members(disk: Disk) ->
     assert data_directory.check_members(opened, first, cluster_yml("n3", "n1", "n2")) == ""
     five = cluster_yml("n1", "n2", "n3", "n4", "n5")
     assert identified(disk, five) == first
-    with pytest.raises(StorageError, match=r"born with n1, n2, n3 and cluster\.yml names n1, n2, n3, n4, n5"):
+    with pytest.raises(
+        StorageError, match=r"bootstrapped with n1, n2, n3 and cluster\.yml names n1, n2, n3, n4, n5"
+    ):
         data_directory.check_members(opened, first, five)
     extend(opened, range(2, 61))
     write_snapshot(disk, opened, 40, ConfigurationAt(30, FOUNDED))

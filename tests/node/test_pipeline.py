@@ -380,7 +380,7 @@ def test_a_snapshot_does_not_take_the_room_of_the_journal(monkeypatch: pytest.Mo
 
     for _ in range(3):
         assert (
-            "the disk has 3 MiB left, and a snapshot waits until there are 4: make room"
+            "the disk has 3 MiB left, and a snapshot waits until there are 4: free some space"
             in pass_time_and_append()
         )
     assert bench.pipeline.snapshots_written == 0

@@ -36,7 +36,7 @@ def test_the_reserve_is_lost_and_had_again_without_going_to_and_fro() -> None:
     assert room.reserve_bytes == 37 * MIB
     assert low == [False, False, True, True, True, True, False, False]
     assert len(alarms) == 1
-    assert alarms[0].startswith("the disk has 36 MiB left, less than the reserve of 37: make room")
+    assert alarms[0].startswith("the disk has 36 MiB left, less than the reserve of 37: free some space")
 
 
 @pytest.mark.parametrize(

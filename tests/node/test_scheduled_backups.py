@@ -158,7 +158,7 @@ async def test_what_does_not_read_back_is_no_backup(
     )
     backups = made(ground, KEY)
     await backups.turn()
-    assert "no whole backup" in backups.trouble
+    assert "not a complete backup" in backups.trouble
     assert not files(tmp_path) and backups.last_made_at == 0
 
 

@@ -478,7 +478,7 @@ def test_a_restore_touches_nothing_that_is_there(backup: tuple[Path, World], tmp
             KEY,
         )
     path.write_bytes(path.read_bytes()[:-1])
-    with pytest.raises(StorageError, match="no whole backup"):
+    with pytest.raises(StorageError, match="not a complete backup"):
         backups.restore_cluster(
             path,
             Config("test", config(tmp_path).nodes, tmp_path / "d2", tmp_path / "secret", 50_000, None),

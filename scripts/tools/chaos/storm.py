@@ -356,7 +356,7 @@ def line(outcome: Outcome) -> str:
 def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="./scripts/chaos",
-        description="Start a cluster of real processes, let people work on it, inject faults, and judge what they saw.",
+        description="Start a cluster of real processes, run clients against it, inject faults, and check the history.",
         epilog="faults: "
         + ", ".join(FAULTS)
         + "; groups of them: "
@@ -364,21 +364,21 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         + ". The last line is the verdict; it exits 0 only when nothing was violated.",
     )
     parser.add_argument(
-        "--minutes", type=float, default=2.0, metavar="M", help="how long faults go on (default 2)"
+        "--minutes", type=float, default=2.0, metavar="M", help="how long to inject faults (default 2)"
     )
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3, help="members (default 3)")
     parser.add_argument(
         "--faults", default="", metavar="LIST", help="only these, comma-separated (default: all)"
     )
     parser.add_argument(
-        "--seed", type=int, metavar="N", help="what decides the faults (default: a random one, printed)"
+        "--seed", type=int, metavar="N", help="the seed of the faults (default: a random one, printed)"
     )
     parser.add_argument(
         "--every", type=float, default=6.0, metavar="S", help="seconds between faults (default 6)"
     )
     parser.add_argument(
         "--network", choices=NETWORKS, default=NETWORKS[0],
-        help="what members reach each other through: TCP proxies, or name spaces with nft, where packets are lost",
+        help="the network between members: TCP proxies, or namespaces with nft, which can drop packets",
     )  # fmt: skip
     parser.add_argument("--one-at-a-time", action="store_true", help="never more than one member at a time")
     parser.add_argument(
@@ -394,15 +394,13 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         help="where report.html, timeline.png, history.jsonl and result.json go (default build/chaos)",
     )  # fmt: skip
     parser.add_argument(
-        "--targets", action="store_true", help="no storm: measure how long people wait; see --targets --help"
+        "--targets", action="store_true", help="only measure failover times; see --targets --help"
     )
-    parser.add_argument("--record", action="store_true", help="store this storm in docs/results/storms.jsonl")
+    parser.add_argument("--record", action="store_true", help="store this run in docs/results/storms.jsonl")
     parser.add_argument(
-        "--draw", action="store_true", help="no storm: draw docs/operating/reliability.md from the records"
+        "--draw", action="store_true", help="only update docs/operating/reliability.md from the records"
     )
-    parser.add_argument(
-        "--judge", type=Path, metavar="FILE", help="judge a history.jsonl again, and nothing else"
-    )
+    parser.add_argument("--judge", type=Path, metavar="FILE", help="only check a history.jsonl again")
     given = parser.parse_args(argv)
     least, most = SETTLE_MINUTES
     if given.settle_minutes and not least <= given.settle_minutes <= min(most, given.minutes / 2):

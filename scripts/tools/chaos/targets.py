@@ -1,4 +1,4 @@
-"""`./scripts/chaos --targets`: compares recovery times with the targets in docs/operating/reliability.md.
+"""`./scripts/chaos --targets`: compares failover times with their targets, for docs/operating/reliability.md.
 
 A storm says whether promises hold; this measures. One kind of fault is repeated on a cluster that is whole and under load
 (`scripts.tools.chaos.probes`); at the moment of the fault every node that is left is asked for a write and for a linearizable read. What
@@ -245,7 +245,7 @@ def _cell(row: dict[str, Any] | None, what: str, bound: Bound | None) -> str:
 def _arguments(argv: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="./scripts/chaos --targets",
-        description="Measure how long people wait when something breaks. The last line is the verdict; it exits 0 when every target was met.",
+        description="Measure failover times under load. The last line is the verdict; it exits 0 when every target was met.",
     )
     names = ", ".join(CASES)
     parser.add_argument("--only", default="", metavar="LIST", help=f"of {names} (default: all)")

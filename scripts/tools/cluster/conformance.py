@@ -462,7 +462,7 @@ def main() -> int:
     """The command line."""
     parser = argparse.ArgumentParser(
         prog="scripts/conformance",
-        description="Ask a real three-node cluster everything that its OpenAPI document allows and forbids, and judge the answers by it.",
+        description="Send valid and invalid requests to a real three-node cluster, and check the responses against its OpenAPI document.",
     )
     parser.add_argument("--minutes", type=float, default=10.0, help="how long (10)")
     parser.add_argument(

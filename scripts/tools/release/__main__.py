@@ -76,8 +76,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     """0: the release is made. 1: something is in the way."""
     parser = argparse.ArgumentParser(
         prog="./scripts/release",
-        description="Make a release of the tree: close the version of the rules, build the wheel, and keep in tests/fixtures what later programs "
-        "are tested by. Nothing is committed, tagged or published; what is left to do is printed. It may be repeated until the tag is set.",
+        description="Release the working tree: freeze the rules version, build the wheel, and record the fixtures in tests/fixtures that later "
+        "releases are tested against. Nothing is committed, tagged or published; the remaining steps are printed. "
+        "It may be repeated until the tag is set.",
     )
     parser.add_argument(
         "version", nargs="?", default="",

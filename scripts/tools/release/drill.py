@@ -237,8 +237,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     """0: nobody has noticed more than a pause. 1: somebody has. 2: wrong usage."""
     parser = argparse.ArgumentParser(
         prog="./scripts/upgrade-drill",
-        description="Upgrade a cluster of real processes from the last release to the tree, one member after the other, while people work on it. "
-        "The leader is killed in the middle, and members go back to the old program and forth again. The last line is the verdict.",
+        description="Upgrade a cluster of real processes from the last release to the working tree, one member at a time, under load. "
+        "The leader is killed in the middle, and members are rolled back and upgraded again. The last line is the verdict.",
     )
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3, help="members (default 3)")
     parser.add_argument(

@@ -37,10 +37,9 @@ _UNIT_MINUTES = {"m": 1, "h": 60, "d": 24 * 60}
 def backup(path: Path, force: bool) -> None:
     """Back up everything while the cluster keeps running.
 
-    Users, spaces, bookings, outcomes. The file is checked as it comes, and there is none unless it is whole. It
-    is encrypted: only the recovery key that deskraft init showed opens it, and proves that the cluster made it.
-    Without a recovery key it is encrypted under the cluster's secret: keep a copy of the secret file.
-    With - it goes to standard output, also when whole.
+    FILE is checked during the download, and is written only if it is complete; - is standard output. It is
+    encrypted: only the recovery key from deskraft init opens it and proves its origin. Without a recovery key it is
+    encrypted under the cluster's secret: keep a copy of the secret file.
 
     \b
     Examples:
@@ -61,9 +60,9 @@ def backup(path: Path, force: bool) -> None:
     context.show(
         taken,
         f"{taken.path}: everything up to entry {taken.index}, {taken.size_bytes} bytes, from {taken.server}",
-        f"Prove it where cluster.yml and the secret file are: deskraft cluster verify {taken.path}"
+        f"Verify it where cluster.yml and the secret file are: deskraft cluster verify {taken.path}"
         if under_secret
-        else f"Prove it where the recovery key is: deskraft cluster verify {taken.path} --identity KEYFILE",
+        else f"Verify it where the recovery key is: deskraft cluster verify {taken.path} --identity KEYFILE",
         hint=NO_RECOVERY_KEY if under_secret else "",
     )
 
@@ -95,16 +94,16 @@ async def lacks_recovery_key(client: Client, server: str) -> bool:
 
 
 @click.command()
-@click.option("--every", metavar="TIME", help="Time between two, as 30m, 6h or 1d.")
-@click.option("--keep", type=click.IntRange(1, 10_000), help="How many are kept there. [default: 28]")
+@click.option("--every", metavar="TIME", help="The interval, such as 30m, 6h or 1d.")
+@click.option("--keep", type=click.IntRange(1, 10_000), help="How many backups to keep. [default: 28]")
 @click.option("--to", "folder", metavar="DIR", help="A folder that every node sees, or s3://BUCKET/PREFIX.")
-@click.option("--off", is_flag=True, help="Make none by themselves any more.")
+@click.option("--off", is_flag=True, help="Turn scheduled backups off.")
 @context.writing
 def backups(every: str | None, keep: int | None, folder: str | None, off: bool) -> None:
     """Show or set the backup schedule.
 
-    Whichever node leads writes them into that folder of its machine, encrypted for the recovery key, reads each of them
-    back, and removes the oldest. A folder that all nodes see, such as a network disk, keeps them together.
+    The leader writes each backup, encrypted, into that folder on its own machine, reads it back, and removes the
+    oldest. Use shared storage or a bucket, so that all backups are in one place.
 
     \b
     Examples:
@@ -114,7 +113,7 @@ def backups(every: str | None, keep: int | None, folder: str | None, off: bool) 
       deskraft cluster backups --off
     """
     if off and (every or keep or folder):
-        raise click.UsageError("--off goes alone")
+        raise click.UsageError("--off takes no other option")
     if bool(every) != bool(folder) or (keep and not every):
         raise click.UsageError("a schedule needs --every and --to")
     wanted = None
@@ -127,21 +126,21 @@ def backups(every: str | None, keep: int | None, folder: str | None, off: bool) 
     settings: Settings = context.run(work)
     schedule = settings.backups
     if schedule is None:
-        context.show(settings, "No backups are made by themselves.")
+        context.show(settings, "No backups are scheduled.")
         return
     hours, minutes = divmod(schedule.every_minutes, 60)
     time = " ".join([*([f"{hours} h"] if hours else []), *([f"{minutes} min"] if minutes else [])])
     context.show(
         settings,
         f"A backup every {time} into {schedule.folder}, by whichever node leads. The newest {schedule.keep} are kept.",
-        hint="Do they come? deskraft cluster doctor",
+        hint="To check that they succeed: deskraft cluster doctor",
     )
 
 
 def _minutes(text: str) -> int:
     number, unit = text[:-1], text[-1:]
     if not (number.isascii() and number.isdigit()) or unit not in _UNIT_MINUTES:
-        raise click.UsageError(f"--every: {text} is no time: 30m, 6h or 1d is one")
+        raise click.UsageError(f"--every: {text} is not an interval such as 30m, 6h or 1d")
     return int(number) * _UNIT_MINUTES[unit]
 
 
@@ -152,8 +151,8 @@ def _minutes(text: str) -> int:
 def receipt(index: int, digest: str | None) -> None:
     """Have every member confirm the state at log entry INDEX.
 
-    With DIGEST, that it is this one. Both stand in every answer of a node, as Deskraft-Index and Deskraft-
-    Digest. Members remember the last 65,536 entries.
+    With DIGEST, the state must have that digest. Every response has both, as the headers Deskraft-Index and
+    Deskraft-Digest. Members remember the last 65,536 entries.
 
     \b
     Example:
@@ -165,10 +164,10 @@ def receipt(index: int, digest: str | None) -> None:
 @click.command()
 @context.everywhere
 def sightings() -> None:
-    """Show what has just happened to the cluster.
+    """Show recent leader changes and outages, newest first.
 
-    Newest first: who came to lead, fell silent, was heard again. The first node that answers reports what it has
-    seen since it started; others may have seen other things.
+    The first node that answers reports what it has observed since it started; other nodes may have observed
+    different events.
 
     \b
     Examples:

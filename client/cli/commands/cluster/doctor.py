@@ -37,11 +37,11 @@ _SECRETS = re.compile(
 @click.command()
 @context.everywhere
 def doctor() -> None:
-    """Find out what is wrong, or soon will be, and what to do.
+    """Diagnose current and imminent problems, and suggest fixes.
 
-    Asks every node about its clock, addresses, secret, version, certificates, disk, open files, memory and time
-    zones, compares them, and tries whether events come live through public_url. Changes nothing. For
-    administrators, and on the machine of a node for everybody. Exit status 0: nothing found, 1: something.
+    It compares the nodes' clocks, addresses, secrets, versions, certificates, disks, open files, memory and time
+    zones, checks backups and registration, and tests event streams through public_url. It changes nothing. It needs
+    an administrator, except on a node's own machine. Exit status 0: nothing found, 1: findings.
 
     \b
     Examples:
@@ -88,9 +88,9 @@ def _lines(examined: Examined, found: list[Finding]) -> Iterator[str]:
 def support(path: Path | None, config_path: Path | None, logs: tuple[Path, ...], force: bool) -> None:
     """Write a support bundle.
 
-    What the doctor finds, and what each node says of itself, of the cluster and of its work, in one archive. There
-    are no bookings, no people and no secrets in it. Logs can have addresses and ids of people, so they are added
-    only when you name them; what looks like a secret there, or in cluster.yml, is blotted out.
+    The archive holds the doctor's findings and each node's status and metrics, without bookings, users or secrets.
+    Logs can contain IP addresses and user ids, so they are added only if you name them. Apparent secrets in logs
+    and in cluster.yml are masked.
 
     \b
     Examples:
@@ -116,7 +116,7 @@ def support(path: Path | None, config_path: Path | None, logs: tuple[Path, ...],
     context.show(
         {"path": str(path), "files": sorted(files)},
         *(f"  {name}" for name in sorted(files)),
-        f"{path}: look into it before you send it (tar -xzf {path}).",
+        f"{path}: review it before you send it (tar -xzf {path}).",
     )
 
 

@@ -41,10 +41,10 @@ def list_keys() -> None:
 
 @key.command()
 @click.option(
-    "--algorithm", type=click.Choice(("EdDSA", "HS256")), help="As before if left out; at first EdDSA."
+    "--algorithm", type=click.Choice(("EdDSA", "HS256")), help="[default: unchanged; initially EdDSA]"
 )
-@click.option("--days", type=click.IntRange(0, 366), help="Rotate again at this age; 0: never. At first 90.")
-@click.option("--revoke", is_flag=True, help="After a leak: refuse what earlier keys have signed.")
+@click.option("--days", type=click.IntRange(0, 366), help="Rotate again at this age; 0: never. Initially 90.")
+@click.option("--revoke", is_flag=True, help="After a leak: refuse tokens signed by earlier keys.")
 @context.writing
 def rotate(algorithm: str | None, days: int | None, revoke: bool) -> None:
     """Sign access tokens with a new key. Nobody is logged out.

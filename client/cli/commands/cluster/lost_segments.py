@@ -15,15 +15,16 @@ if TYPE_CHECKING:
 
 @click.command("give-up-segment")
 @click.argument("segment", metavar="NUMBER", type=click.IntRange(min=0))
-@click.option("--force", is_flag=True, help="Also if an unreachable member may have a sound copy.")
+@click.option("--force", is_flag=True, help="Even if an unreachable member may have an intact copy.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation. Required without a terminal.")
 @context.writing
 def give_up_segment(segment: int, force: bool, yes: bool) -> None:
     """Give up a damaged file of the archive.
 
-    For when no member and no backup has a sound copy. All past bookings in the file leave history and reports for
-    good, and the file is overwritten on every member. Then snapshots, backups and new members work again.
-    Current bookings are not touched. NUMBER is 7 for archive-00000007.arc; deskraft cluster doctor names it.
+    Use it when no member and no backup has an intact copy. All past bookings in the file are permanently deleted
+    from history and reports, and the file is overwritten on every member. Snapshots, backups and new members then
+    work again. Current bookings are not affected. NUMBER is 7 for archive-00000007.arc; deskraft cluster doctor
+    names it.
 
     \b
     Example:

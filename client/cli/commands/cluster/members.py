@@ -38,11 +38,11 @@ _NEXT = {
     "forbidden": "Log in as an administrator: deskraft login admin",
     "unknown-member": "The members are: deskraft cluster members",
     "change-pending": "Another change is being carried out; try again in a moment.",
-    "wrong-clock": "Set the clock of that machine right (NTP), then try again.",
+    "wrong-clock": "Correct that machine's clock (NTP), then try again.",
     "not-caught-up": "Is it started and reachable? deskraft cluster status --watch; then try again, with a longer --wait.",
-    "would-lose-quorum": "Bring back the voters that are away, or add others first: deskraft cluster members",
+    "would-lose-quorum": "Start the voters that are down, or add others first: deskraft cluster members",
     "member-exists": "To give it other addresses: deskraft cluster move ID",
-    "address-taken": "Who has which address: deskraft cluster members",
+    "address-taken": "The members' addresses: deskraft cluster members",
     "member-alive": "Only a lost disk is replaced. If this one is lost, stop the node first: deskraft cluster status",
     "not-a-voter": "Let it vote first: deskraft cluster promote ID",
     "too-many-members": "Remove one first: deskraft cluster members",
@@ -53,9 +53,9 @@ _NEXT = {
 @click.group()
 @context.everywhere
 def cluster() -> None:
-    """Look at the cluster, and change who belongs to it.
+    """Inspect the cluster, and change its members.
 
-    Changes are for administrators: deskraft login admin. Any node takes them; one is carried out at a time.
+    Changes need an administrator: deskraft login admin. Any node accepts them, and they happen one at a time.
 
     \b
     Examples:
@@ -65,7 +65,7 @@ def cluster() -> None:
 
 
 @cluster.command()
-@click.option("--watch", is_flag=True, help="Keep looking until Ctrl-C.")
+@click.option("--watch", is_flag=True, help="Refresh until Ctrl-C.")
 @click.option("--interval", type=click.FloatRange(0.1, 3600), default=1.0, show_default=True, help="Seconds.")
 @context.everywhere
 def status(watch: bool, interval: float) -> None:
@@ -214,10 +214,10 @@ def _confirm(question: str) -> None:
 @click.option("--api", required=True, metavar="HOST:PORT", help="Where clients will reach it.")
 @context.writing
 def add(member_id: str, raft: str, api: str) -> None:
-    """Make node ID a member, and print how to start it.
+    """Add node ID as a member, and print how to start it.
 
-    It is a learner at first: it follows and serves, and does not count for majorities. When it has caught up it
-    asks to vote by itself, unless it was started with --learner.
+    It starts as a learner, which serves requests but does not vote. It becomes a voter when it has caught up,
+    unless it was started with --learner.
 
     \b
     Example:
@@ -280,7 +280,7 @@ def promote(member_id: str, wait_seconds: float) -> None:
 def remove(member_id: str, yes: bool, no_wait: bool) -> None:
     """Remove member ID. Its node stops by itself.
 
-    A leader hands over first. To give a node other addresses: deskraft cluster move.
+    A leader transfers leadership first. To change a node's addresses, use deskraft cluster move.
 
     \b
     Examples:
@@ -312,10 +312,10 @@ def remove(member_id: str, yes: bool, no_wait: bool) -> None:
 @indexing.no_wait_option
 @context.writing
 def replace(member_id: str, yes: bool, no_wait: bool) -> None:
-    """Replace the disk of member ID, which is lost.
+    """Replace the lost disk of member ID.
 
-    The node may start again over an empty folder. Only for a disk that will not come back: it never counts
-    again. The node fetches the state from the others and votes again when it has caught up.
+    The old disk is revoked permanently. Start the node with an empty folder: it fetches the state from the others,
+    and votes again when it has caught up.
 
     \b
     Example:
@@ -336,7 +336,7 @@ def replace(member_id: str, yes: bool, no_wait: bool) -> None:
     changed = context.run(work, explain)
     context.show(
         changed,
-        f"The old disk of {member_id} does not count any more. Start {member_id} as always, over an empty folder."
+        f"The old disk of {member_id} does not count any more. Start {member_id} as usual, with an empty folder."
         if changed.changed
         else f"Nothing to do: the old disk of {member_id} does not count any more.",
     )
@@ -350,17 +350,17 @@ def replace(member_id: str, yes: bool, no_wait: bool) -> None:
 @indexing.no_wait_option
 @context.writing
 def move(member_id: str, raft: str, api: str, yes: bool, no_wait: bool) -> None:
-    """Give member ID other addresses.
+    """Change the addresses of member ID.
 
-    It stops, and starts again at the new place over an empty folder: it fetches the state and votes again when it
-    has caught up. Until then the others have to do without its vote. If this is interrupted, repeat it.
+    The node stops. Start it at the new addresses with an empty folder: it fetches the state, and votes again when
+    it has caught up. Until then the cluster has one voter less. If the command is interrupted, repeat it.
 
     \b
     Example:
       deskraft cluster move n2 --raft 10.0.1.2:7001 --api 10.0.1.2:8001
     """
     if not yes:
-        _confirm(f"Stop {member_id}, and have it begin anew at {api}?")
+        _confirm(f"Stop {member_id}, and move it to {api}?")
 
     async def work(client: Client) -> Changed:
         seen = await client.cluster()
@@ -414,7 +414,7 @@ async def _until_stopped(client: Client, url: str, member_id: str) -> None:
 @click.argument("member_id", metavar="[ID]", required=False, type=completion.MEMBER)
 @context.writing
 def transfer(member_id: str | None) -> None:
-    """Make voter ID the leader, or the one that has caught up most.
+    """Make voter ID the leader, or the most up-to-date one.
 
     \b
     Examples:
@@ -426,13 +426,13 @@ def transfer(member_id: str | None) -> None:
 
 
 @cluster.command()
-@click.option("--node", "node_id", metavar="ID", type=completion.MEMBER, help="This member alone.")
+@click.option("--node", "node_id", metavar="ID", type=completion.MEMBER, help="Only this member.")
 @context.writing
 def reload(node_id: str | None) -> None:
     """Reload settings and secrets without a restart.
 
-    Every member reads its cluster.yml and its secret file again, and says what it has taken up and what needs a
-    restart. A file with a mistake changes nothing.
+    Every member rereads its cluster.yml and its secret file, and reports what it has applied and what needs a
+    restart. An invalid file changes nothing.
 
     \b
     Examples:

@@ -16,10 +16,10 @@ from deskraft.client.models import Cluster
 )
 @context.writing
 def upgrade(_what: str | None, held: bool | None) -> None:
-    """Show or hold the cluster's version.
+    """Show or hold the cluster's rules version.
 
-    It rises by itself when every member runs a program that knows the next one; from then on older programs cannot come back.
-    Hold it for as long as you may want to go back.
+    The version rises automatically when every member supports the next one; after that, older releases cannot
+    start. Hold it for as long as you may want to roll back.
 
     \b
     Examples:
