@@ -148,7 +148,10 @@ def test_every_dependency_is_told() -> None:
 
 
 def test_the_manual_stays_short() -> None:
-    pages = [path for path in DOCS.rglob("*.md") if DOCS / "reference" not in path.parents]
+    """All Markdown of the repository outside docs/reference counts, in words as `wc -w` counts them."""
+    folders = (ROOT / name for name in TOP_LEVEL)
+    pages = {*ROOT.glob("*.md"), *(path.resolve() for folder in folders for path in folder.rglob("*.md"))}
+    pages -= set((DOCS / "reference").rglob("*.md"))
     assert sum(len(path.read_text(encoding="utf-8").split()) for path in pages) <= 55_000
 
 
