@@ -14,8 +14,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
+import msgspec
+
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.models import Booking, BookingPage, Invitee, Person, RoomOffer
+from deskraft.client.models import Booking, BookingPage, Invitee, Person, Planned, RoomOffer, Wish
 from deskraft.wire.bookings import PeopleView, RoomOffersView
 
 if TYPE_CHECKING:
@@ -70,6 +72,22 @@ class Rooms:
         body |= {"subject": subject, "attendees": list(attendees), "language": language}
         return await self._client.send("POST", _BOOKINGS, body, Booking, key=key)
 
+    async def book_series(
+        self,
+        wish: Wish,
+        rrule: str,
+        *,
+        whole: bool = True,
+        subject: str = "",
+        attendees: Sequence[Invitee] = (),
+        language: str = "en",
+        key: str | None = None,
+    ) -> Planned:
+        """Book a recurring meeting, as `Client.plan` does, and invite people to each day of it. Raises Refused as `book` does."""
+        body = {**msgspec.to_builtins(wish), "rrule": rrule, "mode": "all" if whole else "free"}
+        body |= {"subject": subject, "attendees": list(attendees), "language": language}
+        return await self._client.send("POST", "/api/v1/series", body, Planned, key=key)
+
     async def set_attendees(
         self, booking_id: str, attendees: Sequence[Invitee], *, language: str = "en", key: str | None = None
     ) -> Booking:
@@ -98,6 +116,7 @@ class BlockingRooms(Blocking):
 
     search = call(Rooms.search)
     book = call(Rooms.book)
+    book_series = call(Rooms.book_series)
     set_attendees = call(Rooms.set_attendees)
     decline = call(Rooms.decline)
     invitations = call(Rooms.invitations)

@@ -195,6 +195,7 @@ MAX_LINE_WINDOWS = 4_096  # that travel with one change; who waits on the days b
 MAX_PLACE = 1_000_000  # x and y on the plan; nodes answer invalid-body
 MAX_ROOM_CAPACITY = 1_000  # people in a room
 MAX_ATTENDEES = 100  # on the list of one room booking: invalid-body
+MAX_INVITED_AT_ONCE = 2_000  # on all lists of one series or import request: invalid-body, body-too-large
 MAX_ATTENDEES_IN_ALL = 500_000  # on all lists that are kept: too-many-meetings
 MAX_MEETINGS_PER_MEMBER = 2_000  # lists that name one member: too-many-meetings
 ERASED_MEETINGS_PER_ENTRY = 10  # lists that an erased member leaves; the rest in the next entry

@@ -154,7 +154,7 @@ def bookings_table(bookings: Iterable[Booking], spaces: Mapping[str, Space]) -> 
         space = spaces.get(booking.space_id)
         when = span(booking.starts_at, booking.ends_at, space.timezone if space else None)
         status = Text(booking.status, style=styles.get(booking.status, ""))
-        made.add_row(when, booking.space_id, booking.seat_id, status, booking.id)
+        made.add_row(when, booking.space_id, booking.seat_label, status, booking.id)
     return made
 
 

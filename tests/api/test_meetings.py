@@ -18,10 +18,11 @@ from tests.api.test_admin_spaces import good
 from tests.api.test_calendars import opened
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_people import erase
-from tests.api.test_rooms import Office
+from tests.api.test_rooms import Office, at
 from tests.node.transports.test_mail import ALL, SINK
 
 VERA = {"name": "Vera", "email": "vera@example.org"}
+SERIES = "/api/v1/series"
 PAGE = "https://desks.example.org"
 
 
@@ -253,3 +254,35 @@ async def test_an_erased_organiser_cancels_and_leaves_no_guest(office, mails):
     office.node.replica.advance(3601)
     await tick(office)
     assert VERA["email"] not in stored(office)
+
+
+def weekly(**more):
+    place = {"space_id": "hq", "seat_id": "B1", "starts_at": at(10), "rrule": "FREQ=WEEKLY;COUNT=3"}
+    return place | more
+
+
+async def test_a_series_invites_to_each_day_that_it_gets(office):
+    node, three = office.node, [{"user_id": office.bob_id}, VERA, {"name": "Oleg"}]
+    await office.book("B1", 10, 8, token=office.admin)
+    body = weekly(subject="Standup", attendees=three)
+    refused = await expect_problem(await node.post(SERIES, body, office.alice), 409, "seat-taken")
+    assert {each["seat_id"] for each in refused["items"][1]["alternatives"]} == {"B1"}
+    assert not node.replica.state.meetings.by_booking
+    made = await good(await node.post(SERIES, body | {"mode": "free"}, office.alice), 201)
+    assert [each["booking"] and len(each["booking"]["attendees"]) for each in made["items"]] == [3, None, 3]
+    assert [each["subject"] for each in (await office.get(BOOKINGS, office.bob))["items"]] == ["Standup"] * 2
+    await good(await node.post(f"{SERIES}/{made['id']}/cancel", None, office.alice))
+    assert {each["status"] for each in (await office.get(BOOKINGS, office.bob))["items"]} == {"cancelled"}
+
+
+async def test_a_series_refuses_what_a_booking_refuses(office):
+    many = [{"name": f"Guest {number}"} for number in range(40)]
+    for body, status, code in (
+        (weekly(seat_id="A2", attendees=[VERA]), 422, "not-a-room"),
+        (weekly(attendees=many[:8]), 422, "over-capacity"),
+        (weekly(attendees=[{"user_id": "nobody"}]), 404, "user-not-found"),
+        (weekly(attendees=many, rrule="FREQ=DAILY;COUNT=60"), 422, "invalid-body"),
+        (weekly(user_id=office.bob_id, subject="Private"), 403, "forbidden"),
+    ):
+        await expect_problem(await office.node.post(SERIES, body, office.admin), status, code)
+    assert not office.node.replica.state.bookings.by_id

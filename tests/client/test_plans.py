@@ -55,7 +55,7 @@ def test_a_basket(shell: Shell, node: FakeNode) -> None:
 def test_a_move(shell: Shell, node: FakeNode) -> None:
     shell("login", "ada")
     node.on("GET /api/v1/spaces", ok({"items": [SPACE], "next": None}))
-    node.on("POST /api/v1/bookings/b1/move", ok(BOOKING | {"seat_id": "A2"}))
+    node.on("POST /api/v1/bookings/b1/move", ok(BOOKING | {"seat_id": "A2", "seat_label": "A2"}))
     result = shell("move", "b1", "--seat", "A2")
     assert result.exit_code == 0, result.output
     assert result.stdout.startswith("Moved to A2")

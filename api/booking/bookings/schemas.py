@@ -37,6 +37,12 @@ class GuestBody(Body, frozen=True):
     name: Annotated[str, Meta(max_length=MAX_GUEST_CHARS, pattern=r"\S", examples=["Vera Orlova"])]
 
 
+Subject = Annotated[
+    str,
+    Meta(
+        max_length=MAX_NOTE_CHARS, description="The title; only attendees see it too. For one's own booking."
+    ),
+]
 OtherUser = Annotated[
     Name | None,
     Meta(
@@ -56,13 +62,7 @@ class ForWhomBody(Body, frozen=True, omit_defaults=True, kw_only=True):
     note: Annotated[
         str, Meta(max_length=MAX_NOTE_CHARS, description="Shown to whose booking it is and to staff.")
     ] = ""
-    subject: Annotated[
-        str,
-        Meta(
-            max_length=MAX_NOTE_CHARS,
-            description="The title; only attendees see it too. For one's own booking.",
-        ),
-    ] = ""
+    subject: Subject = ""
     here: Annotated[
         bool,
         Meta(description="One is at the seat: the first slot may have begun, and one is then checked in."),

@@ -12,6 +12,7 @@ from deskraft.api.auth.booking_lookup import find_bookings, visible_series
 from deskraft.api.auth.handlers import execute_resolved, limit_fields, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
+from deskraft.api.booking.bookings.attendees import Attendees, GuestLanguage, invitations_of
 from deskraft.api.booking.bookings.history import ALL_SERIES, series_of_user
 from deskraft.api.booking.bookings.resolve import (
     LocalDate,
@@ -22,12 +23,13 @@ from deskraft.api.booking.bookings.resolve import (
     parse_time,
 )
 from deskraft.api.booking.bookings.routes import (
+    ATTENDEE_PROBLEMS,
     BOOK_PROBLEMS,
     CANCEL_PROBLEMS,
     FOR_OTHERS_PROBLEMS,
     OF_PERSON,
 )
-from deskraft.api.booking.bookings.schemas import OtherUser, ReasonBody
+from deskraft.api.booking.bookings.schemas import OtherUser, ReasonBody, Subject
 from deskraft.api.booking.moves import MOVE_PROBLEMS, slots_of
 from deskraft.api.booking.series.recurrence import (
     MAX_RULE_CHARACTERS,
@@ -68,7 +70,7 @@ from deskraft.statemachine.booking.series.model import (
     Series,
     SeriesResult,
 )
-from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
+from deskraft.statemachine.limits import MAX_INVITED_AT_ONCE, MAX_SERIES_BOOKINGS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Hours, Space
@@ -111,6 +113,9 @@ class SeriesBody(WishBody, frozen=True, kw_only=True, omit_defaults=True):
         "all"
     )
     user_id: OtherUser = None
+    subject: Subject = ""
+    attendees: Attendees = ()
+    language: GuestLanguage = "en"
 
 
 class RestBody(ReasonBody, frozen=True, omit_defaults=True):
@@ -147,7 +152,7 @@ CALLS = Routes()
     "Book a series",
     {201: PlannedView},
     body=SeriesBody,
-    problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS, "nonexistent-time", "ambiguous-time"),
+    problems=(*FOR_OTHERS_PROBLEMS, *BOOK_PROBLEMS, *ATTENDEE_PROBLEMS, "nonexistent-time", "ambiguous-time"),
     example={
         "space_id": "hq",
         "seat_id": "A1",
@@ -169,6 +174,10 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
     else:
         local = local_of(body.date, body.time)
     found = Occurrences((), ())
+    organiser_id = body.user_id or context.identity().user_id
+    invitations = (
+        invitations_of(context, body.attendees, body.language, organiser_id) if body.attendees else None
+    )
 
     def make(state: State) -> BookSeries | None:
         nonlocal found
@@ -178,9 +187,20 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
         found = occurrences(rule, space, *(local or _local(space, start_cell or 0)))
         if not found.cells:
             raise Refusal("invalid-body", errors=[("/rrule", "names no day")])
+        if len(body.attendees) > (most := MAX_INVITED_AT_ONCE // len(found.cells)):
+            reason = f"may be {most} in a series of {len(found.cells)} days"
+            raise Refusal("invalid-body", errors=[("/attendees", reason)])
         commands = [booking_command(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
         series_id = uuid7(context.services.replica.now_ms())
-        return BookSeries(series_id, body.rrule, body.mode == "all", tuple(commands), body.user_id or "")
+        return BookSeries(
+            series_id,
+            body.rrule,
+            body.mode == "all",
+            tuple(commands),
+            body.user_id or "",
+            invitations,
+            body.subject,
+        )
 
     outcome = await execute_resolved(context, body, make, "unknown-space")
     if not outcome.ok:

@@ -18,15 +18,17 @@ from deskraft.api.core.local_time import (
 from deskraft.api.core.problems import KINDS, Refusal
 from deskraft.api.core.serializers import Status
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.imports import attendees
 from deskraft.api.spaces.imports.directory import Directory, user_by_login
 from deskraft.api.spaces.imports.plans import Ledger, Plan
-from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
 from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.times import Clock, parse, split_range
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.limits import MAX_BOOKING_SLOTS, MAX_GUEST_CHARS, MAX_NOTE_CHARS
 from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings
@@ -53,6 +55,7 @@ def plan_bookings(
     """
     ledger = Ledger()
     items: list[BookFor] = []
+    meetings: list[ImportedMeeting] = []
 
     def take(row: Row) -> None:
         status = status_of(row)
@@ -71,8 +74,9 @@ def plan_bookings(
             )
         if has_begun and take_past is not None:
             take_past(row, starts, ledger)
-        elif (item := _booking(state, row, directory, starts, ledger, now_ms)) is not None:
-            items.append(item)
+        elif (found := _booking(state, row, directory, starts, ledger, now_ms)) is not None:
+            items.append(found[0])
+            meetings.extend(filter(None, found[1:]))
 
     for row in rows:
         errors = len(ledger.errors)
@@ -80,7 +84,7 @@ def plan_bookings(
         if len(ledger.errors) > errors and take_past is None and _is_past_in_any_reading(row, now_ms):
             del ledger.errors[errors:]
             ledger.skip(row, "past")
-    return Plan(ImportBookings(tuple(items)), ledger)
+    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings)), ledger)
 
 
 def status_of(row: Row) -> str | None:
@@ -210,7 +214,7 @@ def _is_past_in_any_reading(row: Row, now_ms: int) -> bool:
 
 def _booking(
     state: State, row: Row, directory: Directory, starts: datetime, ledger: Ledger, now_ms: int
-) -> BookFor | None:
+) -> tuple[BookFor, ImportedMeeting | None] | None:
     """None if the booking is there already. It may then be off today's grid, or on a retired seat."""
     space = directory.space(state, row)
     start_cell, end_cell = (
@@ -239,11 +243,19 @@ def _booking(
         ledger.as_guests += bool(guest)
         return None
     slots = _slots(space, row, start_cell, end_cell)
+    booking_id, user_id, is_room = (
+        uuid7(now_ms),
+        user.id if user else "",
+        state.spaces.is_room(space.id, seat_id),
+    )
+    meeting = attendees.read(state, row, directory, ledger, booking_id, user_id, is_room=is_room)
+    if meeting is not None:
+        values[attendees.COLUMN] = shortened(row.get(attendees.COLUMN))
     ledger.sent.append(RowView(row.line, "", values))
     ledger.as_guests += bool(guest)
     grid = grid_for(space, start_cell, slots, state.spaces.rules.get(space.id))
-    want = BookSeat(uuid7(now_ms), space.id, seat_id, start_cell, slots, grid)
-    return BookFor(user.id if user else "", guest, note, want)
+    want = BookSeat(booking_id, space.id, seat_id, start_cell, slots, grid)
+    return BookFor(user_id, guest, note, want), meeting
 
 
 def _slots(space: Space, row: Row, start_cell: int, end_cell: int) -> int:

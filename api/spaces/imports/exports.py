@@ -21,7 +21,7 @@ from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import status_at
 from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, XLSX_TYPE, table_answer
 from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
-from deskraft.api.spaces.imports import assignments
+from deskraft.api.spaces.imports import assignments, attendees
 from deskraft.api.spaces.imports.directory import seats_of
 from deskraft.api.spaces.imports.seats import cells_of
 from deskraft.node.archive.reader import scan
@@ -43,6 +43,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {
     ),
     "bookings": (
         "space_id", "seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "created_at", "id",
+        attendees.COLUMN,
     ),
     "assignments": assignments.COLUMNS,
     "closures": ("space_id", "first", "last", "opens", "closes", "reason"),
@@ -143,6 +144,7 @@ def _booking(state: State, booking: Booking, status: str, zones: dict[str, Any])
         None if details is None else details.note,
         instant_of_ms(booking.created_at_ms, zone).isoformat(),
         booking.id,
+        attendees.cell_of(state, booking.id),
     )
 
 

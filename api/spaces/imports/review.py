@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import KINDS, Refusal
-from deskraft.api.spaces.imports import history
+from deskraft.api.spaces.imports import attendees, history
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.people import plan_people
@@ -39,9 +39,10 @@ from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.booking.bookings.placement import end_of
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.keys import days_of
-from deskraft.statemachine.limits import MAX_BOOKING_CELLS
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_INVITED_AT_ONCE
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports import past_bookings, rules
 from deskraft.statemachine.spaces.imports.model import (
@@ -76,10 +77,14 @@ class Entry(msgspec.Struct, gc=False):
     start_cell: int = 0
     end_cell: int = 0
     action: str = ADDED
+    meeting: ImportedMeeting | None = None
 
 
 def fits_one_entry(command: ImportCommand | ImportAssignments) -> bool:
     """Whether the log takes a command of this size."""
+    meetings = command.meetings if isinstance(command, ImportBookings) else ()
+    if sum(len(each.invitees) for each in meetings) > MAX_INVITED_AT_ONCE:
+        return False
     return len(msgspec.msgpack.encode(command)) <= MAX_COMMAND_BYTES - _ENVELOPE_BYTES
 
 
@@ -193,6 +198,7 @@ class Review:
             tuple(each for each in items if isinstance(each, BookFor)),
             History(past, self.checked_at, os.urandom(_ENTROPY_BYTES)) if past else None,
             part,
+            tuple(each.meeting for each in entries if each.meeting is not None),
         )
         return command, sorted(entries, key=lambda each: isinstance(each.item, PastBooking))
 
@@ -253,6 +259,11 @@ class Review:
             past, is_there = history.past_booking(state, row, self._directory, starts, ledger, now_ms)
             action = UNCHANGED if is_there else past_bookings.refusal_of(state, now_ms, past) or ADDED
             entry = Entry(row.line, past, past.start_cell, past.end_cell, action)
+            if action == ADDED and past_bookings.keeps_attendees(state, past, now_ms):
+                is_room = state.spaces.is_room(past.space_id, past.seat_id)
+                entry.meeting = attendees.read(
+                    state, row, self._directory, ledger, past.booking_id, past.user_id, is_room=is_room
+                )
             ledger.as_guests += bool(past.guest)
             if action != ADDED or self._claim(seat_name(past.space_id, past.seat_id), entry):
                 self._past.append(entry)
@@ -264,9 +275,12 @@ class Review:
         actions = rules.judge_bookings(state, ApplyContext(state.index, now_ms), plan.command)
         if isinstance(actions, str):
             raise Refusal(actions)
+        meetings = {each.booking_id: each for each in plan.command.meetings}
         for at, (row, item) in enumerate(zip(plan.ledger.sent, plan.command.items, strict=True)):
             want = item.want
-            entry = Entry(row.line, item, want.start_cell, end_of(want))
+            entry = Entry(
+                row.line, item, want.start_cell, end_of(want), meeting=meetings.get(want.booking_id)
+            )
             if actions[at] in (ADDED, "seat-taken") and not self._claim(
                 seat_name(want.space_id, want.seat_id), entry
             ):

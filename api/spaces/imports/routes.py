@@ -41,6 +41,7 @@ from deskraft.api.spaces.spaces.admin import DRY_RUN
 from deskraft.statemachine.booking.assignments import importing
 from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.imports import rules as imports
 from deskraft.statemachine.spaces.imports.model import (
@@ -229,8 +230,10 @@ async def _in_turns(
         return _plan(replica.state, body, rows, directory, now_ms)
     ledger = Ledger()
     items: list[BookFor] = []
+    meetings: list[ImportedMeeting] = []
     async for first in paced(range(0, len(rows), BOOKINGS_A_TURN), 1 if len(rows) > BOOKINGS_A_TURN else 0):
         part = plan_bookings(replica.state, rows[first : first + BOOKINGS_A_TURN], directory, now_ms)
         items += cast("ImportBookings", part.command).items
+        meetings += cast("ImportBookings", part.command).meetings
         ledger.extend(part.ledger)
-    return Plan(ImportBookings(tuple(items)), ledger)
+    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings)), ledger)

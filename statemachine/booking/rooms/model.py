@@ -80,6 +80,14 @@ class Invitations(Record, frozen=True):
     network: str = ""
 
 
+class ImportedMeeting(Record, frozen=True):
+    """The attendees of an imported booking. `declined` are indexes into `invitees`."""
+
+    booking_id: str
+    invitees: tuple[Invitee, ...]
+    declined: tuple[int, ...] = ()
+
+
 class BookRoom(Record, frozen=True, tag=310):
     """Book a room and invite people to it; both happen, or neither."""
 

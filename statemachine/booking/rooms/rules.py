@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.front_desk.rules import book_for
@@ -37,6 +37,7 @@ from deskraft.statemachine.limits import (
     MAX_ATTENDEES_IN_ALL,
     MAX_GUEST_CHARS,
     MAX_ID_CHARS,
+    MAX_INVITED_AT_ONCE,
     MAX_MEETINGS_PER_MEMBER,
 )
 from deskraft.statemachine.outcomes import Code, Outcome
@@ -53,31 +54,48 @@ def book_room(tables: Tables, context: ApplyContext, envelope: Envelope, command
     request, invitees = command.request, command.invitations.invitees
     want, actor_id = request.want, envelope.scope
     organiser_id = "" if request.guest else request.user_id or actor_id
-    may_act = may_act_for(tables, actor_id, organiser_id, want.space_id)
-    fault = (
-        missing_place(tables, want.space_id, want.seat_id)
-        or conceal(tables, None, want, actor_id, organiser_id if may_act else actor_id)
-        or _why_not_invited(tables, context, command.invitations, organiser_id, None)
-    )
-    if fault is not None:
-        return context.refuse(fault)
-    capacity = capacity_of(tables, want.space_id, want.seat_id)
-    if not capacity:
-        return context.refuse("not-a-room")
-    if len(invitees) >= capacity:
-        return context.refuse("over-capacity", details=Limit(capacity))
+    refusal = refusal_of_meetings(tables, context, actor_id, organiser_id, (want,), command.invitations)
+    if refusal is not None:
+        return refusal
     outcome = book_for(tables, context, envelope, request)
     booking = outcome.result
     if not isinstance(booking, Booking):
-        large_enough = (
-            each
-            for each in outcome.alternatives
-            if capacity_of(tables, each.space_id, each.seat_id) > len(invitees)
-        )
-        return replace(outcome, alternatives=tuple(large_enough))
+        return replace(outcome, alternatives=large_enough(tables, outcome.alternatives, len(invitees)))
     if invitees:
-        _invite(tables, context, booking, command.invitations, actor_id)
+        invite(tables, context, booking, command.invitations, actor_id)
     return outcome
+
+
+def refusal_of_meetings(
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    organiser_id: str,
+    wants: Sequence[BookSeat],
+    invitations: Invitations,
+) -> Outcome | None:
+    """Why these people cannot be invited to each of these places, whether or not the places are free."""
+    invitees = invitations.invitees
+    if len(wants) * len(invitees) > MAX_INVITED_AT_ONCE:
+        return context.refuse("malformed")
+    for want in wants:
+        whose = organiser_id if may_act_for(tables, actor_id, organiser_id, want.space_id) else actor_id
+        fault = missing_place(tables, want.space_id, want.seat_id) or conceal(
+            tables, None, want, actor_id, whose
+        )
+        if fault is not None:
+            return context.refuse(fault)
+    if fault := _why_not_invited(tables, context, invitations, organiser_id, None, len(wants)):
+        return context.refuse(fault)
+    capacity = min(capacity_of(tables, want.space_id, want.seat_id) for want in wants)
+    if not capacity:
+        return context.refuse("not-a-room")
+    return context.refuse("over-capacity", details=Limit(capacity)) if len(invitees) >= capacity else None
+
+
+def large_enough(tables: Tables, places: Sequence[Alternative], attendees: int) -> tuple[Alternative, ...]:
+    """The places that hold an organiser with so many attendees."""
+    return tuple(each for each in places if capacity_of(tables, each.space_id, each.seat_id) > attendees)
 
 
 @rule(SetAttendees, attributed=False)
@@ -96,7 +114,7 @@ def set_attendees(
     if fault is not None:
         return context.refuse(fault)
     known = _listed(meeting)
-    keys = [_key(each) for each in invitations.invitees]
+    keys = [identity_of(each) for each in invitations.invitees]
     headcount = 1 + sum(key not in known or known[key].status == "invited" for key in keys)
     if headcount > (1 if meeting is None else meeting.headcount):
         places = [(booking.space_id, booking.seat_id)]
@@ -117,7 +135,7 @@ def set_attendees(
     audit.record_for_another(tables, context, position, actor_id, "booking-noted", booking)
     if meeting is not None:
         notices.announce(tables, context, booking.id)
-    _invite(tables, context, booking, invitations, actor_id)
+    invite(tables, context, booking, invitations, actor_id)
     return Outcome("ok", context.index, position, booking)
 
 
@@ -162,14 +180,14 @@ def _why_over(context: ApplyContext, booking: Booking) -> Code | None:
     return "booking-completed" if booking.end_cell * CELL_MS <= context.now_ms else None
 
 
-def _key(person: Invitee | Attendee) -> tuple[str, str, str]:
+def identity_of(person: Invitee | Attendee) -> tuple[str, str, str]:
     """Who somebody is: a guest is known by their address, or else by their name."""
     return person.user_id, person.email.lower(), "" if person.email else person.name
 
 
 def _listed(meeting: Meeting | None) -> dict[tuple[str, str, str], Attendee]:
     attendees = () if meeting is None else meeting.attendees
-    return {_key(each): each for each in attendees if each.status != "removed"}
+    return {identity_of(each): each for each in attendees if each.status != "removed"}
 
 
 def _is_sound(invitee: Invitee) -> bool:
@@ -178,38 +196,52 @@ def _is_sound(invitee: Invitee) -> bool:
     return 0 < len(invitee.name) <= MAX_GUEST_CHARS and (not invitee.email or is_address(invitee.email))
 
 
+def are_sound(invitees: Sequence[Invitee]) -> bool:
+    """Whether a node may have sent this list."""
+    return (
+        len(invitees) <= MAX_ATTENDEES
+        and all(map(_is_sound, invitees))
+        and len(set(map(identity_of, invitees))) == len(invitees)
+    )
+
+
+def may_attend(tables: Tables, user_id: str) -> bool:
+    """Whether this is the account of a person, and not erased."""
+    user = tables.accounts.users.get(user_id)
+    return user is not None and bool(user.login_key) and user_id not in tables.accounts.services
+
+
 def _why_not_invited(
     tables: Tables,
     context: ApplyContext,
     invitations: Invitations,
     organiser_id: str,
     meeting: Meeting | None,
+    lists: int = 1,
 ) -> Code | None:
-    """An erased, blocked or service account is refused as an unknown one is."""
+    """Why they cannot be put on so many lists. An erased, blocked or service account is refused as an unknown one is."""
     invitees, accounts = invitations.invitees, tables.accounts
-    if len(invitees) > MAX_ATTENDEES or len(invitations.network) > MAX_ID_CHARS:
+    if not are_sound(invitees) or len(invitations.network) > MAX_ID_CHARS:
         return "malformed"
     context.work += 10 * len(invitees)
-    if not all(map(_is_sound, invitees)) or len(set(map(_key, invitees))) < len(invitees):
-        return "malformed"
     known = _listed(meeting)
-    new = [each for each in invitees if _key(each) not in known]
+    new = [each for each in invitees if identity_of(each) not in known]
     for user_id in filter(None, (each.user_id for each in new)):
         if user_id == organiser_id:
             return "malformed"
-        user, standing = accounts.users.get(user_id), accounts.standings.get(user_id)
-        if user is None or not user.login_key or user_id in accounts.services:
+        standing = accounts.standings.get(user_id)
+        if not may_attend(tables, user_id) or (standing is not None and standing.blocked_at_ms):
             return "user-not-found"
-        if standing is not None and standing.blocked_at_ms:
-            return "user-not-found"
-        if len(tables.meetings.by_member.get(user_id, ())) >= MAX_MEETINGS_PER_MEMBER:
+        if len(tables.meetings.by_member.get(user_id, ())) + lists > MAX_MEETINGS_PER_MEMBER:
             return "too-many-meetings"
     return (
-        "too-many-meetings" if new and tables.meetings.attendees + len(new) > MAX_ATTENDEES_IN_ALL else None
+        "too-many-meetings"
+        if new and tables.meetings.attendees + lists * len(new) > MAX_ATTENDEES_IN_ALL
+        else None
     )
 
 
-def _invite(
+def invite(
     tables: Tables, context: ApplyContext, booking: Booking, invitations: Invitations, actor_id: str
 ) -> None:
     """Make the valid invitees the booking's list, and notify whoever joins or leaves it."""
@@ -217,7 +249,7 @@ def _invite(
     known, number = _listed(before), 0 if before is None else before.last_number
     attendees = []
     for invitee in invitations.invitees:
-        attendee = known.pop(_key(invitee), None)
+        attendee = known.pop(identity_of(invitee), None)
         sender = actor_id, invitations.network
         if attendee is None:
             number += 1

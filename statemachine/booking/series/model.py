@@ -5,6 +5,7 @@ from __future__ import annotations
 from deskraft.statemachine.booking.baskets.model import ItemResult
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.rooms.model import Invitations
 from deskraft.statemachine.record import Record
 
 
@@ -30,6 +31,7 @@ class Series(Record, frozen=True, tag="series"):
 class BookSeries(Record, frozen=True, tag=33):
     """Take a place on each of several days for the session's user; `whole`: all of them or none, otherwise what is free.
     `rule` is what they were made from, to be shown. `user_id`: for that person instead, as their deputy or as staff.
+    Each booking gets the `invitations`, for a room, and the `subject`, in a series of one's own.
     """
 
     series_id: str
@@ -37,6 +39,8 @@ class BookSeries(Record, frozen=True, tag=33):
     whole: bool
     items: tuple[BookSeat, ...]
     user_id: str = ""
+    invitations: Invitations | None = None
+    subject: str = ""
 
 
 class CancelSeries(Record, frozen=True, tag=34):

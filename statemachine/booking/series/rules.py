@@ -10,6 +10,10 @@ for each. All of a user's bookings on given days, in a series or not, can be can
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import decision, on_behalf, policies
 from deskraft.statemachine.booking.approval.model import AnswerRequest
@@ -23,7 +27,7 @@ from deskraft.statemachine.booking.baskets.rules import (
     refusal_of_several,
 )
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails, BookSeat
 from deskraft.statemachine.booking.bookings.placement import (
     claim,
     conflict_reason,
@@ -32,6 +36,7 @@ from deskraft.statemachine.booking.bookings.placement import (
 )
 from deskraft.statemachine.booking.moves import rules as moves
 from deskraft.statemachine.booking.offers import alternatives_to
+from deskraft.statemachine.booking.rooms import rules as rooms
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
     BookSeries,
@@ -47,6 +52,7 @@ from deskraft.statemachine.limits import (
     MAX_CELL,
     MAX_GIVEN_UP,
     MAX_ID_CHARS,
+    MAX_NOTE_CHARS,
     MAX_REASON_CHARS,
     MAX_SERIES_BOOKINGS,
     MAX_SPACES,
@@ -69,6 +75,7 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         or len({item.booking_id for item in items}) != len(items)
         or not 0 < len(command.series_id) <= MAX_ID_CHARS
         or len(command.rule) > MAX_TEXT_CHARS
+        or len(command.subject) > MAX_NOTE_CHARS
     ):
         return context.refuse("malformed")
     if command.series_id in tables.bookings.series:
@@ -80,9 +87,18 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     ) is not None:
         return context.refuse(obstacle)
     for_user_id = "" if owner_id == user_id else owner_id
+    if for_user_id and command.subject:
+        return context.refuse("forbidden")
+    if command.invitations is not None:
+        refusal = rooms.refusal_of_meetings(tables, context, user_id, owner_id, items, command.invitations)
+        if refusal is not None:
+            return refusal
     if command.whole:
         outcome = book_all(tables, context, user_id, items, for_user_id)
         if not outcome.ok:
+            if isinstance(outcome.result, BasketResult) and command.invitations is not None:
+                items_for_all = tuple(_for_all(tables, command, outcome.result.items))
+                return replace(outcome, result=BasketResult(items_for_all))
             return outcome
         assert isinstance(outcome.result, BasketResult)
         results = list(outcome.result.items)
@@ -97,9 +113,15 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
                 _with_alternatives(tables, context, user_id, item, for_user_id, result)
                 for item, result in zip(items, results, strict=True)
             ]
+        results = _for_all(tables, command, results)
         if not any(each.booking for each in results):
             return refusal_of_several(context, results)
     made = tuple(each.booking.id for each in results if each.booking is not None)
+    for booking_id in made:
+        if command.subject:
+            tables.bookings.put_details(BookingDetails(booking_id, "", subject=command.subject))
+        if command.invitations is not None:
+            rooms.invite(tables, context, tables.bookings.by_id[booking_id], command.invitations, user_id)
     revision = f"{context.index}.{len(context.events) - 1}"
     tables.bookings.add_series(
         Series(command.series_id, owner_id, command.rule, made, context.now_ms, revision)
@@ -108,6 +130,16 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return Outcome(
         "ok", context.index, len(context.events) - 1, SeriesResult(command.series_id, starts, tuple(results))
     )
+
+
+def _for_all(tables: Tables, command: BookSeries, results: Sequence[ItemResult]) -> list[ItemResult]:
+    """Without the alternatives that are too small for the attendees."""
+    if command.invitations is None:
+        return list(results)
+    count = len(command.invitations.invitees)
+    return [
+        replace(each, alternatives=rooms.large_enough(tables, each.alternatives, count)) for each in results
+    ]
 
 
 def _book_item(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
 
@@ -76,6 +77,7 @@ class ImportBookings(Record, frozen=True, tag=82):
     items: tuple[BookFor, ...]
     history: History | None = None
     part: JobPart | None = None
+    meetings: tuple[ImportedMeeting, ...] = ()
 
 
 class ImportPeople(Record, frozen=True, tag=80):

@@ -10,6 +10,7 @@ checked against another count is refused with `rules-changed`.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from hashlib import blake2s
 
 from msgspec.structs import replace
@@ -17,6 +18,8 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive import settling
 from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails
+from deskraft.statemachine.booking.rooms import importing as rooms
+from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.context import EVENT_WORK
 from deskraft.statemachine.limits import (
     ARCHIVE_AFTER_MS,
@@ -80,7 +83,13 @@ def refusal_of(tables: Tables, now_ms: int, past: PastBooking) -> Code | None:
     return "seat-taken" if cells_between(days, past.start_cell, past.end_cell) else None
 
 
-def enter(tables: Tables, context: ApplyContext, history: History, bookings: list[PastBooking]) -> None:
+def enter(
+    tables: Tables,
+    context: ApplyContext,
+    history: History,
+    bookings: list[PastBooking],
+    meetings: Mapping[str, ImportedMeeting],
+) -> None:
     """Store those of its bookings that were judged to be new and free. The command counts in `imports` even if there are none."""
     archive = tables.archive
     secret = blake2s(archive.mark.seed + history.entropy).digest()
@@ -94,7 +103,12 @@ def enter(tables: Tables, context: ApplyContext, history: History, bookings: lis
         if booking.user_id != ERASED and (past.guest or past.note):
             details = BookingDetails(booking.id, past.note, past.guest, is_history=bool(past.guest))
         context.work += EVENT_WORK
-        if past.end_cell * CELL_MS + ARCHIVE_AFTER_MS > tables.now_ms or settling.is_needed(tables, booking):
+        if booking.id in meetings and keeps_attendees(tables, past, tables.now_ms):
+            _keep(tables, booking, details)
+            rooms.enter(tables, context, booking, meetings[booking.id])
+        elif past.end_cell * CELL_MS + ARCHIVE_AFTER_MS > tables.now_ms or settling.is_needed(
+            tables, booking
+        ):
             _keep(tables, booking, details)
         else:
             settling.archive_directly(tables, booking, details, secret)
@@ -112,6 +126,11 @@ def owner_of(tables: Tables, past: PastBooking, now_ms: int) -> str:
     return past.user_id or (
         GUEST if past.guest and past.end_cell * CELL_MS + GUEST_KEPT_MS > now_ms else ERASED
     )
+
+
+def keeps_attendees(tables: Tables, past: PastBooking, now_ms: int) -> bool:
+    """False where the list would have been deleted by now."""
+    return past.end_cell * CELL_MS + GUEST_KEPT_MS > now_ms and owner_of(tables, past, now_ms) != ERASED
 
 
 def _keep(tables: Tables, booking: Booking, details: BookingDetails | None) -> None:

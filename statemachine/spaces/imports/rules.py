@@ -24,10 +24,11 @@ from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import history, placement
-from deskraft.statemachine.booking.bookings.model import BookingDetails
+from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.rooms import importing as rooms
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.limits import (
     MAX_DISPLAY_NAME_CHARS,
@@ -35,6 +36,7 @@ from deskraft.statemachine.limits import (
     MAX_GROUPS_PER_USER,
     MAX_GUEST_CHARS,
     MAX_IMPORTED,
+    MAX_INVITED_AT_ONCE,
     MAX_NOTE_CHARS,
     MAX_SEATS_PER_SPACE,
     MAX_USERS,
@@ -258,6 +260,13 @@ def import_bookings(
         return context.refuse("malformed")
     if not (all(map(_is_item_sound, items)) and all(map(past_bookings.is_sound, past))):
         return context.refuse("malformed")
+    meetings = {each.booking_id: each for each in command.meetings}
+    if (
+        len(meetings.keys() & ids) < len(command.meetings)
+        or sum(len(each.invitees) for each in command.meetings) > MAX_INVITED_AT_ONCE
+        or not all(map(rooms.is_sound, command.meetings))
+    ):
+        return context.refuse("malformed")
     words = judge_bookings(tables, context, command)
     if isinstance(words, str):
         return context.refuse(words)
@@ -265,10 +274,12 @@ def import_bookings(
     if not summary(words).refused:
         if command.history is not None:  # first, so that it is the older part of a user's list
             new = [each for each, word in zip(past, words[len(items) :], strict=True) if word == ADDED]
-            past_bookings.enter(tables, context, command.history, new)
+            past_bookings.enter(tables, context, command.history, new, meetings)
         for item, word in zip(items, words, strict=False):
             if word == ADDED:
-                _enter(tables, context, actor_id, item)
+                booking = _enter(tables, context, actor_id, item)
+                if booking.id in meetings:
+                    rooms.enter(tables, context, booking, meetings[booking.id])
     return _record_import(tables, context, actor_id, "bookings-imported", position, words, command.part)
 
 
@@ -279,6 +290,8 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
     words: list[str] = []
     taken: dict[str, list[tuple[int, int]]] = {}  # by seat, what the rows before take, in order
     trial = Transaction(tables, context)  # and what they spend
+    meetings = {each.booking_id: each for each in command.meetings}
+    invited: Counter[str] = Counter()  # and whom they invite
     for item in command.items:
         want = item.want
         if _is_there(tables, item):
@@ -288,6 +301,9 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
         fault = _validate_person(tables, item) if denial is None else denial[0]
         if fault in baskets.RESOLVE_AGAIN:
             return fault
+        if fault is None and (meeting := meetings.get(want.booking_id)):
+            fault = rooms.misfit(tables, meeting, want.space_id, want.seat_id)
+            fault = fault or rooms.admit(tables, meeting, item.user_id, invited)
         if fault is None:
             places = taken.setdefault(seat_name(want.space_id, want.seat_id), [])
             place = (want.start_cell, placement.end_of(want))
@@ -313,6 +329,8 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
             if _overlaps(places, place)
             else past_bookings.refusal_of(tables, context.now_ms, past)
         )
+        if fault is None and (meeting := meetings.get(past.booking_id)):
+            fault = rooms.admit(tables, meeting, past.user_id, invited)
         if fault is None:
             insort(places, place)
         words.append(fault or ADDED)
@@ -356,7 +374,7 @@ def _is_there(tables: Tables, item: BookFor) -> bool:
     return False
 
 
-def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor) -> None:
+def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor) -> Booking:
     claimed = placement.claim(tables, item.want)
     assert claimed, "it was judged to be free"
     user_id = item.user_id or GUEST
@@ -366,6 +384,7 @@ def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor) 
         tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)
     if user_id != actor_id:
         history.note_made(tables, booking, actor_id)
+    return booking
 
 
 def _record_import(

@@ -109,6 +109,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "betreff, @history.column.note",
         "description": "description, full description, описание, полное описание, подробное описание, beschreibung, "
         f"vollständige beschreibung, {_NOTE}",
+        "attendees": "attendees, participants, invitees, участники, приглашённые, teilnehmer",
         "created": "created, создан, erzeugt",
     },
     "passes": {

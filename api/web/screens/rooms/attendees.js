@@ -141,7 +141,7 @@ export function titleField(value = "") {
 
 /** Say which guests were not emailed. */
 export function warnOfWithheld({ attendees }) {
-  const names = attendees.filter((each) => each.email_withheld).map((each) => each.name);
+  const names = [...new Set(attendees.filter((each) => each.email_withheld).map((each) => each.name))];
   if (names.length) toast(say("rooms.withheld", { names: names.join(", ") }), { kind: "bad" });
 }
 

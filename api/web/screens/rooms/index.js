@@ -5,7 +5,7 @@ import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
 import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
-import { clock, daysAfter, durationName, hoursName, localText, today } from "../../lib/time.js";
+import { clock, dayName, daysAfter, durationName, hoursName, localText, today } from "../../lib/time.js";
 import { empty, toast } from "../../lib/ui.js";
 import { button, choice, field, fill, form, load } from "../admin/forms.js";
 import { hoursOn } from "../book/day.js";
@@ -15,6 +15,7 @@ import { attendeeField, roomOf, titleField, warnOfWithheld } from "./attendees.j
 
 const HAS_ROOMS = "rooms"; // in this browser, so that the header knows before the spaces are read
 const USUAL_MINUTES = 60;
+const WEEKS = [4, 8, 12]; // of a weekly meeting
 const DAY_MINUTES = 24 * 60;
 const DAYS_SEARCHED = 14; // for the first one that is open
 
@@ -47,23 +48,49 @@ function firstDate(space) {
   return dates.find((each) => startsOn(space, each).starts.length) ?? dates[0];
 }
 
+function reportSeries({ items }) {
+  const booked = items.map((each) => each.booking).filter(Boolean);
+  const days = items.filter((each) => !each.booking).map((each) => dayName(each.starts_at, "weekday"));
+  const values = { booked: booked.length, all: items.length, days: days.join("; ") };
+  toast(
+    say(days.length ? "rooms.seriesPart" : "rooms.seriesDone", values),
+    days.length ? { kind: "bad" } : {},
+  );
+  warnOfWithheld({ attendees: booked.flatMap((each) => each.attendees) });
+}
+
 async function book(offer) {
   const [title, people] = [titleField(), attendeeField(offer.capacity)];
   const { space_id, seat_id, starts_at, slots } = offer;
   const cost = costLine(space_id);
-  cost?.ask({ seat_id, starts_at, slots });
+  const weeks = choice(
+    [
+      ["", say("rooms.once")],
+      ...WEEKS.map((count) => [String(count), say("rooms.weekly", { weeks: count })]),
+    ],
+    "",
+    { name: "weeks" },
+  );
+  const askCost = () => cost?.ask({ seat_id, starts_at, slots }, Boolean(weeks.value));
+  weeks.addEventListener("change", askCost);
+  askCost();
   const made = await form({
     title: placeName(offer),
-    content: [title.node, people.node, cost?.node],
+    content: [title.node, people.node, field(say("book.repeat"), weeks), cost?.node],
     send: say("book.confirm"),
     work: async () => {
       const body = { space_id, seat_id, starts_at, slots, subject: title.read(), ...people.read() };
-      return (await ask("POST", "/api/v1/bookings", { body })).body;
+      if (!weeks.value) return (await ask("POST", "/api/v1/bookings", { body })).body;
+      const series = { ...body, rrule: `FREQ=WEEKLY;COUNT=${weeks.value}`, mode: "free" };
+      return (await ask("POST", "/api/v1/series", { body: series })).body;
     },
   });
   if (!made) return false;
-  toast(say(made.status === "requested" ? "book.asked" : "book.done", { what: placeName(made) }));
-  warnOfWithheld(made);
+  if (made.items) reportSeries(made);
+  else {
+    toast(say(made.status === "requested" ? "book.asked" : "book.done", { what: placeName(made) }));
+    warnOfWithheld(made);
+  }
   go("mine");
   return true;
 }

@@ -48,7 +48,7 @@ def approve(booking_id: str) -> None:
       deskraft space approve 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
     booking = context.run(lambda client: client.approve(booking_id), explain)
-    context.show(booking, f"Approved {booking.seat_id} in {booking.space_id}: {booking.id}")
+    context.show(booking, f"Approved {booking.seat_label} in {booking.space_id}: {booking.id}")
 
 
 @click.command()
@@ -63,4 +63,4 @@ def decline(booking_id: str, reason: str) -> None:
       deskraft space decline 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --reason "a workshop"
     """
     booking = context.run(lambda client: client.decline(booking_id, reason=reason), explain)
-    context.show(booking, f"Declined {booking.seat_id} in {booking.space_id}: {booking.id}")
+    context.show(booking, f"Declined {booking.seat_label} in {booking.space_id}: {booking.id}")

@@ -68,7 +68,7 @@ def format_refusal(item: Placed | Occurrence | Moved) -> str:
 def describe_booking(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
     space = spaces.get(booking.space_id)
     when = render.span(booking.starts_at, booking.ends_at, space.timezone if space else None)
-    return f"{what} {booking.seat_id} in {space.name if space else booking.space_id}: {when}  {booking.id}"
+    return f"{what} {booking.seat_label} in {space.name if space else booking.space_id}: {when}  {booking.id}"
 
 
 @click.command()
@@ -238,7 +238,7 @@ def book(
     when = render.span(booking.starts_at, booking.ends_at, space.timezone if space else None)
     context.show(
         booking,
-        f"{render.booked(booking)} {booking.seat_id} in {space.name if space else booking.space_id}: {when}",
+        f"{render.booked(booking)} {booking.seat_label} in {space.name if space else booking.space_id}: {when}",
         *check_in_hint(booking),
         f"Cancel it with: deskraft cancel {booking.id}{context.server_option()}",
     )
@@ -331,7 +331,7 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
     booking = context.run(work, explain=lambda refused: hints.advise(refused, booking=booking_id))
     when = render.span(booking.starts_at, booking.ends_at, booking.timezone)
     understood = [] if booking.id == booking_id else [when]
-    context.show(booking, f"Cancelled {booking.seat_id} in {booking.space_id}: {booking.id}", *understood)
+    context.show(booking, f"Cancelled {booking.seat_label} in {booking.space_id}: {booking.id}", *understood)
 
 
 @click.command()

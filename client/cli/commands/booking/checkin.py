@@ -26,7 +26,7 @@ def checkin(booking_id: str) -> None:
       deskraft checkin 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
     booking = context.run(lambda client: client.check_in(booking_id), explain=hints.advise)
-    context.show(booking, f"Checked in: {booking.seat_id} in {booking.space_id}")
+    context.show(booking, f"Checked in: {booking.seat_label} in {booking.space_id}")
 
 
 @click.command()

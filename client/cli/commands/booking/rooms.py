@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
-from deskraft.client.models import Attendee, Booking, Invitee, Person, RoomOffer
+from deskraft.client.models import Attendee, Booking, Invitee, Person, Planned, RoomOffer, Wish
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -89,6 +90,9 @@ def find(date: str, time: str, people: int, minutes: int, space_id: str | None) 
 @_members
 @_guests
 @_minutes
+@click.option(
+    "--rule", help="Repeat it, as FREQ=WEEKLY;COUNT=10 (RFC 5545). Days that are taken are skipped."
+)
 @_space
 @_language
 @context.writing
@@ -100,6 +104,7 @@ def book(
     logins: tuple[str, ...],
     guests: tuple[str, ...],
     minutes: int,
+    rule: str | None,
     space_id: str | None,
     language: str,
 ) -> None:
@@ -110,13 +115,22 @@ def book(
       deskraft room book 2026-12-01 14:00 --title Budget --with bob --guest "Vera <vera@example.org>"
     """
 
-    async def work(client: Client) -> Booking:
+    async def work(client: Client) -> Booking | Planned:
         invitees = await _invitees(client, logins, guests)
         offer = await _offer(client, date, time, minutes, space_id, seat_id, 1 + len(invitees))
+        if rule is not None:
+            wish = Wish(offer.space_id, offer.seat_id, date=date, time=time, slots=offer.slots)
+            return await client.rooms.book_series(
+                wish, rule, whole=False, subject=title, attendees=invitees, language=language
+            )
         place = offer.space_id, offer.seat_id, offer.starts_at, offer.slots
         return await client.rooms.book(*place, subject=title, attendees=invitees, language=language)
 
-    _show("Booked", context.run(work, explain=hints.advise))
+    made = context.run(work, explain=hints.advise)
+    if isinstance(made, Booking):
+        _show("Booked", made)
+    else:
+        _show_series(made)
 
 
 async def _offer(
@@ -308,8 +322,6 @@ def _as_invitee(attendee: Attendee) -> Invitee:
 
 
 def _show(what: str, booking: Booking) -> None:
-    when = render.span(booking.starts_at, booking.ends_at, booking.timezone)
-    waits = " (waits for approval)" if booking.status == "requested" else ""
     table = render.table("Attendee", "Email", "Status")
     for each in booking.attendees:
         table.add_row(
@@ -317,5 +329,25 @@ def _show(what: str, booking: Booking) -> None:
             each.email or "",
             "not emailed: tell them yourself" if each.email_withheld else each.status,
         )
-    headline = f"{what} {booking.seat_label} in {booking.space_id}: {when}{waits}  {booking.id}"
-    context.show(booking, headline, *([table] if booking.attendees else []))
+    context.show(booking, _headline(what, booking), *([table] if booking.attendees else []))
+
+
+def _show_series(planned: Planned) -> None:
+    lines = []
+    for item in planned.items:
+        if item.booking is None:
+            lines.append(f"Not {item.starts_at:%Y-%m-%d %H:%M}: {format_refusal(item)}")
+            continue
+        lines.append(_headline("Booked", item.booking))
+        if withheld := [each.name for each in item.booking.attendees if each.email_withheld]:
+            lines.append(f"  Not emailed, so tell them yourself: {', '.join(withheld)}")
+    lines += [f"Not {day}: the clocks skip that time" for day in planned.passed_over]
+    context.show(
+        planned, *lines, f"Cancel the rest with: deskraft series cancel {planned.id}{context.server_option()}"
+    )
+
+
+def _headline(what: str, booking: Booking) -> str:
+    when = render.span(booking.starts_at, booking.ends_at, booking.timezone)
+    waits = " (waits for approval)" if booking.status == "requested" else ""
+    return f"{what} {booking.seat_label} in {booking.space_id}: {when}{waits}  {booking.id}"

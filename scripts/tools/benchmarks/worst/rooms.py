@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms import notices
 from deskraft.statemachine.booking.rooms.model import (
@@ -13,12 +14,15 @@ from deskraft.statemachine.booking.rooms.model import (
     BookRoom,
     DeclineAsGuest,
     DeclineMeeting,
+    ImportedMeeting,
     Invitations,
     Invitee,
     Meeting,
     SetAttendees,
 )
+from deskraft.statemachine.booking.series.model import BookSeries
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
 from deskraft.statemachine.store.timers import MEETING_DUE
 from scripts.tools.benchmarks.worst.office import EMPTY_DAY, MEMBER, REGULAR, SPACE, Office, cell, date_of
@@ -57,6 +61,27 @@ def _meetings(office: Office, count: int) -> list[str]:
 def _book(office: Office) -> Command:
     _make_room(office)
     return BookRoom(BookFor("", "", "", office.want("meeting", 0, cell(EMPTY_DAY))), _guests(office, "g"))
+
+
+def _full_lists(office: Office) -> list[BookSeat]:
+    """As many places in the room as one command may invite a full list to."""
+    _make_room(office)
+    count = office.size.request(limits.MAX_INVITED_AT_ONCE // limits.MAX_ATTENDEES)
+    return [office.want(f"meeting{hour}", 0, cell(EMPTY_DAY, hour)) for hour in range(count)]
+
+
+@command(BookSeries, "of meetings")
+def _book_series(office: Office) -> Command:
+    return BookSeries(
+        "new", "FREQ=DAILY", False, tuple(_full_lists(office)), "", _guests(office, "g"), "Title"
+    )
+
+
+@command(ImportBookings, "of meetings")
+def _import(office: Office) -> Command:
+    wants, invitees = _full_lists(office), _guests(office, "g").invitees
+    meetings = tuple(ImportedMeeting(each.booking_id, invitees) for each in wants)
+    return ImportBookings(tuple(BookFor(MEMBER, "", "", each) for each in wants), meetings=meetings)
 
 
 @command(SetAttendees, "replaces everybody")

@@ -1,0 +1,64 @@
+"""`deskraft room …` against a node in memory."""
+
+import asyncio
+import json
+
+import pytest
+
+from tests.api.conftest import PASSWORD
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_meetings import office
+from tests.client.test_cli import Shell
+
+__all__ = ["office"]
+
+WHEN = "2026-12-01", "14:00"
+
+
+@pytest.fixture
+async def run(office, tmp_path):
+    """Runs a command as alice or bob; returns what it printed."""
+    await good(await office.node.patch(f"{HQ}/seats/B1", {"label": "Big Loft"}, office.admin))
+    shells = {each: Shell(tmp_path / each, str(office.node.client.make_url(""))) for each in ("alice", "bob")}
+
+    async def command(*words, by="alice", status=0, **environment):
+        result = await asyncio.to_thread(shells[by], *words, **environment)
+        assert result.exit_code == status, result.output
+        return result.output
+
+    for login in shells:
+        await command("login", login, by=login, DESKRAFT_PASSWORD=PASSWORD)
+    return command
+
+
+async def test_a_meeting_from_the_search_to_a_decline(run):
+    found = await run("room", "find", *WHEN, "--people", "6")
+    assert "Big Loft" in found and "A1" not in found
+    assert "bob" in await run("room", "people", "bob")
+    people = "--with", "bob", "--guest", "Vera <vera@example.org>", "--guest", "[red]Oleg"
+    made = json.loads(await run("room", "book", *WHEN, "--title", "Budget", *people, "--json"))
+    assert made["seat_id"] == "B1", "the smallest that holds four"
+    assert "Budget" in await run("room", "invitations", by="bob")
+    assert "Big Loft" in await run("room", "decline", made["id"], by="bob")
+    assert "No invitations" in await run("room", "invitations", by="bob")
+    shown = await run("room", "invite", made["id"], "--remove", "vera@example.org", "--guest", "Ada")
+    assert all(each in shown for each in ("declined", "[red]Oleg", "Ada")) and "Vera" not in shown
+    assert "cannot be booked" in await run("room", "book", *WHEN, "--room", "big loft", status=1)
+    assert "nobody with the login" in await run("room", "book", *WHEN, "--with", "carol", status=1)
+    assert "there is no room" in await run("room", "book", *WHEN, "--room", "A2", status=2)
+
+
+async def test_a_weekly_meeting_skips_the_days_that_are_taken(run, office):
+    await office.book("A1", 14, 8, token=office.bob)
+    shown = await run("room", "book", *WHEN, "--with", "bob", "--rule", "FREQ=WEEKLY;COUNT=3")
+    assert shown.count("Booked Desk A1") == 2 and "Not 2026-12-08 14:00: seat-taken" in shown
+    assert len(json.loads(await run("room", "invitations", "--json", by="bob"))["items"]) == 2
+
+
+async def test_limits_and_names(run, office):
+    await office.set(room_gap_minutes=15, room_policy={"longest_minutes": 60})
+    assert "empty for 15 minutes" in await run("room", "limits", "hq")
+    await run("room", "limits", "hq", "--empty-minutes", "0", status=1)
+    await run("room", "find", *WHEN, "--minutes", "120", status=1)
+    assert "Booked Big Loft in" in await run("book", "B1", *WHEN)
+    assert "Big Loft" in await run("history")
