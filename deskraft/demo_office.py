@@ -26,13 +26,18 @@ class Desk(NamedTuple):
     label: str = ""
     width: int = DESK_WIDTH - 6
     height: int = DESK_DEPTH - 6
+    capacity: int | None = None  # of a room
 
     def fields(self) -> dict[str, Any]:
         """As the API takes a seat."""
         x, offset_x = divmod(self.x - self.width // 2, 100)
         y, offset_y = divmod(self.y - self.height // 2, 100)
         place = {"x": x, "y": y, "offset_x": offset_x, "offset_y": offset_y}
-        return self._asdict() | place | {"label": self.label or self.id}
+        return (
+            self._asdict()
+            | place
+            | {"label": self.label or self.id, "kind": "room" if self.capacity else "desk"}
+        )
 
 
 def _bench(letter: str, left: int, top: int, *attributes: str) -> list[Desk]:
@@ -63,8 +68,8 @@ DESKS = {
         Desk("Q4", QUIET, 2280, 440, 90, ("quiet", "window")),
         Desk("P1", ROOMS, 1290, 1345, 0, ("quiet",), "Booth 1", 180, 170),
         Desk("P2", ROOMS, 1510, 1345, 0, ("quiet",), "Booth 2", 180, 170),
-        Desk("M1", ROOMS, 2040, 760, 0, ("monitor",), "Meeting room", 340, 160),
-        Desk("M2", ROOMS, 2030, 1210, 0, ("monitor", "accessible"), "Boardroom", 470, 220),
+        Desk("M1", ROOMS, 2040, 760, 0, ("monitor",), "Meeting room", 340, 160, 6),
+        Desk("M2", ROOMS, 2030, 1210, 0, ("monitor", "accessible"), "Boardroom", 470, 220, 10),
     ],
     "neva": [
         *(Desk(f"W{n}", RIVER, 170 * n, 100, 0, ("window",)) for n in range(1, 5)),

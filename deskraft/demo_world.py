@@ -8,6 +8,8 @@ that `api/sample_texts.py` lists.
 from __future__ import annotations
 
 import asyncio
+import csv
+import io
 import random
 import secrets
 from collections.abc import Iterable, Iterator, Sequence
@@ -27,6 +29,7 @@ DAYS_BACK, DAYS_AHEAD = 28, 14
 CLOSED_AFTER_DAYS = 5
 BROKEN = "B8"
 ATTENDANCE = (0.65, 0.85, 0.9, 0.8, 0.5, 0.3, 0.2)  # the share of members who come, from Monday on
+WITH_GUEST = 0.3  # the share of meetings
 OWN_DESK = 0.7  # how often a member takes their usual desk
 NAMES = (
     "Anna Belova", "Boris Kim", "Vera Klein", "Gleb Orlov", "Dana Hill", "Egor Panov", "Zoya Lebedeva", "Ivan Sorokin",
@@ -49,6 +52,7 @@ class Visit(NamedTuple):
     ends_at: datetime
     login: str
     guest: str = ""
+    attendees: tuple[str, ...] = ()  # as a table names them
 
 
 async def furnish(servers: Sequence[str], login: str, password: str) -> None:
@@ -139,16 +143,24 @@ def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> 
         after_hours = chance.choice((0, 1, 1, 1, 2, 2, 3, 5, 6))
         yield visit(seat_id, after_hours, chance.randint(4, 9 if after_hours < 5 else 7), login)
     yield visit(chance.choice(free), chance.randint(2, 5), chance.randint(2, 4), "", chance.choice(GUESTS))
-    meetings = [(desk.id, hour) for desk in DESKS[space.id] if desk.zone == ROOMS for hour in (2, 4, 7, 9)]
-    for (seat_id, hour), (_, login) in zip(
-        chance.sample(meetings, len(meetings)), present[1::2], strict=False
-    ):
-        yield visit(seat_id, hour, chance.randint(1, 2), login)
+    meetings = [(desk, hour) for desk in DESKS[space.id] if desk.zone == ROOMS for hour in (2, 4, 7, 9)]
+    for (desk, hour), (_, login) in zip(chance.sample(meetings, len(meetings)), present[1::2], strict=False):
+        booked = visit(desk.id, hour, chance.randint(1, 2), login)
+        if desk.capacity:
+            others = [each for each in logins if each != login]
+            invited = chance.sample(others, chance.randint(1, desk.capacity - 2))
+            guests = [f'"{chance.choice(GUESTS)}"'] if chance.random() < WITH_GUEST else []
+            booked = booked._replace(attendees=(*invited, *guests))
+        yield booked
 
 
 def _table(visits: Iterable[Visit]) -> str:
-    rows = (
-        f"{each.space_id},{each.seat_id},{each.starts_at.isoformat()},{each.ends_at.isoformat()},{each.login},{each.guest},{NOTE}"
-        for each in visits
-    )
-    return "\n".join(["space_id,seat_id,starts_at,ends_at,login,guest,note", *rows])
+    text = io.StringIO()
+    writer = csv.writer(text)
+    writer.writerow(("space_id", "seat_id", "starts_at", "ends_at", "login", "guest", "note", "attendees"))
+    for each in visits:
+        times = each.starts_at.isoformat(), each.ends_at.isoformat()
+        writer.writerow(
+            (each.space_id, each.seat_id, *times, each.login, each.guest, NOTE, "; ".join(each.attendees))
+        )
+    return text.getvalue()

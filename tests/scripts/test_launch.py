@@ -164,6 +164,10 @@ def test_the_sample_has_something_to_see(launch: Launch) -> None:
         tomorrow = date.fromisoformat(closed.first) - timedelta(CLOSED_AFTER_DAYS - 1)
         booked = client.day("hq", tomorrow.isoformat()).items
         assert [each.position for each in client.waitings()] == [1]
+        assert {seat.id: seat.capacity for seat in space.seats if seat.capacity} == {"M1": 6, "M2": 10}
+        week = (client.day("hq", (tomorrow + timedelta(days)).isoformat()).items for days in range(7))
+        meetings = [each.id for items in week for each in items if each.seat_id in ("M1", "M2")]
+        assert meetings and all(client.booking(each).attendees for each in meetings)
         past = client.occupancy("hq", *((tomorrow - timedelta(days)).isoformat() for days in (29, 2)))
         assert past.taken_minutes > past.open_minutes / 10, "four weeks of history"
     assert {each.guest is None for each in booked} == {True, False}, "people and guests"
