@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import Counter
-from collections.abc import AsyncIterator, Mapping, Sequence
-from datetime import UTC, datetime, time, timedelta
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from datetime import UTC, date, datetime, time, timedelta
 
 from deskraft import AsyncClient
 from deskraft.client.errors import DeskraftError
@@ -35,7 +35,20 @@ def complaints(bookings: Sequence[Booking], acknowledged: Mapping[str, str]) -> 
     ]
 
 
-async def _race(client: AsyncClient, pause_seconds: float, acknowledged: dict[str, str]) -> None:
+async def set_up(admin: AsyncClient) -> None:
+    """Create the room and its space."""
+    await admin.premises.create(
+        ROOM_SPACE, name="Rooms", timezone="UTC", opens="08:00", closes="20:00", slot_minutes=60, seats=[ROOM]
+    )  # fmt: skip
+    await admin.premises.revise_seat(ROOM_SPACE, ROOM, kind="room", capacity=2)
+    await admin.premises.revise(ROOM_SPACE, room_gap_minutes=15)
+
+
+async def race(
+    client: AsyncClient, days: Iterable[date], pause_seconds: float, acknowledged: dict[str, str]
+) -> None:
+    """Book two neighbouring hours at once on each day, and note the titles of those that succeed."""
+
     async def book(starts_at: datetime) -> None:
         title = starts_at.isoformat()
         with contextlib.suppress(DeskraftError):
@@ -44,8 +57,7 @@ async def _race(client: AsyncClient, pause_seconds: float, acknowledged: dict[st
             )
             acknowledged[made.id] = title
 
-    for number in range(MAX_RACES):
-        day = FIRST_DAY + timedelta(number)
+    for day in days:
         await asyncio.gather(*(book(datetime.combine(day, time(hour), UTC)) for hour in (10, 11)))
         await asyncio.sleep(pause_seconds)
 
@@ -56,16 +68,13 @@ async def meeting(cluster: ProcessCluster, seconds: float, wrong: list[str]) -> 
     await cluster.wait_for_version(SINCE["BookRoom"])
     async with AsyncClient(cluster.urls) as admin:
         await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
-        await admin.premises.create(
-            ROOM_SPACE, name="Rooms", timezone="UTC", opens="08:00", closes="20:00", slot_minutes=60, seats=[ROOM]
-        )  # fmt: skip
-        await admin.premises.revise_seat(ROOM_SPACE, ROOM, kind="room", capacity=2)
-        await admin.premises.revise(ROOM_SPACE, room_gap_minutes=15)
+        await set_up(admin)
     async with AsyncClient(cluster.urls) as client:  # the gap does not bind administrators
         await client.register(ORGANISER, PASSWORD)
         await client.login(ORGANISER, PASSWORD)
         acknowledged: dict[str, str] = {}
-        task = asyncio.create_task(_race(client, max(0.3, seconds / MAX_RACES), acknowledged))
+        days = [FIRST_DAY + timedelta(number) for number in range(MAX_RACES)]
+        task = asyncio.create_task(race(client, days, max(0.3, seconds / MAX_RACES), acknowledged))
         try:
             yield
         finally:

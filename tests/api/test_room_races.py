@@ -1,0 +1,29 @@
+"""The races for a room and their judge, against a node in memory with and without planted defects."""
+
+from datetime import date
+
+import pytest
+
+from deskraft import AsyncClient
+from deskraft.statemachine.booking.rooms import limits, rules
+from scripts.tools.chaos.rooms import complaints, race, set_up
+from tests.api.conftest import PASSWORD
+
+
+@pytest.mark.parametrize(
+    ("defect", "said"),
+    [(None, None), ((limits, "gap_breach"), "within its gap"), ((rules, "invite"), "wrong attendees")],
+)
+async def test_the_judge_finds_a_planted_defect(node, monkeypatch, defect, said):
+    if defect is not None:
+        monkeypatch.setattr(*defect, lambda *_: None)
+    servers, acknowledged = [str(node.client.make_url(""))], {}
+    await node.user()
+    async with AsyncClient(servers, token=await node.admin()) as admin, AsyncClient(servers) as client:
+        await set_up(admin)
+        await client.login("alice", PASSWORD)
+        await race(client, [date(2026, 12, 1), date(2026, 12, 2)], 0, acknowledged)
+        bookings = [each async for each in client.history()]
+    found = complaints(bookings, acknowledged)
+    assert [said in each for each in found] == ([True, True] if said else [])
+    assert any("is lost" in each for each in complaints(bookings[1:], acknowledged))
