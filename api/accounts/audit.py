@@ -23,13 +23,12 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/admin/audit",
-    "What administrators did, newest first",
+    "List the audit log, newest first",
     {200: AuditView},
     query=(SUBJECT, LIMIT, CURSOR),
     problems=("forbidden",),
 )
 async def audit(context: RequestContext, _: None) -> web.Response:
-    """A page of the audit, newest first."""
     state, _user = await require_admin(context)
     query = context.query
     limit, subject = query.get("limit", DEFAULT_LIMIT), query.get("subject")
@@ -58,7 +57,7 @@ async def audit(context: RequestContext, _: None) -> web.Response:
     step_up="node",
 )
 async def export_audit(context: RequestContext, _: None) -> web.Response:
-    """The next EXPORTED_RECORDS of the audit, oldest first, one a line."""
+    """Returns up to 1,000 records, one per line."""
     state, _user = await require_admin(context)
     found = state.audit.after(context.query.get("after", 0), EXPORTED_RECORDS)
     text = encode_lines([_record_view(record, state) for record in found])

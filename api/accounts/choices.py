@@ -68,7 +68,7 @@ class VisibilityBody(Body, frozen=True):
 CALLS = Routes()
 
 
-@CALLS.get("/api/v1/me/favourites", "The seats I like", {200: FavouritesView})
+@CALLS.get("/api/v1/me/favourites", "List my favourite seats", {200: FavouritesView})
 async def get_favourites(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
@@ -91,7 +91,7 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
 
 @CALLS.put(
     "/api/v1/me/favourites",
-    "Say which seats I like",
+    "Set my favourite seats",
     {204: None},
     body=FavouritesBody,
     problems=("unknown-space", "unknown-seat", "no-room"),
@@ -109,7 +109,7 @@ async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.R
     return empty_answer(outcome.index)
 
 
-@CALLS.get("/api/v1/me/deputies", "Who may book for me, and for whom I may", {200: DeputiesView})
+@CALLS.get("/api/v1/me/deputies", "List my deputies, and the people I can book for", {200: DeputiesView})
 async def get_deputies(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
@@ -136,7 +136,7 @@ def _person(state: State, user_id: str) -> PersonView:
 
 @CALLS.put(
     "/api/v1/me/deputies",
-    "Say who may book for me",
+    "Set who can book for me",
     {204: None},
     body=DeputiesBody,
     problems=("user-not-found", "no-room"),
@@ -258,7 +258,7 @@ def shown_to(state: State, user_id: str) -> str:
 
 @CALLS.put(
     "/api/v1/me/visibility",
-    "Say who sees where I sit",
+    "Set who sees where I sit",
     {204: None},
     body=VisibilityBody,
     problems=("no-room",),

@@ -78,7 +78,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/admin/groups",
-    "Make a group",
+    "Create a group",
     {201: GroupView},
     body=GroupBody,
     problems=("group-exists", "too-many-groups", "no-room", "forbidden"),
@@ -92,7 +92,7 @@ async def create(context: RequestContext, body: GroupBody) -> web.Response:
 
 @CALLS.patch(
     "/api/v1/admin/groups/{group_id}",
-    "Give a group another name",
+    "Rename a group",
     {204: None},
     body=GroupNameBody,
     problems=("not-found", "no-room", "forbidden"),
@@ -117,7 +117,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/admin/groups/{group_id}/members",
-    "Add people to a group, or take them out",
+    "Add or remove members of a group",
     {204: None},
     body=MembersBody,
     problems=("not-found", "user-not-found", "too-many-groups", "group-full", "forbidden"),

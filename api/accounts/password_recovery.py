@@ -43,7 +43,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/auth/reset",
-    "Have a link mailed for a forgotten password",
+    "Request a password reset link",
     {202: None},
     access="public",
     body=AskResetBody,
@@ -73,7 +73,7 @@ async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
 
 @CALLS.post(
     "/api/v1/auth/reset/confirm",
-    "Choose another password by that link",
+    "Set a new password with a reset link",
     {204: None},
     access="public",
     body=ResetBody,

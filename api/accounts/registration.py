@@ -87,7 +87,9 @@ class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
 CALLS = Routes()
 
 
-@CALLS.get("/api/v1/auth/options", "How people get in here", {200: AuthOptionsView}, access="public")
+@CALLS.get(
+    "/api/v1/auth/options", "List the ways to register and log in", {200: AuthOptionsView}, access="public"
+)
 async def options(context: RequestContext, _: None) -> web.Response:
     state = await seeded_state(context)
     rule = state.registration.rule
@@ -109,7 +111,7 @@ async def options(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/auth/invitation",
-    "Have an invitation mailed to me",
+    "Request an invitation by email",
     {202: None},
     access="public",
     body=AskForInvitationBody,
@@ -151,7 +153,7 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
 
 @CALLS.post(
     "/api/v1/admin/invitations",
-    "Invite somebody to make an account",
+    "Create an invitation",
     {201: InvitationView},
     body=InviteBody,
     body_optional=True,
@@ -202,10 +204,10 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
 
 
 @CALLS.get(
-    "/api/v1/admin/invitations", "The invitations that work", {200: InvitationsView}, problems=("forbidden",)
+    "/api/v1/admin/invitations", "List valid invitations", {200: InvitationsView}, problems=("forbidden",)
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """What people have asked for themselves is theirs.
+    """Invitations that people requested for themselves are not listed.
 
     `code` and `url` are null for a mailed invitation, for an access token, and for a session that needs step-up.
     """

@@ -79,7 +79,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 CALLS.post(
     "/api/v1/admin/service-accounts/{user_id}/tokens",
-    "Make a token for a service account",
+    "Create a token for a service account",
     {201: NewAccessTokenView},
     body=tokens.TokenBody,
     problems=(

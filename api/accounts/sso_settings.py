@@ -250,7 +250,7 @@ async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.
 
 @CALLS.post(
     "/api/v1/admin/sso/applicants/{applicant_id}/approve",
-    "Let an applicant in",
+    "Approve an applicant",
     {204: None},
     body=AdmitBody,
     problems=(

@@ -46,7 +46,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/me/tokens",
-    "Make an access token for a program",
+    "Create an access token",
     {201: NewAccessTokenView},
     body=TokenBody,
     problems=("too-many-tokens", "token-not-found", "unknown-space", "no-room", "forbidden"),
@@ -54,7 +54,7 @@ CALLS = Routes()
     example={"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
 )
 async def make(context: RequestContext, body: TokenBody) -> web.Response:
-    """The token is in this answer and in no other; a repeated request gets the same."""
+    """The token is shown only in this response, and in a retry with the same `Idempotency-Key`."""
     if body.space_ids and (unbounded := sorted(set(body.scopes) - BY_SPACE)):
         raise Refusal(
             "invalid-body",

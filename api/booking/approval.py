@@ -40,7 +40,7 @@ CALLS = Routes()
     problems=("forbidden", "not-found"),
 )
 async def requests(context: RequestContext, _: None) -> web.Response:
-    """For staff: the first 500, by start."""
+    """The first 500, by start."""
     state, space = await staffed_space(context)
     bookings, waiting = state.bookings.by_id, state.requests.open
     here = [

@@ -75,7 +75,7 @@ async def staffed_space(context: RequestContext) -> tuple[State, Space]:
     compressed=True,
 )
 async def day(context: RequestContext, _: None) -> web.Response:
-    """For staff. Cancelled and released bookings are listed only if they had begun."""
+    """Cancelled and released bookings are listed only if they had begun."""
     state, space = await staffed_space(context)
     on: date = context.query["date"]
     zone, now_ms = zone_of(space.timezone), context.services.replica.now_ms()

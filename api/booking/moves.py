@@ -138,7 +138,7 @@ def slots_of(length: int, space: Space) -> int:
 
 @CALLS.get(
     "/api/v1/bookings/{booking_id}/history",
-    "The history of a booking",
+    "Get the history of a booking",
     {200: StepsView},
     problems=("booking-not-found",),
 )

@@ -28,7 +28,7 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/people/{login}",
-    "Whom a login belongs to, for staff",
+    "Look up a user by login, for staff",
     {200: PersonView},
     problems=("forbidden", "user-not-found"),
 )

@@ -168,7 +168,7 @@ def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int
 
 @CALLS.get(
     "/api/v1/suggestions",
-    "The best free seats for a time",
+    "Suggest the best free seats for a time",
     {200: SuggestionsView},
     access="optional",
     query=(DATE, TIME, SLOTS, PART, *FOR_WHAT, SPACE, NEAR, WITH_ATTRIBUTES, IN_ZONE, FITTING),

@@ -141,7 +141,7 @@ def waiting_view(state: State, waiter: WaitlistEntry) -> WaitingView:
 
 @CALLS.get(
     "/api/v1/waitlist",
-    "What I am waiting for",
+    "List my waitlist entries",
     {200: WaitingsView},
     query=(OF_PERSON,),
     problems=("forbidden",),
@@ -158,7 +158,7 @@ async def mine(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/waitlist/{waiting_id}",
-    "One of my places on a waitlist",
+    "Get a waitlist entry",
     {200: WaitingView},
     problems=("waiting-not-found",),
 )

@@ -41,7 +41,7 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/cluster/backup",
-    "The whole state as an encrypted file",
+    "Download an encrypted backup",
     {200: bytes},
     # Only nodes of earlier releases answer `no-backup-key`.
     problems=("forbidden", "no-backup-key", "outcome-unknown"),
@@ -50,10 +50,7 @@ CALLS = Routes()
     step_up="node",
 )
 async def backup(context: RequestContext, _: None) -> web.Response:
-    """The state of the cluster as a file.
-
-    A node that fails midway closes the connection, and the file then lacks its final checksum.
-    """
+    """A node that fails midway closes the connection, and the file then lacks its final checksum."""
     _state, user = await require_admin(context)
     services = context.services
     if services.concurrency.backup:

@@ -23,7 +23,7 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/cluster/diagnosis",
-    "What this node finds out about its machine",
+    "Get this node's diagnostics",
     {200: DiagnosisView},
     access="node",
     problems=INSIDERS,

@@ -42,7 +42,7 @@ CALLS = Routes()
 
 @CALLS.get("/api/v1/cluster", "The cluster as this node sees it", {200: ClusterStatus}, access="node")
 async def cluster(context: RequestContext, _: None) -> web.Response:
-    """The cluster as this node sees it: all of it for administrators and for who has the members' secret, for others what clients need.
+    """Administrators and holders of the cluster secret get every field; others get what a client needs.
 
     Nodes with the same `applied_index` must show the same `digest`. Only the leader knows `match_index`.
     """
@@ -101,16 +101,13 @@ def url_of(context: RequestContext, member: MemberStatus) -> str:
 
 @CALLS.get(
     "/api/v1/cluster/sightings",
-    "What this node has seen happen to the cluster",
+    "List the cluster events that this node has observed",
     {200: SightingsView},
     access="node",
     problems=INSIDERS,
 )
 async def sightings(context: RequestContext, _: None) -> web.Response:
-    """The cluster events that this node has observed.
-
-    The last 64, in memory and newest first. Other nodes may have observed different ones.
-    """
+    """The last 64, in memory and newest first. Other nodes may have observed different ones."""
     services = context.services
     require_local_or_admin(context)
     seen = [
@@ -122,15 +119,13 @@ async def sightings(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get("/livez", "Whether the process is alive", {200: LiveView}, access="node")
 async def livez(context: RequestContext, _: None) -> web.Response:
-    """The process is alive."""
     return json_answer(LiveView("alive"), context.services.replica.applied_index)
 
 
 @CALLS.get("/readyz", "Whether the node can serve", {200: ReadyView}, access="node")
 async def readyz(context: RequestContext, _: None) -> web.Response:
-    """The node can serve.
-
-    With the header `Deskraft-Require: archive` it must also have built the index of its archive: ask that before you stop the next member.
+    """With the header `Deskraft-Require: archive` it must also have built the index of its archive: ask that before you stop the next
+    member.
     """
     replica = context.services.replica
     reason = "The node is stopping." if replica.stopping else replica.not_ready_because()
@@ -171,7 +166,6 @@ def _is_setting_up(services: Services) -> bool:
     "/metrics", "Prometheus metrics", {200: str}, access="node", problems=INSIDERS, media_type="text/plain"
 )
 async def prometheus(context: RequestContext, _: None) -> web.Response:
-    """Counters and gauges."""
     services = context.services
     if services.config.web.metrics is None:
         require_local_or_admin(context)

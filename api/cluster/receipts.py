@@ -50,15 +50,13 @@ AS_OF = Parameter(
 
 @CALLS.get(
     "/api/v1/cluster/receipts/{index}",
-    "The digest at an index, on this node",
+    "Get this node's digest at an index",
     {200: ReceiptView},
     access="node",
     problems=("not-found", "not-applied-yet", "forgotten"),
 )
 async def receipt(context: RequestContext, _: None) -> web.Response:
-    """This node's digest at an index.
-
-    If it equals the `Deskraft-Digest` of a response with that `Deskraft-Index`, this node has the same history up to there. A
+    """If it equals the `Deskraft-Digest` of a response with that `Deskraft-Index`, this node has the same history up to there. A
     node remembers the last 65,536 indexes, or those since the snapshot that it started from.
     """
     replica = context.services.replica
@@ -83,9 +81,7 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
     problems=("not-found", "not-applied-yet", "forgotten"),
 )
 async def seat_day(context: RequestContext, _: None) -> web.Response:
-    """When a seat is taken on a local day, now or as it was at an index.
-
-    Adjacent bookings are merged, and owners are not shown. A node remembers only recent changes since its start or last installed
+    """Adjacent bookings are merged, and owners are not shown. A node remembers only recent changes since its start or last installed
     snapshot; another may remember more. A seat of a hidden zone needs the token of somebody who may book there.
     """
     state = await context.read_state()

@@ -141,7 +141,7 @@ def reload_on_signal(services: Services) -> None:
 
 @CALLS.post(
     "/api/v1/cluster/reload",
-    "Have this node read its configuration again",
+    "Reload this node's configuration",
     {200: ReloadView},
     body=EmptyBody,
     body_optional=True,
@@ -149,7 +149,6 @@ def reload_on_signal(services: Services) -> None:
     step_up="node",
 )
 async def reload(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Read this node's files again."""
     await require_admin(context)
 
     async def carry_out(_: RecordedTarget) -> ReloadView:

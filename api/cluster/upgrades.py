@@ -17,13 +17,12 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/cluster/upgrade",
-    "Hold the cluster's version, or let it rise",
+    "Hold or release upgrades of the cluster's version",
     {200: UpgradeView},
     body=UpgradeBody,
     problems=("forbidden",),
     example={"held": True},
 )
 async def hold(context: RequestContext, body: UpgradeBody) -> web.Response:
-    """Keep the cluster's version, or let it rise."""
     await submit(context, HoldUpgrades(body.held), body)
     return json_answer(UpgradeView(context.services.replica.state.version, body.held), context.index)

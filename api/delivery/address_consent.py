@@ -69,17 +69,14 @@ CALLS = Routes()
 
 @CALLS.get(
     "/not-me/{link}",
-    "Ask whether an address should get no more codes",
+    "Show the page for opting out of confirmation codes",
     {200: str},
     access="node",
     problems=("not-found",),
     media_type="text/html",
 )
 async def ask(context: RequestContext, _: None) -> web.Response:
-    """A page with a button.
-
-    Changes nothing, because mail scanners follow links.
-    """
+    """Changes nothing, because mail scanners follow links."""
     read_link(context)
     words = _words(context)
     return plain_page(context, words.title, words.question, words.button)
@@ -87,7 +84,7 @@ async def ask(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/not-me/{link}",
-    "Send no more codes to this address",
+    "Opt an address out of confirmation codes",
     {200: str},
     access="public",
     problems=("not-found",),
@@ -95,10 +92,7 @@ async def ask(context: RequestContext, _: None) -> web.Response:
     keyed=False,
 )
 async def decline(context: RequestContext, _: None) -> web.Response:
-    """Mail no more codes there.
-
-    Blocks codes for 180 days, and removes the address from the account unless it was confirmed. Also serves RFC 8058.
-    """
+    """Blocks codes for 180 days, and removes the address from the account unless it was confirmed. Also serves RFC 8058."""
     user_id, mailbox = read_link(context)
     state = context.services.replica.state
     if mailbox not in state.notifications.declined or names_unconfirmed(state, user_id, mailbox):

@@ -44,14 +44,14 @@ CALLS = Routes()
 
 @CALLS.get(
     "/decline/{link}",
-    "Ask a guest whether they decline a meeting",
+    "Show the page on which a guest declines a meeting",
     {200: str},
     access="node",
     problems=("not-found",),
     media_type="text/html",
 )
 async def ask_guest(context: RequestContext, _: None) -> web.Response:
-    """A page with a button."""
+    """Changes nothing, because mail scanners follow links."""
     _command(context)
     words = _WORDS[language_of(context)]
     return plain_page(context, words.title, words.question, words.button)

@@ -95,7 +95,7 @@ async def add(context: RequestContext, body: KioskBody) -> web.Response:
 
 @CALLS.delete(
     "/api/v1/spaces/{space_id}/kiosks/{kiosk_id}",
-    "Take a kiosk away",
+    "Remove a kiosk",
     {204: None},
     problems=("forbidden", "unknown-space"),
 )

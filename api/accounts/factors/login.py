@@ -72,7 +72,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/auth/factor/options",
-    "Which factors a log-in can use",
+    "List the factors that a log-in can use",
     {200: FactorOptionsView},
     access="public",
     body=FactorOptionsBody,
@@ -129,7 +129,7 @@ async def sign_in(context: RequestContext, body: FactorLogInBody) -> web.Respons
 
 @CALLS.post(
     "/api/v1/auth/step-up/options",
-    "Which factors a step-up can use",
+    "List the factors that a step-up can use",
     {200: FactorOptionsView},
     body=EmptyBody,
     body_optional=True,
@@ -142,7 +142,7 @@ async def step_up_options(context: RequestContext, _: EmptyBody) -> web.Response
 
 @CALLS.post(
     "/api/v1/auth/step-up",
-    "Show a second factor again",
+    "Confirm the session with a second factor",
     {204: None},
     body=ProofBody,
     problems=("fresh-login-needed", "wrong-factor", "too-many-attempts"),

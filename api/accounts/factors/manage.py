@@ -92,7 +92,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/me/factor-setup",
-    "Begin to add a second factor",
+    "Start adding a second factor",
     {200: FactorSetupView},
     body=FactorSetupBody,
     keyed=False,
@@ -102,7 +102,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     example={"kind": "totp", "password": "a long pass phrase"},
 )
 async def begin(context: RequestContext, body: FactorSetupBody) -> web.Response:
-    """Nothing is kept until `add` has seen the factor work.
+    """Nothing is stored until `POST /api/v1/me/factors` has verified the factor.
 
     The first factor needs `password`. The ticket is valid for 15 minutes.
     """
@@ -180,7 +180,10 @@ async def _verified(context: RequestContext, body: NewFactorBody) -> Factor:
 async def _with_recovery_codes(
     context: RequestContext, body: Body, factor: Factor | None = None
 ) -> web.Response:
-    """Add a factor, or without one renew the codes. Answers with those of this request's codes that the log has taken."""
+    """Returns the new codes; the old ones stop working.
+
+    Adding a factor takes the same path, and returns codes only if the log has stored them.
+    """
     state, user_id = await context.read_state(), context.identity().user_id
     before = state.accounts.factors.get(user_id)
     made = {codes.recovery_hash(each): each for each in codes.recovery_codes(context)}

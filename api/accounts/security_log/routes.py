@@ -40,14 +40,14 @@ async def own(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/me/security-log/{number}/not-me",
-    "This was not me",
+    "Report a record as not mine",
     {204: None},
     body=EmptyBody,
     body_optional=True,
     problems=("not-found", "forbidden", "step-up-needed"),
 )
 async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Ends the user's other sessions, access tokens and calendar feeds."""
+    """Ends the user's other sessions, access tokens, calendar feeds, push subscriptions and deputies."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

@@ -69,7 +69,7 @@ CALLS = Routes()
     example={"login": "ada", "password": "a long pass phrase"},
 )
 async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:
-    """Open a session that the browser keeps.
+    """Opens a session that the browser keeps.
 
     Sets an HttpOnly cookie, which only the endpoints below this path read. They need a member's `Origin` and `Deskraft-Page: 1`.
     """
@@ -93,7 +93,7 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
 
 @CALLS.post(
     "/api/v1/auth/browser/token",
-    "An access token for a page",
+    "Get an access token for a page",
     {200: PageTokenView, 204: None},
     access="page",
     body=EmptyBody,
@@ -102,7 +102,7 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
     keyed=False,
 )
 async def token(context: RequestContext, _: EmptyBody) -> web.Response:
-    """An access token for the session that the browser keeps.
+    """Exchanges the session cookie for an access token.
 
     Returns 204 when nobody is logged in.
     """

@@ -59,7 +59,7 @@ CALLS = Routes()
     example={"public_key": "04" + "5a" * 64},
 )
 async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
-    """A grant for the key; 204 unless the cookie names a session that has just begun.
+    """Returns a grant for the key, or 204 unless the cookie's session has just begun.
 
     The key is a non-exportable P-256 key in hexadecimal, bound within a minute of the log-in.
     """
@@ -75,7 +75,7 @@ async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
 
 @CALLS.post(
     "/api/v1/auth/browser/challenge",
-    "A text for that key to sign",
+    "Get a challenge for a browser's key to sign",
     {200: ChallengeView},
     access="page",
     body=EmptyBody,
@@ -84,7 +84,7 @@ async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
     keyed=False,
 )
 async def challenge(context: RequestContext, _: EmptyBody) -> web.Response:
-    """A text to sign, which any member takes for a minute."""
+    """Any node accepts it for a minute."""
     refuse_foreign_page(context)
     replica = context.services.replica
     text = context.services.browser_cookies.seal("challenge", str(replica.now_ms()))
@@ -93,7 +93,7 @@ async def challenge(context: RequestContext, _: EmptyBody) -> web.Response:
 
 @CALLS.post(
     "/api/v1/auth/browser/hand-over",
-    "An access token for a page on another host",
+    "Get an access token for a page on another host",
     {200: PageTokenView, 204: None},
     access="page",
     body=HandOverBody,
@@ -102,7 +102,7 @@ async def challenge(context: RequestContext, _: EmptyBody) -> web.Response:
     example={"grant": "as it was given", "challenge": "as it was given", "signature": "5a" * 64},
 )
 async def hand_over(context: RequestContext, body: HandOverBody) -> web.Response:
-    """An access token, and never a cookie; 204 when the proof fails or the session has ended."""
+    """Sets no cookie. Returns 204 if the proof fails or the session has ended."""
     refuse_foreign_page(context)
     cookies = context.services.browser_cookies
     granted, asked_ms = cookies.unseal("grant", body.grant), cookies.unseal("challenge", body.challenge)

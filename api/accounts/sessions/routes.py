@@ -67,9 +67,7 @@ CALLS = Routes()
     example={"login": "ada", "password": "a long pass phrase"},
 )
 async def register(context: RequestContext, body: RegisterBody) -> web.Response:
-    """Make a user.
-
-    A login has 3 to 64 characters: letters of one script (Latin or Cyrillic), digits and `. _ @ + -`. Case and look-alike letters
+    """A login has 3 to 64 characters: letters of one script (Latin or Cyrillic), digits and `. _ @ + -`. Case and look-alike letters
     do not distinguish logins. A password has 8 to 128 characters and must take a million guesses by zxcvbn's estimate.
     Registration rules are checked before `login-taken`. After `proof-needed`, repeat with `"proof": "<challenge>:<number>"`,
     whose SHA-256 starts with `bits` zero bits; it is valid for 15 minutes on any node.
@@ -141,7 +139,7 @@ def names_here(context: RequestContext, state: State) -> list[str]:
     example={"login": "ada", "password": "a long pass phrase"},
 )
 async def log_in(context: RequestContext, body: LoginBody) -> web.Response:
-    """Open a session."""
+    """Opens a session, which is valid on every node."""
     return tokens_answer(context, await open_session(context, body, body.device_token), new_device=True)
 
 
@@ -228,7 +226,7 @@ async def _log_in(context: RequestContext, body: SignInBody, login_key: str, att
     example={"refresh_token": f"{EXAMPLE_ID}.0.HxUuNyXo7cWpA1qgTfEd2Kb9RsLmZv5J"},
 )
 async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
-    """Exchange a refresh token for new tokens."""
+    """Returns a new access token and a new refresh token."""
     session_id, generation = context.services.refresh_tokens.read(body.refresh_token)
     state = context.services.replica.state
     session = state.accounts.sessions.get(session_id)
@@ -252,14 +250,13 @@ async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
     with_one_time_password=True,
 )
 async def log_out(context: RequestContext, body: EmptyBody) -> web.Response:
-    """End the session, on every node at once."""
+    """Ends the session on every node at once."""
     outcome = await submit(context, CloseSession(), body)
     return empty_answer(outcome.index)
 
 
-@CALLS.get("/api/v1/me", "Who is logged in", {200: MeView}, with_one_time_password=True)
+@CALLS.get("/api/v1/me", "Get the current user", {200: MeView}, with_one_time_password=True)
 async def me(context: RequestContext, _: None) -> web.Response:
-    """The authenticated user."""
     identity = context.identity()
     state = await context.read_state()
     return json_answer(me_view(state, context.user_of(state, identity)), context.index)

@@ -211,7 +211,7 @@ def _authorization_url(endpoint: str, provider: Provider, flow: Flow, *, ask_aga
 
 @CALLS.get(
     "/api/v1/auth/oidc/{provider}/callback",
-    "Where the provider sends it back",
+    "Receive the browser back from an identity provider",
     {302: None},
     access="public",
     query=_CALLBACK,

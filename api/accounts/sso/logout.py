@@ -39,7 +39,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/auth/oidc/{provider}/backchannel-logout",
-    "A provider ends sessions",
+    "Receive a provider's back-channel log-out",
     {200: None},
     access="public",
     keyed=False,
@@ -74,7 +74,7 @@ async def back_channel(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/auth/oidc/{provider}/frontchannel-logout",
-    "A provider's page ends a session",
+    "Receive a provider's front-channel log-out",
     {200: None},
     access="public",
     query=(ISS, text_parameter("sid", "The provider's session.")),

@@ -54,13 +54,12 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/admin/users",
-    "Users, in the order in which they registered",
+    "List users, oldest first",
     {200: ProfilesView},
     query=(SEARCH, ROLE, STAFF, BLOCKED, LIMIT, CURSOR),
     problems=("forbidden",),
 )
 async def users(context: RequestContext, _: None) -> web.Response:
-    """A page of users."""
     state, _user = await require_admin(context)
     query = context.query
     position = cursor_position(query.get("cursor"))
@@ -84,23 +83,24 @@ async def users(context: RequestContext, _: None) -> web.Response:
 
 
 @CALLS.get(
-    "/api/v1/admin/users/{user_id}", "One user", {200: ProfileView}, problems=("user-not-found", "forbidden")
+    "/api/v1/admin/users/{user_id}",
+    "Get a user",
+    {200: ProfileView},
+    problems=("user-not-found", "forbidden"),
 )
 async def user(context: RequestContext, _: None) -> web.Response:
-    """One user."""
     state, found = await _named(context)
     return json_answer(profile_view(state, found), context.index)
 
 
 @CALLS.get(
     "/api/v1/admin/users/{user_id}/bookings",
-    "A user's bookings, newest first",
+    "List a user's bookings, newest first",
     {200: BookingsView},
     query=PAGE_PARAMETERS,
     problems=("user-not-found", "forbidden"),
 )
 async def bookings(context: RequestContext, _: None) -> web.Response:
-    """A page of a user's bookings."""
     state, found = await _named(context)
     return await page_of(context, state, found.id)
 
@@ -123,7 +123,7 @@ async def _named(context: RequestContext) -> tuple[State, User]:
     problems=("forbidden", "user-not-found", "last-administrator"),
 )
 async def block(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Keep a user out, from now on and everywhere."""
+    """Ends the user's sessions and prevents new log-ins. Their bookings stay."""
     outcome = await submit(context, SetBlocked(_subject(context), blocked=True), body)
     return empty_answer(outcome.index)
 
@@ -137,7 +137,6 @@ async def block(context: RequestContext, body: EmptyBody) -> web.Response:
     problems=("forbidden", "user-not-found"),
 )
 async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Let a user in again."""
     outcome = await submit(context, SetBlocked(_subject(context), blocked=False), body)
     return empty_answer(outcome.index)
 
@@ -151,7 +150,6 @@ async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
     problems=("forbidden", "user-not-found"),
 )
 async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Log a user out everywhere."""
     outcome = await submit(context, EndSessionsOf(_subject(context)), body)
     return empty_answer(outcome.index)
 
@@ -164,7 +162,7 @@ async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response
     step_up="log",
 )
 async def delete(context: RequestContext, _: None) -> web.Response:
-    """Erase another user's account."""
+    """Cancels the user's bookings and deletes their personal data. It cannot be undone."""
     if _subject(context) == context.identity().user_id:
         raise Refusal("forbidden", "To delete your own account, use DELETE /api/v1/me or deskraft erase.")
     outcome = await submit(context, DeleteAccount(_subject(context)), EmptyBody())
@@ -181,13 +179,12 @@ async def delete(context: RequestContext, _: None) -> web.Response:
     step_up="log",
 )
 async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Make a user an administrator."""
     return await _with_role(context, body, "admin")
 
 
 @CALLS.post(
     "/api/v1/admin/users/{user_id}/demote",
-    "Remove a user as administrator",
+    "Remove a user's administrator role",
     {204: None},
     body=EmptyBody,
     body_optional=True,
@@ -195,7 +192,6 @@ async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     step_up="log",
 )
 async def demote(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Make an administrator a user."""
     return await _with_role(context, body, "user")
 
 
@@ -206,7 +202,7 @@ async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> we
 
 @CALLS.post(
     "/api/v1/admin/users/{user_id}/staff",
-    "Choose the front desks that a user works at",
+    "Set the spaces where a user is staff",
     {204: None},
     body=StaffBody,
     problems=("forbidden", "user-not-found", "unknown-space", "person-blocked"),
@@ -214,24 +210,21 @@ async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> we
     example={"staff_of": ["hq"]},
 )
 async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
-    """Set the spaces where a user is staff.
-
-    The assignment ends when the space is retired.
-    """
+    """The assignment ends when the space is retired."""
     outcome = await submit(context, SetStaff(_subject(context), body.staff_of), body)
     return empty_answer(outcome.index)
 
 
 @CALLS.post(
     "/api/v1/admin/users/{user_id}/limits",
-    "Give a user limits of their own",
+    "Set a user's own booking limits",
     {204: None},
     body=LimitsBody,
     problems=("forbidden", "user-not-found", "unknown-space", "no-room"),
     example={"policies": [{"space_id": "hq", "policy": {"weekly_minutes": 2400}}]},
 )
 async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
-    """Replace the limits that a user has of their own.
+    """Replaces all of them.
 
     Limits omitted from a policy are unlimited. Existing bookings stay.
     """
@@ -265,10 +258,7 @@ def _cells(barred: BarredBody) -> tuple[int, int]:
     step_up="log",
 )
 async def reset_password(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Give a user a one-time password.
-
-    Ends the user's sessions. The password is valid for a day, and must be changed before anything else.
-    """
+    """Ends the user's sessions. The password is valid for a day, and must be changed before anything else."""
     await require_admin(context)  # before the time of a hash is spent
     services, subject = context.services, _subject(context)
     seed = context.idempotency_key() or uuid7(services.replica.now_ms())

@@ -79,7 +79,7 @@ CALLS = Routes()
     example={"old_password": "a long pass phrase", "new_password": "a longer pass phrase"},
 )
 async def change_password(context: RequestContext, body: ChangePasswordBody) -> web.Response:
-    """Another password. The other sessions end."""
+    """Ends the user's other sessions and access tokens."""
     user = await _verified(context, body.old_password)
     new_hash = ""
     if user is not None:
@@ -107,7 +107,7 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
     example={"password": "a long pass phrase"},
 )
 async def erase(context: RequestContext, body: EraseBody) -> web.Response:
-    """The end of the account."""
+    """Cancels the user's bookings and deletes their personal data. It cannot be undone."""
     user = await _verified(context, body.password, or_fresh=True)
     outcome = await submit(context, EraseAccount(user.password_hash if user is not None else ""), body)
     return empty_answer(outcome.index)
@@ -123,7 +123,7 @@ async def erase(context: RequestContext, body: EraseBody) -> web.Response:
     with_one_time_password=True,
 )
 async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Response:
-    """End all sessions, this one too."""
+    """Includes the current one."""
     outcome = await submit(context, EndSessions(""), body)
     return empty_answer(outcome.index)
 
@@ -136,15 +136,13 @@ async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Re
     with_one_time_password=True,
 )
 async def end_session(context: RequestContext, _: None) -> web.Response:
-    """End one session."""
     session_id = path_id(context, "session_id", "session-not-found")
     outcome = await submit(context, EndSessions(session_id), EmptyBody())
     return empty_answer(outcome.index)
 
 
-@CALLS.get("/api/v1/me/sessions", "Where I am logged in", {200: SessionsView}, with_one_time_password=True)
+@CALLS.get("/api/v1/me/sessions", "List my sessions", {200: SessionsView}, with_one_time_password=True)
 async def sessions(context: RequestContext, _: None) -> web.Response:
-    """Where the user is logged in."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -153,7 +151,7 @@ async def sessions(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get("/api/v1/me/export", "Export my data", {200: ExportView}, query=(CURSOR,))
 async def export(context: RequestContext, _: None) -> web.Response:
-    """All that the cluster keeps of the user.
+    """Everything that the cluster stores about the user.
 
     Returns at most 2,000 bookings, newest first; follow `next`. A series comes with its first booking.
     """

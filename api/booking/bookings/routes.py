@@ -192,6 +192,7 @@ def booking_answer(
     },
 )
 async def create(context: RequestContext, body: BookingBody) -> web.Response:
+    """Of two requests for the same seat, one wins; the other gets `seat-taken` with free `alternatives`."""
     start_cell = cell_of_instant(body.starts_at)
     return await reserve(
         context,
@@ -213,6 +214,7 @@ async def create(context: RequestContext, body: BookingBody) -> web.Response:
     example={"reason": "I stay at home"},
 )
 async def cancel(context: RequestContext, body: ReasonBody) -> web.Response:
+    """The seat is free at once. Cancelling again returns the same booking."""
     return await give_back(context, body, context.request.match_info["booking_id"], body.reason)
 
 
@@ -231,10 +233,10 @@ async def write_note(context: RequestContext, body: NoteBody) -> web.Response:
 
 
 @CALLS.get(
-    "/api/v1/bookings/{booking_id}", "One of my bookings", {200: BookingView}, problems=("booking-not-found",)
+    "/api/v1/bookings/{booking_id}", "Get a booking", {200: BookingView}, problems=("booking-not-found",)
 )
 async def get(context: RequestContext, _: None) -> web.Response:
-    """One booking of the user's, or one that they are invited to; staff sees everybody's in its spaces, and administrators all."""
+    """For its owner, their deputies, its attendees, the space's staff and administrators."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -249,14 +251,14 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/bookings",
-    "My bookings, newest first",
+    "List my bookings, newest first",
     {200: BookingsView},
     query=(*PAGE_PARAMETERS, OF_WHOM, ROLE),
     problems=("forbidden",),
     compressed=True,
 )
 async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
-    """The user's bookings and the meetings that they attend, newest first, a page at a time; or the bookings of a user whose deputy they are."""
+    """Includes the meetings that the caller is invited to."""
     identity = context.identity()
     state = await context.read_state()
     user_id = context.user_of(state, identity).id

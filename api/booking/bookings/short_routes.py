@@ -59,7 +59,7 @@ CALLS = Routes()
     example={"seat": "A1", "date": "2026-12-01", "time": "10:00", "space": "hq", "slots": 2},
 )
 async def book(context: RequestContext, body: BookBody) -> web.Response:
-    """Book a seat by its local date and time, or for a part of that day.
+    """`time` and `slots` name the hours, or `part` a part of the day.
 
     `seat` and `space` are ids, or names in any case.
     """
@@ -114,7 +114,7 @@ def _time(context: RequestContext, body: BookBody) -> Callable[[State, Space], t
     example={"booking_id": EXAMPLE_ID},
 )
 async def cancel(context: RequestContext, body: CancelBody) -> web.Response:
-    """Cancel the booking named in the body."""
+    """The same as `POST /api/v1/bookings/{booking_id}/cancel`, with the id in the body."""
     return await give_back(context, body, body.booking_id)
 
 
@@ -141,6 +141,6 @@ def _space_of(state: State, body: BookBody, user_id: str) -> Space | None:
     return having[0] if having else None
 
 
-CALLS.get("/history", "All my bookings, newest first", {200: BookingsView}, query=(*PAGE_PARAMETERS, ROLE))(
+CALLS.get("/history", "List my bookings, newest first", {200: BookingsView}, query=(*PAGE_PARAMETERS, ROLE))(
     page_of_bookings
 )

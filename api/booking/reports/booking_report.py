@@ -28,7 +28,7 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/admin/reports/bookings",
-    "How many booked and came, and how far ahead",
+    "Report bookings, people, no-shows and lead times",
     {200: BookingReportView},
     query=(
         SPACE,

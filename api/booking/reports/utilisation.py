@@ -44,7 +44,7 @@ def _parse_space(text: str) -> str:
 
 @CALLS.get(
     "/api/v1/admin/reports/occupancy",
-    "How much of the open time of seats is taken",
+    "Report the occupancy of seats",
     {200: OccupancyView},
     query=(
         Parameter(
@@ -65,9 +65,7 @@ def _parse_space(text: str) -> str:
     other_media_types=TABLE_TYPES,
 )
 async def occupancy(context: RequestContext, _: None) -> web.Response:
-    """How seats were used.
-
-    `share` is booked time over open time, by today's hours and seats, so it can exceed 1. Hours are wall-clock hours. By `group`,
+    """`share` is booked time over open time, by today's hours and seats, so it can exceed 1. Hours are wall-clock hours. By `group`,
     a user in two groups counts in both, and the empty key is everybody without one. Seats are read one after another, so the
     report is not a snapshot of one instant.
     """

@@ -233,11 +233,9 @@ def _local(space: Space, cell: int) -> tuple[date, time]:
     return shown.date(), shown.time()
 
 
-@CALLS.get(
-    "/api/v1/series/{series_id}", "One of my series", {200: SeriesView}, problems=("series-not-found",)
-)
+@CALLS.get("/api/v1/series/{series_id}", "Get a series", {200: SeriesView}, problems=("series-not-found",))
 async def get(context: RequestContext, _: None) -> web.Response:
-    """One series: the user's own, one of a person whose deputy they are, or one in a space where they are staff."""
+    """For its owner, their deputies and the space's staff."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -256,13 +254,13 @@ async def get(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/series",
-    "My series, newest first",
+    "List my series, newest first",
     {200: SeriesPageView},
     query=(SERIES_WHEN, LIMIT, CURSOR, OF_PERSON),
     problems=("forbidden",),
 )
 async def mine(context: RequestContext, _: None) -> web.Response:
-    """The user's series, newest first, a page at a time. Staff sees another person's until they are archived."""
+    """Staff sees another person's series until they are archived."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -408,7 +406,7 @@ def _move_of(state: State, booking: Booking, body: MoveSeriesBody, at: time | No
 
 @CALLS.post(
     "/api/v1/bookings/cancel-days",
-    "Cancel all I have on some days",
+    "Cancel my bookings and waitlist entries on some days",
     {200: GivenUpView},
     body=DaysOffBody,
     problems=("too-many-affected",),

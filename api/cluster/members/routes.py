@@ -77,7 +77,7 @@ CALLS = Routes()
     example={"id": "n4", "raft": "10.0.0.4:7001", "api": "10.0.0.4:8001"},
 )
 async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
-    """Make a member: a learner at first.
+    """It starts as a learner.
 
     Like all membership changes, it is idempotent: `changed` is false if nothing had to be done, and true once the change is
     committed. The audit log records the request and, separately, its completion.
@@ -92,7 +92,7 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
 
 @CALLS.post(
     "/api/v1/cluster/members/{id}/promote",
-    "Let a learner vote",
+    "Promote a learner to a voter",
     {200: ChangeView},
     body=EmptyBody,
     body_optional=True,
@@ -107,7 +107,6 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     step_up="node",
 )
 async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Let a learner vote."""
     _state, user = await require_admin(context)
     return await _change(context, user, body, Change("promote", context.request.match_info["id"]))
 
@@ -120,7 +119,6 @@ async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     step_up="node",
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """End a membership."""
     _state, user = await require_admin(context)
     return await _change(context, user, EmptyBody(), Change("remove", context.request.match_info["id"]))
 
@@ -143,7 +141,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     example={"incarnation": "0123456789abcdef0123456789abcdef"},
 )
 async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
-    """Give up a member's disk and wait for another one.
+    """Revokes the member's disk, so that it can rejoin with an empty one.
 
     With `incarnation`, nothing is done if the member has another disk by now.
     """
@@ -170,7 +168,6 @@ async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
     example={"to": "n2"},
 )
 async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
-    """Have another member lead."""
     _state, user = await require_admin(context)
     replica = context.services.replica
 
@@ -198,10 +195,7 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     problems=("forbidden",),
 )
 async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Write a snapshot on this node.
-
-    After a 503 the writing continues; ask again.
-    """
+    """After a 503 the writing continues; ask again."""
     _state, user = await require_admin(context)
     replica, node_id = context.services.replica, context.services.node_id
 

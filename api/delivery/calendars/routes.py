@@ -56,7 +56,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/me/calendars",
-    "A new secret address for calendars",
+    "Create a calendar feed",
     {201: CalendarView},
     body=CalendarBody,
     body_optional=True,
@@ -64,7 +64,7 @@ CALLS = Routes()
     example={"space_id": "hq", "seat_id": "A1"},
 )
 async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response:
-    """A new address; the one before for the same ends.
+    """Replaces the caller's earlier feed for the same bookings.
 
     Without a body it covers the caller's bookings. `names` is for the space's staff, is audited, and lasts while they are staff.
     """
@@ -84,21 +84,17 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
     return json_answer(view_of(context, outcome.result), context.index, status=201)
 
 
-@CALLS.get("/api/v1/me/calendars", "My secret addresses for calendars", {200: CalendarsView})
+@CALLS.get("/api/v1/me/calendars", "List my calendar feeds", {200: CalendarsView})
 async def list_feeds(context: RequestContext, _: None) -> web.Response:
-    """The caller's feed URLs.
-
-    `path` and `url` are null after the cluster's secret was replaced; the address still works.
-    """
+    """`path` and `url` are null after the cluster's secret was replaced; the address still works."""
     identity = context.identity()
     state = await context.read_state()
     feeds = state.accounts.calendars.get(context.user_of(state, identity).id, {})
     return json_answer(CalendarsView([view_of(context, feed) for feed in feeds.values()]), context.index)
 
 
-@CALLS.delete("/api/v1/me/calendars/{calendar_id}", "Delete a secret address", {204: None})
+@CALLS.delete("/api/v1/me/calendars/{calendar_id}", "Delete a calendar feed", {204: None})
 async def close_feed(context: RequestContext, _: None) -> web.Response:
-    """One address less."""
     feed_id = context.request.match_info["calendar_id"][: MAX_ID_CHARS + 1]
     await submit(context, CloseCalendar(feed_id), EmptyBody())
     return empty_answer(context.index)
@@ -106,7 +102,7 @@ async def close_feed(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/bookings/{booking_id}/calendar",
-    "A booking as a file for calendars",
+    "Download a booking as a calendar file",
     {200: str},
     problems=("booking-not-found",),
     media_type=MEDIA_TYPE,
@@ -126,16 +122,14 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/calendar/{secret}.ics",
-    "The bookings behind a secret address",
+    "Read a calendar feed",
     {200: str},
     access="public",
     problems=("not-found",),
     media_type=MEDIA_TYPE,
 )
 async def read_feed(context: RequestContext, _: None) -> web.Response:
-    """The bookings behind an address.
-
-    RFC 5545, in UTC. `UID` is stable and `SEQUENCE` grows with each change. A personal feed keeps cancelled bookings for 30 days
+    """RFC 5545, in UTC. `UID` is stable and `SEQUENCE` grows with each change. A personal feed keeps cancelled bookings for 30 days
     and past ones for 90. A space's feed covers yesterday and the next 92 days. Each has at most 1,000 events. A blocked user's
     feeds are 404.
     """

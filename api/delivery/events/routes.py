@@ -70,7 +70,7 @@ def _words(name: str) -> Parameter:
 
 @CALLS.get(
     "/api/v1/events",
-    "What has happened: live, or page by page",
+    "Read events, as a stream or in pages",
     {200: EventsView},
     access="optional",
     query=(
@@ -95,7 +95,7 @@ def _words(name: str) -> Parameter:
     streamed=True,
 )
 async def events(context: RequestContext, _: None) -> web.Response:
-    """Events, as a live stream or as a page."""
+    """Returns a page with `after` or `limit`, and otherwise server-sent events."""
     query = context.query
     identity = context.identity_if_given()
     place = await _place_asked_for(context)

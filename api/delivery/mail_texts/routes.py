@@ -25,7 +25,7 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/admin/mail-texts",
-    "What emails say",
+    "List the email templates",
     {200: MailTextsView},
     query=(SPACE,),
     problems=("forbidden", "unknown-space"),
@@ -52,7 +52,7 @@ async def mail_texts(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.put(
     "/api/v1/admin/mail-texts",
-    "Write an email in your own words, or in the usual ones again",
+    "Customise or reset an email template",
     {204: None},
     body=MailTextBody,
     problems=("forbidden", "unknown-space", "no-room"),
@@ -68,7 +68,7 @@ async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Resp
 
 @CALLS.post(
     "/api/v1/admin/mail-texts/preview",
-    "See an email before it is used",
+    "Preview an email template",
     {200: MailPreviewView},
     body=MailTextBody,
     keyed=False,

@@ -48,7 +48,7 @@ class DeviceBody(Body, frozen=True):
 CALLS = Routes()
 
 
-@CALLS.get("/api/v1/me/devices", "Browsers that notify me", {200: DevicesView})
+@CALLS.get("/api/v1/me/devices", "List my push subscriptions", {200: DevicesView})
 async def get_devices(context: RequestContext, _: None) -> web.Response:
     """`public_key` is the Web Push `applicationServerKey`; it is null unless `public_url` uses HTTPS."""
     identity = context.identity()
@@ -70,7 +70,7 @@ def devices_of(state: State, user_id: str) -> list[DeviceView]:
 
 @CALLS.post(
     "/api/v1/me/devices",
-    "Let a browser notify me",
+    "Add a push subscription",
     {201: DeviceView},
     body=DeviceBody,
     problems=("no-push", "no-room"),
@@ -106,7 +106,7 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
     return json_answer(DeviceView(name, body.endpoint, body.language), outcome.index, status=201)
 
 
-@CALLS.delete("/api/v1/me/devices/{device_id}", "Let a browser notify me no more", {204: None})
+@CALLS.delete("/api/v1/me/devices/{device_id}", "Remove a push subscription", {204: None})
 async def remove_device(context: RequestContext, _: None) -> web.Response:
     command = RemoveDevice(context.request.match_info["device_id"][: MAX_ID_CHARS + 1])
     outcome = await submit(context, command, EmptyBody())

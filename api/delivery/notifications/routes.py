@@ -29,9 +29,8 @@ from deskraft.wire.accounts import NotificationsView
 CALLS = Routes()
 
 
-@CALLS.get("/api/v1/me/notifications", "My email notifications", {200: NotificationsView})
+@CALLS.get("/api/v1/me/notifications", "Get my email notification settings", {200: NotificationsView})
 async def get_notifications(context: RequestContext, _: None) -> web.Response:
-    """My notification settings."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
@@ -40,7 +39,7 @@ async def get_notifications(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.put(
     "/api/v1/me/notifications",
-    "Change my email notifications",
+    "Change my email notification settings",
     {200: NotificationsView},
     body=NotificationsBody,
     problems=(
@@ -60,7 +59,7 @@ async def get_notifications(context: RequestContext, _: None) -> web.Response:
     },
 )
 async def set_notifications(context: RequestContext, body: NotificationsBody) -> web.Response:
-    """Replace my notification settings; another address is mailed a code.
+    """Replaces all settings.
 
     A new address gets only a confirmation code, and sending it again requests another. A null address is deleted. Earlier events
     are not mailed. Codes are limited per user, mailbox and network; case, dots and `+` suffixes do not distinguish mailboxes.
@@ -90,7 +89,6 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
     example={"code": "7K2M9-QX4TD"},
 )
 async def confirm_address(context: RequestContext, body: CodeBody) -> web.Response:
-    """Show the code that was mailed to me."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

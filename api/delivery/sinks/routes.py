@@ -48,9 +48,13 @@ class LettersBody(Body, frozen=True):
 CALLS = Routes()
 
 
-@CALLS.get("/api/v1/admin/sinks", "Where events are delivered to", {200: SinksView}, problems=("forbidden",))
+@CALLS.get(
+    "/api/v1/admin/sinks",
+    "List the sinks that events are delivered to",
+    {200: SinksView},
+    problems=("forbidden",),
+)
 async def sinks(context: RequestContext, _: None) -> web.Response:
-    """All sinks."""
     state, _user = await require_admin(context)
     return json_answer(
         SinksView([sink_view(context, each) for each in state.outbox.sinks.values()]), context.index
@@ -58,10 +62,9 @@ async def sinks(context: RequestContext, _: None) -> web.Response:
 
 
 @CALLS.get(
-    "/api/v1/admin/sinks/{sink_id}", "One sink", {200: SinkView}, problems=("sink-not-found", "forbidden")
+    "/api/v1/admin/sinks/{sink_id}", "Get a sink", {200: SinkView}, problems=("sink-not-found", "forbidden")
 )
 async def sink(context: RequestContext, _: None) -> web.Response:
-    """One sink."""
     state, _user = await require_admin(context)
     return json_answer(sink_view(context, _found(context, state)), context.index)
 
@@ -75,7 +78,7 @@ async def sink(context: RequestContext, _: None) -> web.Response:
     problems=("sink-not-found", "forbidden"),
 )
 async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Deliver nothing until it is resumed."""
+    """Nothing is delivered until it is resumed."""
     return _shown(context, await submit(context, SetSink(_sink_id(context), "paused"), body))
 
 
@@ -88,31 +91,29 @@ async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
     problems=("sink-not-found", "forbidden"),
 )
 async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
-    """Resume from the sink's cursor, after a pause or a 410 response."""
+    """Delivery continues where it stopped, after a pause or a 410 response."""
     return _shown(context, await submit(context, SetSink(_sink_id(context), "active"), body))
 
 
 @CALLS.delete(
     "/api/v1/admin/sinks/{sink_id}",
-    "Remove a sink and all that waits for it",
+    "Remove a sink and its pending events",
     {204: None},
     problems=("forbidden", "sink-not-found"),
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """Forget a sink with all that waits for it."""
     await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
     return empty_answer(context.index)
 
 
 @CALLS.get(
     "/api/v1/admin/sinks/{sink_id}/dead-letters",
-    "Events that a sink did not take",
+    "List a sink's dead letters",
     {200: LettersView},
     query=(LIMIT, CURSOR),
     problems=("sink-not-found", "forbidden"),
 )
 async def letters(context: RequestContext, _: None) -> web.Response:
-    """A page of dead letters."""
     state, _user = await require_admin(context)
     found = _found(context, state)
     after: EventPosition = (-1, 0)
@@ -138,7 +139,7 @@ async def letters(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/admin/sinks/{sink_id}/dead-letters/replay",
-    "Try dead letters again",
+    "Retry dead letters",
     {200: CountView},
     body=LettersBody,
     body_optional=True,
@@ -146,10 +147,7 @@ async def letters(context: RequestContext, _: None) -> web.Response:
     example={"ids": ["1204.0"]},
 )
 async def replay(context: RequestContext, body: LettersBody) -> web.Response:
-    """Try dead letters again.
-
-    Without `ids`, as many as there is room for. An empty list is refused.
-    """
+    """Without `ids`, as many as there is room for. An empty list is refused."""
     return await _to_letters(context, body, lambda places: ReplayLetters(_sink_id(context), places))
 
 
@@ -163,7 +161,6 @@ async def replay(context: RequestContext, body: LettersBody) -> web.Response:
     example={"ids": ["1204.0"]},
 )
 async def drop(context: RequestContext, body: LettersBody) -> web.Response:
-    """Forget dead letters."""
     return await _to_letters(context, body, lambda places: DropLetters(_sink_id(context), places))
 
 

@@ -55,9 +55,10 @@ HOUR_MS = 3_600_000
 CALLS = Routes()
 
 
-@CALLS.get("/api/v1/admin/webhooks", "Webhooks", {200: WebhooksView}, problems=("forbidden",))
+@CALLS.get(
+    "/api/v1/admin/webhooks", "List webhooks, oldest first", {200: WebhooksView}, problems=("forbidden",)
+)
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """All webhooks, the oldest first."""
     state, _user = await require_admin(context)
     views = [
         _view(context, sink, sink.webhook) for sink in state.outbox.sinks.values() if sink.webhook is not None
@@ -67,12 +68,11 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/admin/webhooks/{webhook_id}",
-    "One webhook",
+    "Get a webhook",
     {200: WebhookView},
     problems=("sink-not-found", "forbidden"),
 )
 async def get(context: RequestContext, _: None) -> web.Response:
-    """One webhook."""
     state, _user = await require_admin(context)
     sink, webhook = _found(state, context)
     return json_answer(_view(context, sink, webhook), context.index)
@@ -92,7 +92,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     },
 )
 async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
-    """Deliver events somewhere, from now on.
+    """It receives events from now on.
 
     `types` match whole or up to a dot; `space_ids` excludes events of other spaces or of none. The secret is shown once.
     """
@@ -133,7 +133,6 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     example={"state": "paused"},
 )
 async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Response:
-    """Change, pause or resume a webhook."""
     state, _user = await require_admin(context)
     sink, webhook = _found(state, context)
     command: Command
@@ -162,7 +161,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
 
 @CALLS.post(
     "/api/v1/admin/webhooks/{webhook_id}/rotate",
-    "Change the secret of a webhook",
+    "Rotate the secret of a webhook",
     {200: WebhookWithSecretView},
     body=RotateBody,
     body_optional=True,
@@ -171,7 +170,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
     example={"overlap_hours": 24},
 )
 async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
-    """Another secret; the one so far signs, too, for some hours."""
+    """The old secret also signs for `overlap_hours`."""
     name = await _new_key_name(context)
     command = RotateWebhook(_sink_id(context), name, body.overlap_hours * HOUR_MS)
     outcome = await submit(context, command, body)
@@ -186,10 +185,7 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
     problems=("sink-not-found", "forbidden"),
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
-    """Remove a webhook.
-
-    Its pending events and dead letters are discarded.
-    """
+    """Its pending events and dead letters are discarded."""
     await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
     return empty_answer(context.index)
 
@@ -204,7 +200,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     problems=("sink-not-found", "signing-key-lost", "forbidden"),
 )
 async def test(context: RequestContext, _: EmptyBody) -> web.Response:
-    """Send a test event, whatever the state of the webhook, and return the result."""
+    """Works even while the webhook is paused or disabled, and returns the result."""
     state, _user = await require_admin(context)
     sink, stored = _found(state, context)
     services = context.services

@@ -65,7 +65,7 @@ def _parse_year(text: str) -> int:
 
 @CALLS.post(
     "/api/v1/admin/spaces/{space_id}/closures",
-    "Close a space on many days: those of a table, or public holidays",
+    "Import closed days or public holidays",
     {200: SpaceChangeView},
     body=ClosuresBody,
     max_body_bytes=MAX_IMPORT_BYTES,
@@ -126,7 +126,7 @@ async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Re
 
 @CALLS.get(
     "/api/v1/admin/holidays",
-    "Public holidays of a country, or which countries there are",
+    "List public holidays, regions or countries",
     {200: HolidaysView},
     query=(
         Parameter(

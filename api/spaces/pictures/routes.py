@@ -92,7 +92,7 @@ REVISION = Parameter(
 
 @CALLS.put(
     "/api/v1/admin/spaces/{space_id}/picture",
-    "Lay a picture behind the plan",
+    "Set a floor plan image",
     {204: None},
     body=PictureBody,
     max_body_bytes=MAX_PICTURE_BODY_BYTES,
@@ -193,7 +193,7 @@ async def _command_for(context: RequestContext, state: State, body: PictureBody)
 
 @CALLS.delete(
     "/api/v1/admin/spaces/{space_id}/picture",
-    "Take a picture away from the plan",
+    "Remove a floor plan image",
     {204: None},
     query=(FLOOR,),
     problems=("unknown-space", "forbidden"),
@@ -206,7 +206,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/spaces/{space_id}/picture",
-    "The picture behind the plan",
+    "Get a floor plan image",
     {200: str},
     access="public",
     query=(FLOOR, REVISION),

@@ -104,12 +104,11 @@ CALLS = Routes()
 
 @CALLS.get(
     "/api/v1/admin/spaces",
-    "All spaces, with what is retired",
+    "List all spaces, including retired spaces and seats",
     {200: ManagedSpacesView},
     problems=("forbidden",),
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """All spaces with what is retired."""
     state, _user = await require_admin(context)
     reader_id = context.identity().user_id
     views = [pre_encoded(_managed_view(space, state, reader_id)) async for space in paced_spaces(state)]
@@ -118,12 +117,11 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/admin/spaces/{space_id}",
-    "A space, with what is retired",
+    "Get a space, including its retired seats",
     {200: ManagedSpaceView},
     problems=("not-found", "forbidden"),
 )
 async def get(context: RequestContext, _: None) -> web.Response:
-    """One space with what is retired."""
     state, _user = await require_admin(context)
     space = state.spaces.by_id.get(_space_id(context))
     if space is None:
@@ -150,7 +148,6 @@ async def get(context: RequestContext, _: None) -> web.Response:
     },
 )
 async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
-    """Make a space."""
     _sound_zone(body.timezone, "/timezone")
     if body.id is UNSET:
         await require_admin(context)  # the id is chosen from an up-to-date list
@@ -171,7 +168,7 @@ async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
     example={"name": "Headquarters", "policy": {"horizon_days": 90, "live_bookings": 5}},
 )
 async def revise(context: RequestContext, body: SpaceChangeBody) -> web.Response:
-    """Change a space."""
+    """Omitted fields stay as they are. If bookings are affected, repeat the request with the token from `affected-changed`."""
     zone = body.timezone
     if isinstance(zone, str):
         _sound_zone(zone, "/timezone")
@@ -191,7 +188,7 @@ async def revise(context: RequestContext, body: SpaceChangeBody) -> web.Response
     example={"first": "2026-12-31", "last": "2027-01-01", "reason": "New Year"},
 )
 async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
-    """Close some dates, give them other hours, or the usual ones again.
+    """Closes the dates, gives them special hours, or restores the usual hours.
 
     At most 400 local dates. Earlier settings for them are replaced.
     """
@@ -208,7 +205,6 @@ async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
     example={"id": "N1", "label": "Nook", "zone": "attic", "attributes": ["quiet"], "x": 3, "y": 4},
 )
 async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
-    """Add a seat."""
     if body.id is UNSET:
         await require_admin(context)  # the id is chosen from an up-to-date list, and a refusal shows a name
     space_id = _space_id(context)
@@ -237,7 +233,7 @@ async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
     example={"label": "By the window", "attributes": ["window", "monitor"]},
 )
 async def revise_seat(context: RequestContext, body: SeatChangeBody) -> web.Response:
-    """Change a seat, given by id or name.
+    """The path takes the seat's id or name.
 
     `outages` replaces all outages, widened to whole five minutes. In `fields`, null removes a value.
     """

@@ -41,7 +41,7 @@ _DELETE_PROBLEMS = ("not-found", "in-use", "forbidden", "rules-changed")
     example={"add": [{"label": "Phone booth"}], "change": [{"id": "A1", "zone": "quiet"}]},
 )
 async def change_seats(context: RequestContext, body: SeatChangesBody) -> web.Response:
-    """Add, change, retire and delete seats: all of it or nothing.
+    """All changes apply, or none.
 
     Only seats in the space's `deletable_seats` can be deleted.
     """
@@ -93,7 +93,7 @@ def _changes(body: SeatChangesBody, state: State, space: Space, revision: str) -
     matched=True,
 )
 async def delete_seat(context: RequestContext, _: None) -> web.Response:
-    """Delete a seat, given by id or name. Its id can be used again."""
+    """The path takes the seat's id or name. The id can be used again."""
     space_id, typed = (context.request.match_info[each] for each in ("space_id", "seat_id"))
     base_of = await base_revision(context)
 
@@ -114,7 +114,7 @@ async def delete_seat(context: RequestContext, _: None) -> web.Response:
     matched=True,
 )
 async def delete_space(context: RequestContext, _: None) -> web.Response:
-    """Delete a space with its seats, plan, rules and staff roles. Its id can be used again."""
+    """Also deletes its seats, plan, rules and staff roles. Its id can be used again."""
     space_id = context.request.match_info["space_id"]
     base_of = await base_revision(context)
 

@@ -102,7 +102,7 @@ def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
     compressed=True,
 )
 async def list_spaces(context: RequestContext, _: None) -> web.Response:
-    """All spaces that can be booked, in the order of their making."""
+    """Retired spaces are left out. The oldest comes first."""
     state, reader_id = await _read(context)
     kept = context.services.kept_answers
     closed = {
@@ -144,14 +144,13 @@ def _outages(view: SpaceView) -> Iterator[OutageView]:
 
 @CALLS.get(
     "/api/v1/spaces/{space_id}",
-    "One space",
+    "Get a space",
     {200: SpaceView},
     access="optional",
     with_one_time_password=True,
     problems=("not-found",),
 )
 async def get_space(context: RequestContext, _: None) -> web.Response:
-    """One space."""
     state, reader_id = await _read(context)
     view = space_view(_space_in_path(context, state), state, reader_id)
     return json_answer(view, context.index, extra=(space_etag(view),))
@@ -159,7 +158,7 @@ async def get_space(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/spaces/{space_id}/availability",
-    "Free and taken slots of a day",
+    "Get the free and taken slots of a day",
     {200: AvailabilityView},
     access="optional",
     query=(DATE, WITH_ATTRIBUTES, IN_ZONE, FITTING),
@@ -167,7 +166,7 @@ async def get_space(context: RequestContext, _: None) -> web.Response:
     compressed=True,
 )
 async def availability(context: RequestContext, _: None) -> web.Response:
-    """A day of a space, seat by seat and slot by slot."""
+    """Returns a state for each seat and slot. With a token, it also shows the caller's bookings and limits."""
     state, reader_id = await _read(context)
     space = _space_in_path(context, state)
     services = context.services
