@@ -42,13 +42,13 @@ class SeatBody(Body, frozen=True):
 
 
 class FavouritesBody(Body, frozen=True):
-    """The seats that I like from now on, the dearest first."""
+    """My favourite seats, in order of preference. Replaces the list."""
 
     seats: Annotated[tuple[SeatBody, ...], Meta(max_length=MAX_FAVOURITES)]
 
 
 class DeputiesBody(Body, frozen=True):
-    """Who may book for me from now on, and move and cancel my bookings."""
+    """Who may book, move and cancel for me. Replaces the list."""
 
     logins: Annotated[tuple[Name, ...], Meta(max_length=MAX_DEPUTIES, examples=[["bob"]])]
 

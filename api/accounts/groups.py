@@ -25,14 +25,14 @@ Users = Annotated[tuple[Name, ...], Meta(max_length=MAX_GROUP_CHANGES, descripti
 
 
 class GroupBody(Body, frozen=True):
-    """A new group. Its id is for ever, its name is for people."""
+    """A new group. Its id cannot be changed later."""
 
     id: GroupId
     name: Title
 
 
 class GroupNameBody(Body, frozen=True):
-    """Another name."""
+    """The new name."""
 
     name: Title
 

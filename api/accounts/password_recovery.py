@@ -26,13 +26,13 @@ from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK
 
 
 class AskResetBody(Body, frozen=True):
-    """Whose password was forgotten."""
+    """The login whose password was forgotten."""
 
     login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
 
 
 class ResetBody(Body, frozen=True):
-    """The code from the mail, and another password."""
+    """The code from the email, and the new password."""
 
     code: Annotated[str, Meta(max_length=MAX_SECRET_CHARACTERS)]
     new_password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]

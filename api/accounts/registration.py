@@ -60,14 +60,14 @@ Address = Annotated[str, Meta(max_length=MAX_ADDRESS_CHARACTERS, examples=["ada@
 class InviteBody(Body, frozen=True, omit_defaults=True):
     """Whom to invite; the body may be left out."""
 
-    role: Annotated[Role, Meta(description="An administrator is invited alone.")] = "user"
+    role: Annotated[Role, Meta(description="An invitation for an administrator has one use.")] = "user"
     groups: Annotated[
-        tuple[GroupId, ...], Meta(max_length=MAX_GROUPS_PER_USER, description="In which they are then.")
+        tuple[GroupId, ...], Meta(max_length=MAX_GROUPS_PER_USER, description="The groups that they join.")
     ] = ()
     uses: Annotated[int, Meta(ge=1, le=MAX_INVITATION_USES, description="How many people can use it.")] = 1
     expires_in_days: Annotated[int, Meta(ge=1, le=MAX_INVITATION_MS // DAY_MS)] = 7
     address: Annotated[
-        Address | None, Meta(description="Where to mail it; null: you pass it on yourself.")
+        Address | None, Meta(description="Where to email it; null if you share the link yourself.")
     ] = None
     language: Annotated[Language, Meta(description="Of the mail.")] = "en"
     display_name: DisplayName | None = None
@@ -78,7 +78,7 @@ class InviteBody(Body, frozen=True, omit_defaults=True):
 
 
 class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
-    """Where somebody without an account reads mail."""
+    """The email address of somebody who wants an account."""
 
     address: Address
     language: Language = "en"

@@ -64,7 +64,7 @@ class ProviderBody(Body, frozen=True, omit_defaults=True):
         str, Meta(max_length=200, description="Its members are administrators, and others are not.")
     ] = ""
     required_group: Annotated[
-        str, Meta(max_length=200, description="Whoever is not in it is deactivated.")
+        str, Meta(max_length=200, description="Users who are not in it are deactivated.")
     ] = ""
     groups: Annotated[
         dict[str, Text],
@@ -85,7 +85,7 @@ class ProviderBody(Body, frozen=True, omit_defaults=True):
 
 
 class BreakGlassBody(Body, frozen=True):
-    """The administrators who alone may log in by password; none: everybody may."""
+    """The only administrators who may log in by password. If the list is empty, everybody may."""
 
     logins: Annotated[tuple[Text, ...], Meta(max_length=MAX_BREAK_GLASS)]
 
@@ -95,7 +95,7 @@ class AdmitBody(Body, frozen=True, omit_defaults=True):
 
     login: Text
     existing: Annotated[
-        bool, Meta(description="Hand over the account that has this login, instead of making one.")
+        bool, Meta(description="Link the existing account with this login, instead of creating one.")
     ] = False
 
 

@@ -25,7 +25,7 @@ from deskraft.wire.bookings import BasketView
 
 
 class BasketBody(Body, frozen=True):
-    """Places of any spaces."""
+    """Seats and times to book together, in any spaces."""
 
     items: Annotated[list[WishBody], Meta(min_length=1, max_length=MAX_BASKET_ITEMS)]
 

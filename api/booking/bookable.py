@@ -41,8 +41,8 @@ def _id(name: str, description: str) -> Parameter:
 
 FOR_WHAT = (
     _flag("here", "The running slot counts too. Book such a suggestion with `here`."),
-    _id("user_id", "By the limits of this person, for staff and their deputies."),
-    _flag("guest", "By the limits of a guest, for staff."),
+    _id("user_id", "Apply this user's limits. For staff and the user's deputies."),
+    _flag("guest", "Apply a guest's limits. For staff."),
     _id("booking_id", "Other seats to which this booking can move."),
     _flag("explain", "When a rule forbids that time, answer with its refusal instead of an empty list."),
 )

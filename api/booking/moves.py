@@ -30,7 +30,7 @@ from deskraft.wire.fields import Instant
 
 
 class MoveBody(Body, frozen=True, omit_defaults=True):
-    """Where to. What is left out stays as it is."""
+    """The new seat, time or length. Omitted fields stay as they are."""
 
     seat_id: Annotated[Name | None, Meta(description="Another seat of the same space.")] = None
     starts_at: Instant | None = None

@@ -78,7 +78,7 @@ def _parse_part(text: str) -> str:
 
 TIME = Parameter(
     "time",
-    "When it begins, by the clocks of the space.",
+    "The start, in the space's local time.",
     {"type": "string", "examples": ["10:00"]},
     _parse_clock,
 )
@@ -105,7 +105,7 @@ def _parse_login(text: str) -> str:
 
 NEAR = Parameter(
     "near",
-    "The login of somebody who shows me where they sit. If they are in then, the nearest seats come first.",
+    "The login of somebody who shares their location with me. If they are in then, the nearest seats come first.",
     {"type": "string", "minLength": 1, "examples": ["bob"]},
     _parse_login,
 )

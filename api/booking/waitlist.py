@@ -38,7 +38,7 @@ WAITLIST_PATH = "/api/v1/waitlist/"
 
 
 class JoinBody(Body, frozen=True, omit_defaults=True):
-    """A place to wait for."""
+    """The seat and time to wait for."""
 
     space_id: Name
     seat_id: Annotated[Name | None, Meta(description="Left out: any seat of the space.")] = None
@@ -46,7 +46,7 @@ class JoinBody(Body, frozen=True, omit_defaults=True):
         Attributes, Meta(description="Without `seat_id`: only seats that have all of these.")
     ] = ()
     fields: Annotated[
-        Conditions, Meta(description="Without `seat_id`: only seats of which all of this is so.")
+        Conditions, Meta(description="Without `seat_id`: only seats that meet all these conditions.")
     ] = ()
     starts_at: Instant | None = None
     date: LocalDate | None = None

@@ -28,7 +28,7 @@ DEFAULT_AGE_DAYS = 90
 
 
 class RotateKeyBody(Body, frozen=True):
-    """What is left out stays as it is; for the first key that is EdDSA and 90 days. `revoke`: earlier keys of the ring verify no longer."""
+    """Omitted fields stay as they are; the first key defaults to EdDSA and 90 days. `revoke` invalidates all earlier keys."""
 
     algorithm: Algorithm | None = None
     max_age_days: Annotated[int, Meta(ge=0, le=MAX_SIGNING_AGE_MS // DAY_MS)] | None = None

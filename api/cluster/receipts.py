@@ -42,7 +42,7 @@ def _parse_as_of(text: str) -> int:
 
 AS_OF = Parameter(
     "as_of",
-    "A log index: answer as things stood when that entry had been applied, and the next had not.",
+    "Answer as of this log index.",
     {"type": "integer", "minimum": 0},
     _parse_as_of,
 )

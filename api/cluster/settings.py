@@ -35,7 +35,7 @@ from deskraft.wire.cluster import BackupScheduleView, SettingsView
 
 
 class BackupScheduleBody(Struct, frozen=True, forbid_unknown_fields=True):
-    """A backup every so many minutes into a folder, where the newest are kept."""
+    """The schedule of backups: their interval, their folder, and how many are kept."""
 
     every_minutes: Annotated[int, Meta(ge=MIN_BACKUP_MINUTES, le=MAX_BACKUP_MINUTES)]
     keep: Annotated[int, Meta(ge=1, le=MAX_BACKUPS_KEPT, description="How many are kept there.")]
@@ -44,7 +44,7 @@ class BackupScheduleBody(Struct, frozen=True, forbid_unknown_fields=True):
         Meta(
             pattern=LOCATION_PATTERN,
             max_length=MAX_BACKUP_FOLDER_CHARS,
-            description="An absolute path on whichever node leads, or `s3://bucket/prefix`.",
+            description="An absolute path on the current leader, or `s3://bucket/prefix`.",
         ),
     ]
 
@@ -57,7 +57,8 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
 
     backups: BackupScheduleBody | UnsetType | None = UNSET
     registration: Annotated[
-        Registration | UnsetType, Meta(description="Who may make an account; `domain`: who reads mail there.")
+        Registration | UnsetType,
+        Meta(description="Who may register; `domain` means people with an address in `mail_domains`."),
     ] = UNSET
     mail_domains: Annotated[tuple[MailDomain, ...], Meta(max_length=MAX_MAIL_DOMAINS)] | UnsetType = UNSET
     registrations_per_network: (
@@ -76,7 +77,7 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
         | UnsetType
     ) = UNSET
     confirm_by_mail: Annotated[
-        bool | UnsetType, Meta(description="Also where anybody may, they confirm an address first.")
+        bool | UnsetType, Meta(description="Require a confirmed email address even if registration is open.")
     ] = UNSET
 
 

@@ -201,13 +201,13 @@ CONSISTENCY = choice(
 )
 LIMIT = Parameter(
     "limit",
-    "How many items at most.",
+    "The maximum number of items.",
     {"type": "integer", "minimum": 1, "maximum": MAX_LIMIT, "default": DEFAULT_LIMIT},
     _parse_limit,
 )
 CURSOR = Parameter(
     "cursor",
-    "`next` of the page before.",
+    "The `next` cursor of the previous page.",
     {"type": "string", "maxLength": MAX_CURSOR_CHARACTERS},
     _parse_cursor,
 )
@@ -218,9 +218,9 @@ SPACE = Parameter(
     {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
     _parse_space,
 )
-FROM = day_parameter("from", "Only what begins on this day of its space or later.", required=False)
-TO = day_parameter("to", "Only what begins on this day of its space or earlier.", required=False)
-WHEN = choice("when", ("upcoming", "past"), "Whether the booking's end is still to come.")
+FROM = day_parameter("from", "Only items that begin on or after this local date.", required=False)
+TO = day_parameter("to", "Only items that begin on or before this local date.", required=False)
+WHEN = choice("when", ("upcoming", "past"), "`upcoming` has not ended yet; `past` has.")
 STATUS = choice(
     "status",
     ("confirmed", "cancelled", "completed", "released", "requested", "declined"),

@@ -52,7 +52,7 @@ _HEADERS: dict[str, dict[str, Any]] = {
         "schema": {"type": "string", "format": "uuid"},
     },
     "ETag": {
-        "description": "Names these bytes, for `If-None-Match`; of one resource it begins with the revision, for `If-Match`.",
+        "description": "For `If-None-Match`. That of a single resource begins with its revision, and also works in `If-Match`.",
         "schema": {"type": "string", "pattern": '^(W/)?"[0-9a-f.-]{1,64}"$'},
     },
     "Link": {
@@ -60,15 +60,15 @@ _HEADERS: dict[str, dict[str, Any]] = {
         "schema": {"type": "string"},
     },
     "Location": {
-        "description": "The address of what was made, or where to go next.",
+        "description": "The URL of the new resource, or of the redirect.",
         "schema": {"type": "string"},
     },
     "Retry-After": {
-        "description": "Seconds after which asking again may help.",
+        "description": "Seconds to wait before retrying.",
         "schema": {"type": "integer", "minimum": 1},
     },
     "WWW-Authenticate": {
-        "description": "How to say who one is.",
+        "description": "The authentication scheme.",
         "required": True,
         "schema": {"type": "string", "enum": ["Bearer"]},
     },
@@ -77,9 +77,9 @@ _HEADERS: dict[str, dict[str, Any]] = {
         "required": True,
         "schema": {"type": "string"},
     },
-    "Set-Cookie": {"description": "What the browser keeps or forgets.", "schema": {"type": "string"}},
+    "Set-Cookie": {"description": "Sets or clears a cookie.", "schema": {"type": "string"}},
     "Sunset": {
-        "description": "From when on it may be gone (RFC 8594).",
+        "description": "When the endpoint may be removed (RFC 8594).",
         "required": True,
         "schema": {"type": "string"},
     },
@@ -109,7 +109,7 @@ def document(calls: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
                 f"`{OPEN_ENUM}` lists the words known today: accept others too."
             ),
         },
-        "servers": [{"url": "/", "description": "The node that is asked; any of them will do."}],
+        "servers": [{"url": "/", "description": "Any node of the cluster."}],
         "paths": paths,
         "components": {
             "schemas": components,
@@ -247,7 +247,7 @@ def _responses(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any
         responses[str(status)] = answer
     if call.tagged:
         responses["304"] = {
-            "description": "The same as what `If-None-Match` names.", "headers": _headers(call, "ETag"),
+            "description": "Not modified.", "headers": _headers(call, "ETag"),
         }  # fmt: skip
     for status, codes in sorted(problems_of(call).items()):
         named = ["Retry-After"] if any(problems.KINDS[code].retry for code in codes) else []

@@ -23,7 +23,7 @@ def _parse_after(text: str) -> int:
 
 AFTER = Parameter(
     "after",
-    "`number` of the last record that one has; only newer ones.",
+    "Only records with a `number` above this.",
     {"type": "integer", "minimum": 0, "maximum": 10**_MAX_CURSOR_DIGITS - 1, "default": 0},
     _parse_after,
 )

@@ -40,12 +40,15 @@ class KioskBody(Body, frozen=True, omit_defaults=True):
     name: Annotated[
         str,
         Meta(
-            max_length=MAX_KIOSK_NAME_CHARS, pattern=r"\S", description="Where it hangs.", examples=["Lobby"]
+            max_length=MAX_KIOSK_NAME_CHARS,
+            pattern=r"\S",
+            description="Its location, such as Lobby.",
+            examples=["Lobby"],
         ),
     ]
     seat_id: Annotated[Name | None, Meta(description="The one seat that it shows; null: all of them.")] = None
     initials: Annotated[
-        bool, Meta(description="Whether it shows those of who sits there. For administrators to allow.")
+        bool, Meta(description="Show people's initials. Only administrators can allow it.")
     ] = False
 
 

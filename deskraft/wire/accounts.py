@@ -46,7 +46,7 @@ class MeView(UserView, frozen=True):
 
 
 class TokensView(Struct, frozen=True, omit_defaults=True):
-    """What a log-in gives; a refresh gives no `device_token`."""
+    """The tokens of a session. A refresh returns no `device_token`."""
 
     access_token: str
     token_type: Literal["Bearer"]
@@ -56,7 +56,7 @@ class TokensView(Struct, frozen=True, omit_defaults=True):
 
 
 class PageTokenView(Struct, frozen=True):
-    """What a page gets: a token for its memory. Nothing that lasts: that is in the cookie."""
+    """A short-lived access token for the page. The session itself stays in the cookie."""
 
     access_token: str
     token_type: Literal["Bearer"]
@@ -77,8 +77,9 @@ class ChallengeView(Struct, frozen=True):
 
 
 class AccessTokenView(Struct, frozen=True):
-    """By which a program acts for somebody, as far as `scopes` go. `used_at`: when last, to the day; null: never. With `space_ids` it is
-    for those spaces only.
+    """An access token, with which a program acts for a user within its `scopes`.
+
+    `used_at` is the day of its last use, or null. `space_ids` limits it to those spaces.
     """
 
     id: str
@@ -91,7 +92,7 @@ class AccessTokenView(Struct, frozen=True):
 
 
 class NewAccessTokenView(AccessTokenView, frozen=True):
-    """The same with the `token` itself, which is shown this once."""
+    """A new access token. `token` is shown only this once."""
 
     token: str
 
@@ -123,7 +124,7 @@ class ServiceAccountsView(Struct, frozen=True):
 
 
 class AccessTokensView(Struct, frozen=True):
-    """The access tokens of somebody, oldest first."""
+    """A user's access tokens, oldest first."""
 
     items: list[AccessTokenView]
 
@@ -144,10 +145,10 @@ class AuthOptionsView(Struct, frozen=True):
 
 
 class InvitationView(Struct, frozen=True):
-    """Whoever has the `code` can make an account with this role in these groups, `uses_left` times. `url` is a page that does so.
+    """An invitation. Its `code` can create `uses_left` accounts with this role and these groups, and `url` is the page for that.
 
-    Both are null for one that was mailed, to `address`, and when the members' secret has been changed since. A list shows them only
-    after step-up, and never to an access token. `by` is the login of who invites.
+    Both are null if it was emailed to `address`, or if the cluster secret has changed since. A list shows them only after a step-up, and
+    never to an access token. `by` is the inviter's login.
     """
 
     id: str
@@ -165,13 +166,13 @@ class InvitationView(Struct, frozen=True):
 
 
 class InvitationsView(Struct, frozen=True):
-    """The invitations that work, oldest first."""
+    """Valid invitations, oldest first."""
 
     items: list[InvitationView]
 
 
 class SessionView(Struct, frozen=True):
-    """One log-in. `current` is the one that asks. Address, device and provider are those of the log-in; empty: not known, or none."""
+    """A session. `current` marks the caller's. Address, device and provider are those of the log-in, and empty if unknown."""
 
     id: str
     created_at: Instant
@@ -184,34 +185,34 @@ class SessionView(Struct, frozen=True):
 
 
 class SessionsView(Struct, frozen=True):
-    """All log-ins of the user, oldest first."""
+    """The user's sessions, oldest first."""
 
     items: list[SessionView]
 
 
 class OwnPolicyView(Struct, frozen=True):
-    """What somebody may take of a space, instead of what others may."""
+    """A user's own limits in a space, instead of the general ones."""
 
     space_id: str
     policy: PolicyView
 
 
 class BarredView(Struct, frozen=True):
-    """A time for which somebody cannot have a seat."""
+    """A period in which a user cannot book."""
 
     starts_at: Instant
     ends_at: Instant
 
 
 class LimitsView(Struct, frozen=True):
-    """The limits that somebody has of their own."""
+    """A user's own limits."""
 
     policies: list[OwnPolicyView] = []
     barred: BarredView | None = None
 
 
 class ProfileView(Named, frozen=True):
-    """A user as themselves and administrators see them."""
+    """A user's profile, as they and administrators see it."""
 
     id: str
     login: str
@@ -220,7 +221,7 @@ class ProfileView(Named, frozen=True):
     blocked_at: Instant | None
     password_change_needed: bool
     sessions: int
-    staff_of: Annotated[tuple[str, ...], Meta(description="Ids of the spaces whose front desk they tend.")]
+    staff_of: Annotated[tuple[str, ...], Meta(description="Ids of the spaces where they are staff.")]
     groups: list[GroupNameView] = field(default_factory=list)
     limits: LimitsView = LimitsView()
     factors: Annotated[int, Meta(description="How many second factors they have.")] = 0
@@ -246,7 +247,7 @@ class NotificationsView(Struct, frozen=True):
 
 
 class CalendarView(Struct, frozen=True):
-    """A feed. `url` is `path` on the node that was asked; null when the members' secret has been changed since."""
+    """A calendar feed. `url` is `path` on the node that answered; both are null if the cluster secret has changed since."""
 
     id: str
     space_id: str | None
@@ -258,7 +259,7 @@ class CalendarView(Struct, frozen=True):
 
 
 class CalendarsView(Struct, frozen=True):
-    """One's feeds, oldest first."""
+    """The caller's calendar feeds, oldest first."""
 
     items: list[CalendarView]
 
@@ -267,7 +268,7 @@ class DeviceView(Struct, frozen=True):
     """A browser that notifies the user."""
 
     id: str
-    endpoint: Annotated[str, Meta(description="Where the maker of the browser takes messages for it.")]
+    endpoint: Annotated[str, Meta(description="The URL of the browser's push service.")]
     language: str
 
 
@@ -279,8 +280,9 @@ class DevicesView(Struct, frozen=True):
 
 
 class ExportView(Struct, frozen=True):
-    """What the cluster keeps of a user. Bookings come newest first; `next` is the cursor of the following part, which
-    has the rest of them. A series comes with the first of its bookings.
+    """Everything that is stored about a user. Bookings come newest first, and `next` is the cursor for the rest of them.
+
+    A series comes with its first booking.
     """
 
     profile: ProfileView
@@ -314,15 +316,16 @@ class ExportView(Struct, frozen=True):
 
 
 class OneTimePasswordView(Struct, frozen=True):
-    """The password to hand to the user, who can only change it."""
+    """The password to give to the user, who must change it before doing anything else."""
 
     user_id: str
     one_time_password: str
 
 
 class AuditRecordView(Struct, frozen=True):
-    """One administrative act. `id` names the change; logins are those of today, null when there is none any more. `token` is the id of the access
-    token by which it was done; null: the actor was logged in. `token_name` is there until the token ends.
+    """One administrative action. `id` identifies the change. Logins are the current ones, or null for a deleted account.
+
+    `token` is the id of the access token that was used, or null for a session. `token_name` is shown until that token ends.
     """
 
     id: str
@@ -341,7 +344,7 @@ class AuditRecordView(Struct, frozen=True):
 
 
 class AuditView(Struct, frozen=True):
-    """A page of the audit, newest first. `forgotten` is how many older records the cluster no longer keeps."""
+    """A page of the audit log, newest first. `forgotten` counts the older records that are no longer kept."""
 
     items: list[AuditRecordView]
     forgotten: int

@@ -9,17 +9,15 @@ from msgspec import Meta, Struct
 from deskraft.wire.fields import Attribute, Instant, Named, known
 
 Left = Annotated[int | None, Meta(description="How much of `limit` is left, in minutes.")]
-Until = Annotated[Instant | None, Meta(description="From when on it may be tried again.")]
-NextStart = Annotated[
-    Instant | None, Meta(description="The first start for which `limit` does not forbid the same.")
-]
+Until = Annotated[Instant | None, Meta(description="When the same request can succeed.")]
+NextStart = Annotated[Instant | None, Meta(description="The earliest start that `limit` allows.")]
 
 BookingStatus = Annotated[
     str, known("confirmed", "cancelled", "completed", "released", "requested", "declined")
 ]
 SeatUnavailable = Annotated[
     bool,
-    Meta(description="Confirmed, and the seat is out of service then or retired: another one is needed."),
+    Meta(description="The seat is retired or out of service at that time, so the booking needs another."),
 ]
 
 
@@ -37,7 +35,7 @@ class PersonView(Named, frozen=True):
 
 
 class AlternativeView(Struct, frozen=True):
-    """A free place instead of a taken one."""
+    """A free place that can be booked instead of a taken one."""
 
     space_id: str
     seat_id: str
@@ -90,8 +88,9 @@ class RoomOffersView(Struct, frozen=True):
 
 
 class BookingView(Struct, frozen=True):
-    """A booking; `completed` means that it was confirmed and its end is past. What is `requested` holds the seat until staff has approved
-    it, and is `confirmed` then, or `declined`. A guest's has no `user_id`.
+    """A booking. A guest's has no `user_id`.
+
+    `completed` means that it was confirmed and has ended. A `requested` booking holds the seat until it is `confirmed` or `declined`.
     """
 
     id: str
@@ -110,7 +109,7 @@ class BookingView(Struct, frozen=True):
     note: str | None
     seat_unavailable: SeatUnavailable = False
     subject: Annotated[
-        str | None, Meta(description="The title. Null to all but its user and its attendees.")
+        str | None, Meta(description="The title. Null for everybody but the owner and attendees.")
     ] = None
     check_in_by: Annotated[
         Instant | None,
@@ -123,7 +122,7 @@ class BookingView(Struct, frozen=True):
         list[AttendeeView], Meta(description="Of a room booking. The list is kept for a month after it.")
     ] = []
     organiser: Annotated[
-        PersonView | None, Meta(description="Set when the reader is an attendee: whose booking it is.")
+        PersonView | None, Meta(description="The booking's owner, if the reader is an attendee.")
     ] = None
 
 
@@ -141,7 +140,7 @@ class BasketView(Struct, frozen=True):
 
 
 class StepView(Struct, frozen=True):
-    """One line of a booking's history, with the place that the booking had from then on."""
+    """One change in a booking's history, with its seat and time after that change."""
 
     kind: Annotated[
         str,
@@ -160,17 +159,19 @@ class StepView(Struct, frozen=True):
         ),
     ]
     at: Instant
-    by_user_id: Annotated[str | None, Meta(description="null: time did it.")]
+    by_user_id: Annotated[str | None, Meta(description="Null for an automatic change.")]
     reason: str | None
     space_id: str
     seat_id: str
     starts_at: Instant
     ends_at: Instant
-    revision: Annotated[str | None, Meta(description="null: not known any more, or no change of the record.")]
+    revision: Annotated[
+        str | None, Meta(description="Null if it is no longer known, or the record did not change.")
+    ]
 
 
 class StepsView(Struct, frozen=True):
-    """What has become of a booking, oldest first."""
+    """A booking's history, oldest first."""
 
     items: list[StepView]
 
@@ -189,7 +190,7 @@ class OccurrenceView(Struct, frozen=True):
 
 
 class PlannedView(Struct, frozen=True):
-    """What became of each day. `passed_over` are days on which the clocks jump over the time."""
+    """The result for each day of a series. `passed_over` lists days on which that local time does not exist."""
 
     id: str
     rrule: str
@@ -207,7 +208,7 @@ class SeriesView(Struct, frozen=True):
 
 
 class SeriesRecordView(Struct, frozen=True):
-    """A series: what it was made from, and which bookings it made."""
+    """A series: its rule and the ids of its bookings."""
 
     id: str
     rrule: str
@@ -223,7 +224,7 @@ class SeriesPageView(Struct, frozen=True):
 
 
 class MovedView(Struct, frozen=True):
-    """What became of one booking of a series that was to move: it is as it is now, `ok` or why it stayed."""
+    """The result for one booking of a moved series: the booking as it is now, and `ok` or the reason why it stayed."""
 
     code: str
     booking: BookingView
@@ -247,14 +248,14 @@ class SeriesAnsweredView(Struct, frozen=True):
 
 
 class GivenUpView(Struct, frozen=True):
-    """What was cancelled, and what could not be any more."""
+    """The bookings that were cancelled, and those that were kept because it was too late to cancel them."""
 
     cancelled: list[BookingView]
     kept: list[BookingView]
 
 
 class WaitingView(Struct, frozen=True):
-    """A place in a line. `outdated`: it no longer fits the hours of the space."""
+    """A waitlist entry. `outdated` means that it no longer fits the space's hours or fields."""
 
     id: str
     space_id: str
@@ -268,18 +269,19 @@ class WaitingView(Struct, frozen=True):
     created_at: Instant
     revision: str
     attributes: Annotated[tuple[Attribute, ...], Meta(description="What the seat must have.")] = ()
-    fields: Annotated[tuple[str, ...], Meta(description="The same of the own fields of the space.")] = ()
+    fields: Annotated[tuple[str, ...], Meta(description="Conditions on the space's custom seat fields.")] = ()
 
 
 class WaitingsView(Struct, frozen=True):
-    """Everything that a user waits for, or got by waiting and has not begun; the oldest first."""
+    """A user's waitlist entries, oldest first, including promoted ones whose booking has not begun."""
 
     items: list[WaitingView]
 
 
 class SuggestionView(Struct, frozen=True):
-    """A free seat, and what speaks for it: `near`, whom I want to sit near is in that space then; `usual`, the one that I have had most;
-    `favourite`; `last`, the one that I had last.
+    """A free seat, and the reasons to suggest it.
+
+    `near`: close to the requested colleague. `usual`: the caller's most booked seat. `favourite`. `last`: the caller's last seat.
     """
 
     space_id: str
@@ -297,7 +299,7 @@ class SuggestionsView(Struct, frozen=True):
 
 
 class FavouriteView(Struct, frozen=True):
-    """A seat that I like."""
+    """A favourite seat."""
 
     space_id: str
     seat_id: str
@@ -305,13 +307,13 @@ class FavouriteView(Struct, frozen=True):
 
 
 class FavouritesView(Struct, frozen=True):
-    """The seats that I like, the dearest first. What is retired is left out."""
+    """My favourite seats, in order of preference. Retired seats are left out."""
 
     items: list[FavouriteView]
 
 
 class WhoView(Named, frozen=True):
-    """Somebody who lets me see where they sit."""
+    """A person who shares their location with the caller."""
 
     login: str
     seat_id: str
@@ -320,7 +322,7 @@ class WhoView(Named, frozen=True):
 
 
 class WhoIsInView(Struct, frozen=True):
-    """Who is in a space on one local day, of those who let me see it, by seat and time. My own bookings are left out."""
+    """The people in a space on one local day who share their location with the caller, by seat and time. The caller is left out."""
 
     space_id: str
     date: str
@@ -349,7 +351,7 @@ class ColleaguesView(Struct, frozen=True):
 
 
 class CheckInView(Struct, frozen=True):
-    """Whether one has to check in: 0 minutes mean that one has not."""
+    """The check-in rule of a space. With 0 minutes, no check-in is required."""
 
     space_id: str
     grace_minutes: int
@@ -357,7 +359,7 @@ class CheckInView(Struct, frozen=True):
 
 
 class DeskItemView(Struct, frozen=True):
-    """A booking as staff sees it. `user` is null for a guest, and both are for an erased person."""
+    """A booking as staff sees it. `user` is null for a guest; `user` and `guest` are both null for a deleted account."""
 
     id: str
     seat_id: str
@@ -390,7 +392,7 @@ class RequestView(Struct, frozen=True):
 
 
 class RequestsView(Struct, frozen=True):
-    """What waits for an answer in a space, by its start."""
+    """The bookings of a space that await approval, by start."""
 
     space_id: str
     timezone: str

@@ -110,7 +110,7 @@ class PublicClusterView(Struct, frozen=True):
 
 
 class ChangeView(Struct, frozen=True):
-    """The record of members is as it was asked for; `changed` when it was not so before."""
+    """The membership is now as requested. `changed` is false if it already was."""
 
     configuration_index: int
     changed: bool
@@ -123,7 +123,7 @@ class LeaderView(Struct, frozen=True):
 
 
 class UpgradeView(Struct, frozen=True):
-    """The version that the cluster works by, and whether it is held."""
+    """The cluster's active version, and whether upgrades are on hold."""
 
     version: int
     held: bool
@@ -145,7 +145,7 @@ class SnapshotView(Struct, frozen=True):
 
 
 class ReloadView(Struct, frozen=True):
-    """Which settings a node has taken up, and which differ in its file and wait for its next start; by their names in cluster.yml."""
+    """The settings that a node has reloaded, and the changed ones that need a restart, by their names in cluster.yml."""
 
     node_id: str
     changed: list[str]
@@ -153,7 +153,7 @@ class ReloadView(Struct, frozen=True):
 
 
 class BackupScheduleView(Struct, frozen=True):
-    """A backup every so many minutes, by whichever node leads, into that folder, where the newest are kept."""
+    """The schedule of backups. The current leader writes them."""
 
     every_minutes: int
     keep: int
@@ -177,7 +177,7 @@ class SettingsView(Struct, frozen=True):
 
 
 class CertificateView(Struct, frozen=True):
-    """When the certificate of a setting ends: of `tls` for clients, of `peer_tls` for members."""
+    """When a certificate expires: that of `tls` for clients, or of `peer_tls` for members."""
 
     setting: str
     ends_at: Instant
@@ -249,7 +249,7 @@ class DiagnosisView(Struct, frozen=True):
 
 
 class SightingView(Struct, frozen=True):
-    """A change that a node has seen: `member_id` leads `term`, is silent, or is heard (again); null where nobody leads."""
+    """A change that a node has observed: `member_id` leads `term`, stopped responding, or responds again. It is null if nobody leads."""
 
     at: Instant
     kind: Annotated[str, known("started", "leads", "no-leader", "silent", "heard")]
@@ -258,7 +258,7 @@ class SightingView(Struct, frozen=True):
 
 
 class SightingsView(Struct, frozen=True):
-    """What a node has seen happen to its cluster since it started, newest first."""
+    """The cluster events that a node has observed since it started, newest first."""
 
     node_id: str
     items: list[SightingView]

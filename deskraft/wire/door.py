@@ -10,7 +10,7 @@ from deskraft.wire.fields import Instant, known
 
 
 class QrCodeView(Struct, frozen=True):
-    """What a code says, and the code: `path` fills its dark squares in a drawing of `size` × `size`, without a margin."""
+    """A QR code and its content. `path` is the SVG path of its dark squares, in a drawing of `size` × `size` without a margin."""
 
     link: str
     size: int
@@ -18,7 +18,7 @@ class QrCodeView(Struct, frozen=True):
 
 
 class NextView(Struct, frozen=True):
-    """When somebody has the seat; `who` are initials, on screens that may show them."""
+    """The next booking of a seat. `who` holds initials, on kiosks that may show them."""
 
     starts_at: Instant
     ends_at: Instant
@@ -26,7 +26,7 @@ class NextView(Struct, frozen=True):
 
 
 class SeatNowView(Struct, frozen=True):
-    """How a seat is now."""
+    """A seat's current state."""
 
     id: str
     label: str
@@ -37,7 +37,7 @@ class SeatNowView(Struct, frozen=True):
             description="`closed`: the space is, or the seat is out of service. `reserved`: free for groups that the reader is not in."
         ),
     ]
-    until: Annotated[Instant | None, Meta(description="Null: for longer than is looked ahead.")]
+    until: Annotated[Instant | None, Meta(description="Null if nothing changes within two weeks.")]
     who: Annotated[str | None, Meta(description="Initials, on screens that may show them.")]
     next: Annotated[NextView | None, Meta(description="The next booking of today or tomorrow.")]
 
@@ -52,8 +52,10 @@ class NowView(Struct, frozen=True):
 
 
 class KioskView(Struct, frozen=True):
-    """A screen. `link` opens on it what it shows, and the code says the same; both are null when the members' secret has been changed
-    since: then the screen goes on, and another one has to be made to see a link. They are also null for a caller who could not have created it.
+    """A kiosk. Open `link` on the screen, or scan the code.
+
+    Both are null for a caller who could not have created it. They are also null if the cluster secret has changed since; the kiosk then
+    keeps working.
     """
 
     id: str
@@ -73,7 +75,7 @@ class KiosksView(Struct, frozen=True):
 
 
 class KioskNowView(Struct, frozen=True):
-    """What a screen shows. With a `seat_id` it is about that seat alone, which is missing when it was retired."""
+    """What a kiosk shows. With a `seat_id` it covers only that seat, which is missing if it was retired."""
 
     name: str
     seat_id: str | None

@@ -21,9 +21,9 @@ class CloudEventView(Struct, frozen=True):
 
 
 class EventsView(Struct, frozen=True):
-    """A page of the feed. `next` is null when nothing more has happened yet; `position` is how far this page has looked: ask
-    for what comes after it later. `reset`: events after the given place are no longer kept, and the page begins with the
-    oldest that are.
+    """A page of the feed. `next` is null if there are no newer events yet; poll later with `after` set to `position`.
+
+    `reset` means that the requested events are no longer kept, and the page begins with the oldest that are.
     """
 
     items: list[CloudEventView]

@@ -22,7 +22,10 @@ class FactorView(Struct, frozen=True):
 
 
 class FactorsView(Struct, frozen=True):
-    """One's factors, oldest first. `required`: by the policy. `password_needed`: to add one. `passkey_host`: the relying-party id, or null."""
+    """The caller's factors, oldest first.
+
+    `required`: the policy demands one. `password_needed`: adding one needs the password. `passkey_host`: the relying-party id, or null.
+    """
 
     items: list[FactorView]
     recovery_codes_left: int
@@ -41,14 +44,14 @@ class FactorSetupView(Struct, frozen=True, omit_defaults=True):
 
 
 class FactorOptionsView(Struct, frozen=True):
-    """What can be shown besides a recovery code: a code of an app, or a passkey with these PublicKeyCredentialRequestOptionsJSON."""
+    """The factors that can be used besides a recovery code: an app's code, or a passkey with these PublicKeyCredentialRequestOptionsJSON."""
 
     totp: bool
     passkey: dict[str, Any] | None
 
 
 class RecoveryCodesView(Struct, frozen=True):
-    """Shown this once; each works once. Empty when the codes from before stay."""
+    """Single-use recovery codes, shown only this once. Empty if the earlier codes remain valid."""
 
     recovery_codes: list[str]
 

@@ -15,7 +15,7 @@ class GroupNameView(Struct, frozen=True):
 
 
 class GroupView(Struct, frozen=True):
-    """A group, and how many are in it."""
+    """A group and its number of members."""
 
     id: str
     name: str
@@ -23,7 +23,7 @@ class GroupView(Struct, frozen=True):
 
 
 class GroupsView(Struct, frozen=True):
-    """All groups, in the order in which they were made."""
+    """All groups, oldest first."""
 
     items: list[GroupView]
 

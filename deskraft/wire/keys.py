@@ -20,7 +20,10 @@ class SigningKeyView(Struct, frozen=True):
 
 
 class DataKeyView(Struct, frozen=True):
-    """`stale`: not yet wrapped for just the lines of this node's secret file; `lost`: for none of them. `recoverable`: a recovery key opens it."""
+    """A data key. `stale`: it is not yet wrapped for exactly the lines of this node's secret file. `lost`: none of them opens it.
+
+    `recoverable`: a recovery key opens it.
+    """
 
     id: str
     status: Annotated[str, known("current", "stale", "lost")]

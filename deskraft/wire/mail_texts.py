@@ -10,7 +10,7 @@ from deskraft.wire.fields import known
 
 
 class MailTextView(Struct, frozen=True):
-    """One kind of mail in one language. An empty `subject` or `opening` is the usual one."""
+    """The template for one kind of email in one language. An empty `subject` or `opening` means the default."""
 
     language: Annotated[str, known("ru", "en")]
     kind: Annotated[
@@ -35,18 +35,18 @@ class MailTextView(Struct, frozen=True):
 
 
 class MailTextsView(Struct, frozen=True):
-    """The words for bookings in one space, or in all that have none of their own (null)."""
+    """The email templates of one space, or, with null, the defaults for all spaces."""
 
     space_id: str | None
     items: list[MailTextView]
 
 
 class MailPreviewView(Struct, frozen=True):
-    """A mail about a booking that is made up."""
+    """An email about a sample booking."""
 
     subject: str
     text: str
-    html: Annotated[str, Meta(description="The same as a page that fetches nothing.")]
+    html: Annotated[str, Meta(description="The same as self-contained HTML.")]
 
 
 class MailTestView(Struct, frozen=True):

@@ -16,7 +16,7 @@ Amount = int | float
 
 
 class LotView(Struct, frozen=True):
-    """A part of a balance, and the last date on which it can be spent; null: any."""
+    """A part of a balance, and the last date on which it can be spent; null if it does not expire."""
 
     amount: Amount
     expires_on: str | None

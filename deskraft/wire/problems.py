@@ -12,14 +12,14 @@ from deskraft.wire.groups import GroupNameView
 
 
 class FieldErrorView(Struct, frozen=True):
-    """What is wrong at one place of the body."""
+    """An error in one field of the body."""
 
     pointer: str
     detail: str
 
 
 class PlacedView(Struct, frozen=True):
-    """What would have become of one of several wishes: `ok`, or the code of its refusal, with free places instead."""
+    """The result for one item of a refused request: `ok`, or an error code with free alternatives."""
 
     code: str
     alternatives: list[AlternativeView]
@@ -30,9 +30,7 @@ class PlacedView(Struct, frozen=True):
 
 
 class AffectedView(Struct, frozen=True):
-    """Accepted bookings that a change of a space or seat touches: how many, the token that names this list of them, and
-    the first of them as of the log index.
-    """
+    """The bookings that a change of a space or seat affects: their number, a token for this list, and the first of them at that log index."""
 
     count: int
     token: str
@@ -41,12 +39,12 @@ class AffectedView(Struct, frozen=True):
 
 
 class LineView(Struct, frozen=True):
-    """What is wrong on one line of a table."""
+    """An error or warning about one line of a table."""
 
     line: Annotated[int, Meta(description="Of the file, counted from 1.")]
     code: str
     detail: str
-    value: Annotated[str, Meta(description="What stands there, or is missing.")] = ""
+    value: Annotated[str, Meta(description="The value that is wrong or missing.")] = ""
     column: Annotated[
         str, Meta(description="Its heading in the file; `#3` for the third column if it has none.")
     ] = ""
@@ -83,23 +81,23 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     detail: str
     errors: list[FieldErrorView] = []
     alternatives: list[AlternativeView] = []
-    limit: Annotated[
-        int | None, Meta(description="The limit of the space's policy that the refusal rests on.")
-    ] = None
-    affected: Annotated[AffectedView | None, Meta(description="The bookings that a change would touch.")] = (
+    limit: Annotated[int | None, Meta(description="The limit that the request would exceed.")] = None
+    affected: Annotated[AffectedView | None, Meta(description="The bookings that a change would affect.")] = (
         None
     )
     items: list[PlacedView] = []
-    lines: Annotated[list[LineView], Meta(description="What is wrong in a table, the first of it.")] = []
-    parameter: Annotated[str, Meta(description="The parameter or header that is meant.")] = ""
-    incident: Annotated[str, Meta(description="Under which name the node has logged what happened.")] = ""
+    lines: Annotated[list[LineView], Meta(description="The first errors in a table.")] = []
+    parameter: Annotated[str, Meta(description="The invalid parameter or header.")] = ""
+    incident: Annotated[str, Meta(description="The id of the error in the node's log.")] = ""
     until: Until = None
     left: Left = None
     next_start: NextStart = None
-    groups: Annotated[list[GroupNameView], Meta(description="Whose the seat is, until then.")] = []
+    groups: Annotated[
+        list[GroupNameView], Meta(description="The groups for which the seat is reserved.")
+    ] = []
     newest: Annotated[int | None, Meta(description="The newest index that the node knows.")] = None
     oldest: Annotated[int | None, Meta(description="The oldest index that the node remembers.")] = None
     challenge: Annotated[str, Meta(description="Of the proof of work that is needed.")] = ""
-    bits: Annotated[int, Meta(description="With how many zero bits its hash has to begin.")] = 0
-    ticket: Annotated[str, Meta(description="With which a log-in goes on to its second factor.")] = ""
+    bits: Annotated[int, Meta(description="The number of leading zero bits that its hash needs.")] = 0
+    ticket: Annotated[str, Meta(description="Send it with the second factor to finish the log-in.")] = ""
     reading: Annotated[ReadingView | None, Meta(description="How a refused table was read.")] = None

@@ -59,7 +59,7 @@ class ChainHeadView(Struct, frozen=True):
 
 
 class SecurityReceiptView(Struct, frozen=True):
-    """Where each chain ended at a time. Whoever keeps it can later show that nothing before was changed."""
+    """The head of each chain at one time. Keep it to prove later that no earlier record was changed."""
 
     at: Instant
     heads: list[ChainHeadView]

@@ -14,8 +14,9 @@ SinkState = Annotated[str, known("active", "paused", "disabled")]
 
 
 class SinkView(Struct, frozen=True):
-    """A sink. `cursor` is the last event that needs no more looking at; `behind` how many came after it; `troubled_since` since when it does
-    not answer. `next_attempt_at` is of what is held back; `url` of a webhook.
+    """A sink. `cursor` is the last processed event, and `behind` counts the events after it.
+
+    `troubled_since` is when it became unavailable. `next_attempt_at` is the next retry. Only a webhook has a `url`.
     """
 
     id: str
@@ -37,13 +38,13 @@ class SinkView(Struct, frozen=True):
 
 
 class SinksView(Struct, frozen=True):
-    """All sinks, in the order in which they came."""
+    """All sinks, oldest first."""
 
     items: list[SinkView]
 
 
 class LetterView(Struct, frozen=True):
-    """A dead letter: the event as it would have been sent, and why it was not taken."""
+    """A dead letter: the event, and why it was not delivered."""
 
     id: str
     attempts: int
@@ -60,6 +61,6 @@ class LettersView(Struct, frozen=True):
 
 
 class CountView(Struct, frozen=True):
-    """How many dead letters it was done to."""
+    """How many dead letters were affected."""
 
     count: int

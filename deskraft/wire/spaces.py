@@ -86,8 +86,9 @@ class AvailabilityView(Struct, frozen=True):
 
 
 class SeatHistoryView(Struct, frozen=True):
-    """When a seat was taken on a local day, as of a log index; bookings that join are one piece. `digest` is that of the index,
-    null when the node has forgotten it.
+    """When a seat was taken on a local day, as of a log index. Adjacent bookings are merged.
+
+    `digest` is the digest at that index, or null if the node no longer has it.
     """
 
     space_id: str
@@ -159,7 +160,7 @@ class SpecialDaysView(Struct, frozen=True):
 
 
 class DayPartView(Struct, frozen=True):
-    """A part of the day that people take as one; local times."""
+    """A named part of the day that can be booked as a whole, in local time."""
 
     name: str
     starts: Clock
@@ -167,21 +168,37 @@ class DayPartView(Struct, frozen=True):
 
 
 class PolicyView(Struct, frozen=True):
-    """What users may take; null: no such limit. Administrators are above it."""
+    """Booking limits; null means no limit. They do not bind administrators."""
 
     horizon_days: Annotated[int | None, Meta(description="How far ahead a booking may begin.")]
-    longest_minutes: Annotated[int | None, Meta(description="Of one booking.")]
-    live_bookings: Annotated[int | None, Meta(description="Of a user, not over yet.")]
-    daily_bookings: Annotated[int | None, Meta(description="Of a user, beginning on one local day.")]
+    longest_minutes: Annotated[int | None, Meta(description="The maximum length of a booking.")]
+    live_bookings: Annotated[
+        int | None, Meta(description="The maximum number of a user's upcoming bookings.")
+    ]
+    daily_bookings: Annotated[
+        int | None, Meta(description="The maximum number of a user's bookings that begin on one local day.")
+    ]
     one_seat_at_a_time: bool
-    cancel_cutoff_minutes: Annotated[int | None, Meta(description="Before the start, when cancelling ends.")]
-    gap_minutes: Annotated[int | None, Meta(description="Between two bookings of a user.")] = None
-    notice_minutes: Annotated[int | None, Meta(description="Before the start, when booking ends.")] = None
-    daily_minutes: Annotated[int | None, Meta(description="Of a user, beginning on one local day.")] = None
-    weekly_minutes: Annotated[int | None, Meta(description="The same, from Monday to Sunday.")] = None
-    monthly_minutes: Annotated[int | None, Meta(description="The same, in a month of the calendar.")] = None
+    cancel_cutoff_minutes: Annotated[
+        int | None, Meta(description="How long before its start a booking can last be cancelled.")
+    ]
+    gap_minutes: Annotated[
+        int | None, Meta(description="The minimum time between two bookings of a user.")
+    ] = None
+    notice_minutes: Annotated[
+        int | None, Meta(description="How long before its start a booking must be made.")
+    ] = None
+    daily_minutes: Annotated[
+        int | None, Meta(description="The maximum booked time of a user on one local day.")
+    ] = None
+    weekly_minutes: Annotated[
+        int | None, Meta(description="The maximum booked time of a user from Monday to Sunday.")
+    ] = None
+    monthly_minutes: Annotated[
+        int | None, Meta(description="The maximum booked time of a user in a calendar month.")
+    ] = None
     one_seat_everywhere: Annotated[
-        bool, Meta(description="Who sits here sits in no other space at that time.")
+        bool, Meta(description="A booking here excludes simultaneous ones in other spaces.")
     ] = False
     approval_minutes: Annotated[
         int | None, Meta(description="Staff has to approve bookings within that time.")
@@ -196,9 +213,9 @@ class ZoneRulesView(Struct, frozen=True):
     groups: list[GroupNameView]
     release_minutes: Annotated[
         int,
-        Meta(description="Before the start of a booking, from when on everybody may book there; 0: never."),
+        Meta(description="How long before a booking's start the zone opens to everybody; 0: never."),
     ]
-    hidden: Annotated[bool, Meta(description="Who may not book there does not see its seats.")]
+    hidden: Annotated[bool, Meta(description="Its seats are hidden from people who may not book there.")]
     approval_minutes: Annotated[
         int, Meta(description="Staff has to approve bookings there within that time; 0: as in the space.")
     ] = 0
@@ -206,7 +223,7 @@ class ZoneRulesView(Struct, frozen=True):
 
 
 class GroupPolicyView(Struct, frozen=True):
-    """What the members of a group may take of the space, instead of what others may."""
+    """The limits of a group's members in this space. They replace the space's policy."""
 
     group: GroupNameView
     policy: PolicyView
@@ -223,7 +240,7 @@ class SeatFieldView(Struct, frozen=True):
 
 
 class OutageView(Struct, frozen=True):
-    """A seat cannot be used for a time."""
+    """A period in which a seat is out of service."""
 
     starts_at: Instant
     ends_at: Instant
@@ -244,8 +261,8 @@ class SeatView(Struct, frozen=True):
         dict[str, bool | int | str],
         Meta(description="By the ids of the `seat_fields` of the space: true, a number, or an option."),
     ] = {}
-    floor: Annotated[str | None, Meta(description="On whose plan it stands.")] = None
-    turn: Annotated[int, Meta(description="How it stands there: clockwise, in degrees.")] = 0
+    floor: Annotated[str | None, Meta(description="The floor whose plan it is on.")] = None
+    turn: Annotated[int, Meta(description="Clockwise rotation on the plan, in degrees.")] = 0
     width: PlanSize = 0
     height: PlanSize = 0
     offset_x: PlanOffset = 0
@@ -255,7 +272,7 @@ class SeatView(Struct, frozen=True):
 
 
 class FloorPictureView(Struct, frozen=True):
-    """A picture behind the plan of a floor: `units` of the plan wide, with its upper left corner at 0, 0. `width` and `height` are pixels."""
+    """A floor plan image. It is `units` wide on the plan, with its upper left corner at 0, 0. `width` and `height` are pixels."""
 
     floor: str | None
     width: int
@@ -287,7 +304,7 @@ class SpaceView(Struct, frozen=True):
     policy: PolicyView
     zone_rules: Annotated[list[ZoneRulesView], Meta(description="All other zones are for everybody.")] = []
     group_policies: Annotated[
-        list[GroupPolicyView], Meta(description="The first counts whose group somebody is in.")
+        list[GroupPolicyView], Meta(description="The first one whose group the user is in applies.")
     ] = []
     day_parts: Annotated[list[DayPartView], Meta(description="What `part` of a booking may name.")] = []
     anonymous: Annotated[bool, Meta(description="Nobody but staff is shown who sits here.")] = False
@@ -299,10 +316,10 @@ class SpaceView(Struct, frozen=True):
         Meta(description="Behind the plans; see `GET /api/v1/spaces/{space_id}/picture`."),
     ] = []
     keep_history_months: Annotated[
-        int, Meta(description="Months after which it is forgotten whose a booking was; 0: never.")
+        int, Meta(description="Months after which bookings are anonymised; 0: never.")
     ] = 0
     room_policy: Annotated[PolicyView | None, Meta(description="For rooms; `policy` is for desks.")] = None
-    room_gap_minutes: Annotated[int, Meta(description="A room stays empty so long between bookings.")] = 0
+    room_gap_minutes: Annotated[int, Meta(description="How long a room stays empty between bookings.")] = 0
 
 
 class SpacesView(Struct, frozen=True):
@@ -313,7 +330,7 @@ class SpacesView(Struct, frozen=True):
 
 
 class ManagedSpaceView(Struct, frozen=True):
-    """A space as its administrators see it: with what is retired."""
+    """A space as administrators see it, including retired seats."""
 
     space: SpaceView
     retired: bool
@@ -322,7 +339,7 @@ class ManagedSpaceView(Struct, frozen=True):
         bool, Meta(description="It was never booked, and nobody waits for a seat in it.")
     ] = False
     deletable_seats: Annotated[
-        list[str], Meta(description="The ids of the seats of which the same is true.")
+        list[str], Meta(description="The ids of seats that were never booked and that nobody waits for.")
     ] = []
 
 
@@ -365,7 +382,7 @@ class SpaceChangeView(Struct, frozen=True):
 
 
 class OccupancyRowView(Struct, frozen=True):
-    """One piece of the report. `share` is taken of open, null when nothing was open. `weekday` is 1 for Monday."""
+    """One row of the report. `share` is booked time over open time, or null if nothing was open. `weekday` is 1 for Monday."""
 
     key: str
     label: str
@@ -390,7 +407,7 @@ class OccupancyView(Struct, frozen=True):
 
 
 class BookingFiguresView(Struct, frozen=True):
-    """One row of the report of bookings. What was cancelled unused or released counts apart, and not in the first three numbers."""
+    """One row of the bookings report. Bookings that were cancelled unused or released are counted separately from the first three numbers."""
 
     key: str
     label: str

@@ -104,7 +104,7 @@ class ApplicantView(Struct, frozen=True):
 
 
 class SsoView(Struct, frozen=True):
-    """`break_glass`: the logins that alone may use a password; none: everybody may."""
+    """The settings of single sign-on. `break_glass` lists the only logins that may use a password; if it is empty, everybody may."""
 
     providers: list[ProviderView]
     break_glass: list[str]
@@ -113,7 +113,7 @@ class SsoView(Struct, frozen=True):
 
 
 class IdentityView(Struct, frozen=True):
-    """Who somebody is at a provider. `by_user`: they linked it, and can undo that. `deactivated`: they lack the required group."""
+    """A user's identity at a provider. `by_user`: they linked it, and can unlink it. `deactivated`: they lack the required group."""
 
     provider: str
     subject: str
@@ -123,7 +123,7 @@ class IdentityView(Struct, frozen=True):
 
 
 class IdentitiesView(Struct, frozen=True):
-    """One's links, oldest first, and all providers that there are."""
+    """The caller's linked identities, oldest first, and all identity providers."""
 
     items: list[IdentityView]
     providers: list[ProviderNameView]
@@ -131,6 +131,6 @@ class IdentitiesView(Struct, frozen=True):
 
 
 class LinkView(Struct, frozen=True):
-    """Where the browser that has this session goes next."""
+    """Where the browser must go next."""
 
     path: str

@@ -26,20 +26,20 @@ class RowView(Struct, frozen=True):
 
 
 class ImportView(Struct, frozen=True):
-    """What became of the rows of a table, or would become of them."""
+    """The result of an import or of its dry run."""
 
     dry_run: bool
     rows: int
     added: int
     changed: int
-    unchanged: Annotated[int, Meta(description="There already, exactly so.")]
+    unchanged: Annotated[int, Meta(description="Rows that are already stored.")]
     skipped: Annotated[
         int, Meta(description="Such as totals, and bookings that have begun or were cancelled.")
     ]
     as_guests: Annotated[int, Meta(description="Bookings of people without an account, under their name.")]
     lines: Annotated[
         list[LineView],
-        Meta(description="Why nothing would be done: what is wrong on which line, the first of it."),
+        Meta(description="The first errors, by line. If there are any, nothing is imported."),
     ]
     reading: ReadingView | None = None
     preview: Annotated[
@@ -48,7 +48,7 @@ class ImportView(Struct, frozen=True):
             description="The first rows of each action, and the last row; after an import, only skipped ones."
         ),
     ] = []
-    warnings: Annotated[list[LineView], Meta(description="What is in the file and is not imported.")] = []
+    warnings: Annotated[list[LineView], Meta(description="Content of the file that is not imported.")] = []
 
 
 class ImportJobView(Struct, frozen=True):

@@ -11,11 +11,12 @@ from deskraft.wire.sinks import SinkState
 
 
 class WebhookView(Struct, frozen=True):
-    """A webhook as administrators see it.
+    """A webhook. `waiting` counts events that await a retry, and `dead_letters` those that have failed for good.
 
-    `waiting` events are held back after a failure, `dead_letters` were given up. `missed` were forgotten by the feed before they could be
-    delivered, `dropped` are dead letters beyond the limit. `troubled_since`: nothing can be delivered, for the reason `why`.
-    `url` ends in `/…` after the host for a session that needs step-up and, if it is that of a chat, for an access token.
+    `missed` counts events that left the feed before delivery, and `dropped` dead letters beyond the limit. Since `troubled_since`
+    nothing could be delivered, for the reason `why`.
+
+    `url` is cut after the host for a session that needs a step-up, and a chat's also for an access token.
     """
 
     id: str
@@ -25,7 +26,7 @@ class WebhookView(Struct, frozen=True):
     space_ids: tuple[str, ...]
     state: SinkState
     created_at: Instant
-    told_through: Annotated[str, Meta(description="The id of the last event that was looked at.")]
+    told_through: Annotated[str, Meta(description="The id of the last processed event.")]
     delivered: int
     waiting: int
     dead_letters: int
@@ -33,7 +34,7 @@ class WebhookView(Struct, frozen=True):
     dropped: int
     troubled_since: Instant | None
     why: str | None
-    old_secret_until: Annotated[Instant | None, Meta(description="Until when the secret before signs, too.")]
+    old_secret_until: Annotated[Instant | None, Meta(description="Until when the old secret also signs.")]
     chat: Annotated[str | None, Meta(description="The chat that it sends lines of text to.")] = None
 
 
@@ -51,7 +52,7 @@ class WebhooksView(Struct, frozen=True):
 
 
 class WebhookTestView(Struct, frozen=True):
-    """What came of a test event."""
+    """The result of a test event."""
 
     delivered: bool
     status: Annotated[int | None, Meta(description="Of the answer; null: there was none.")]

@@ -57,7 +57,7 @@ class FactorLogInBody(ProofBody, frozen=True):
 
 
 class FactorOptionsBody(Body, frozen=True, omit_defaults=True):
-    """Which log-in is meant."""
+    """The log-in whose factors to list."""
 
     ticket: LogInTicket = ""
 

@@ -16,7 +16,7 @@ from deskraft.statemachine.accounts.users.model import EndAllSessions
 
 
 class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):
-    """What ends besides sessions."""
+    """What to revoke besides sessions."""
 
     tokens: Annotated[
         bool, Meta(description="All access tokens, of service accounts too, and links for a new password.")

@@ -24,14 +24,14 @@ class RegisterBody(ProvenBody, frozen=True, omit_defaults=True):
 
 
 class SignInBody(Body, frozen=True):
-    """Who wants to sign in from a page."""
+    """A login and password from the page."""
 
     login: str
     password: Annotated[str, Meta(max_length=1024)]
 
 
 class LoginBody(SignInBody, frozen=True):
-    """Who wants to log in."""
+    """A login and password."""
 
     device_token: Annotated[
         Annotated[str, Meta(max_length=200)] | None,

@@ -81,7 +81,7 @@ audit = logging.getLogger("deskraft.audit")
 
 
 class ProgramCodeBody(Body, frozen=True):
-    """What the browser has brought to the program's port, and the secret whose hash was `challenge`."""
+    """The code that the browser delivered to the program's port, and the verifier whose hash was `challenge`."""
 
     code: Annotated[str, Meta(max_length=32_768)]
     verifier: Annotated[str, Meta(min_length=43, max_length=128)]

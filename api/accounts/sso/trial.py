@@ -37,7 +37,7 @@ class SsoTestBody(Body, frozen=True, omit_defaults=True):
 
 
 class SsoTestCodeBody(Body, frozen=True):
-    """What the browser has brought back."""
+    """The code that the browser brought back."""
 
     code: Annotated[str, Meta(max_length=32_768)]
 

@@ -15,20 +15,20 @@ GivenPassword = Annotated[str, Meta(max_length=1024)]
 
 
 class ChangePasswordBody(Body, frozen=True):
-    """The password so far, and another one."""
+    """The current password and the new one."""
 
     old_password: GivenPassword
     new_password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]
 
 
 class EraseBody(Body, frozen=True):
-    """The password, so that nobody erases an account whose screen was left open. Empty within five minutes of a single sign-on."""
+    """The password, to confirm the deletion. It may be empty within five minutes of a single sign-on."""
 
     password: GivenPassword
 
 
 class StaffBody(Body, frozen=True):
-    """Whose front desk somebody tends from now on."""
+    """The spaces where a user is staff. Replaces the list."""
 
     staff_of: Annotated[
         tuple[Name, ...], Meta(max_length=MAX_SPACES, description="Ids of spaces; none: no longer staff.")
@@ -36,21 +36,21 @@ class StaffBody(Body, frozen=True):
 
 
 class OwnPolicyBody(Body, frozen=True):
-    """What somebody may take of a space, instead of what others may; what is left out has no limit."""
+    """A user's own limits in a space, instead of the general ones. Omitted limits do not apply."""
 
     space_id: Name
     policy: PolicyBody
 
 
 class BarredBody(Body, frozen=True):
-    """A time for which somebody cannot have a seat; it is widened to whole five minutes."""
+    """A period in which a user cannot book. It is widened to multiples of five minutes."""
 
     starts_at: Instant
     ends_at: Instant
 
 
 class LimitsBody(Body, frozen=True, omit_defaults=True):
-    """All limits that somebody has of their own from now on; none: those that others have."""
+    """A user's own limits. They replace the earlier ones; without any, the group's or space's limits apply."""
 
     policies: Annotated[tuple[OwnPolicyBody, ...], Meta(max_length=MAX_OWN_POLICIES)] = ()
     barred: BarredBody | None = None

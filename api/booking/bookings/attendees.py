@@ -34,7 +34,7 @@ GuestLanguage = Annotated[Literal["en", "ru"], Meta(description="Of the emails t
 
 
 class AttendeesBody(Body, frozen=True, omit_defaults=True):
-    """Everybody who is invited from now on."""
+    """The new list of attendees."""
 
     attendees: Attendees
     language: GuestLanguage = "en"

@@ -35,7 +35,7 @@ LocalTime = Annotated[str, Meta(description="Local time, as 10:00.", examples=["
 
 
 class WishBody(Body, frozen=True, omit_defaults=True):
-    """A seat for a time: `starts_at`, or `date` and `time` as the clocks of the space show them."""
+    """A seat and a time: `starts_at`, or the local `date` and `time`."""
 
     space_id: Name
     seat_id: Name

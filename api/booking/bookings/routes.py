@@ -89,13 +89,13 @@ NOTE_PROBLEMS = ("booking-completed", "forbidden", "booking-not-found", "booking
 CANCEL_PROBLEMS = ("booking-not-found", "booking-completed", "booking-cancelled", "too-late-to-cancel")
 OF_WHOM = Parameter(
     "user_id",
-    "Of somebody who lets me book for them, instead of mine.",
+    "List the bookings of this user, whose deputy I am.",
     {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
     lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one matches nothing
 )
 OF_PERSON = Parameter(
     OF_WHOM.name,
-    "Another person's instead of mine: for their deputies, and for staff those in their spaces.",
+    "List this user's instead of mine. For their deputies; staff gets those in its spaces.",
     {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
     lambda text: text[: MAX_NAME_CHARACTERS + 1],
 )

@@ -13,7 +13,7 @@ from deskraft.wire.fields import Instant
 
 
 class ReasonBody(Body, frozen=True, omit_defaults=True):
-    """Why; the body may be left out."""
+    """An optional reason."""
 
     reason: Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="For the history.")] = ""
 
@@ -23,11 +23,11 @@ class NoteBody(Body, frozen=True, omit_defaults=True):
 
     note: Annotated[
         Annotated[str, Meta(max_length=MAX_NOTE_CHARS)] | None,
-        Meta(description="Shown to whose booking it is and to staff."),
+        Meta(description="Visible to the owner, their deputies and staff."),
     ] = None
     subject: Annotated[
         Annotated[str, Meta(max_length=MAX_NOTE_CHARS)] | None,
-        Meta(description="Only whose booking it is writes it; attendees see it too."),
+        Meta(description="Only the owner can change it; attendees see it too."),
     ] = None
 
 
@@ -40,14 +40,13 @@ class GuestBody(Body, frozen=True):
 Subject = Annotated[
     str,
     Meta(
-        max_length=MAX_NOTE_CHARS, description="The title; only attendees see it too. For one's own booking."
+        max_length=MAX_NOTE_CHARS,
+        description="The title, visible only to the owner and attendees. Only for your own booking.",
     ),
 ]
 OtherUser = Annotated[
     Name | None,
-    Meta(
-        description="Another person. For staff of the space, administrators, and who may book for that person."
-    ),
+    Meta(description="Book for this user. For the space's staff, administrators and the user's deputies."),
 ]
 
 
@@ -60,12 +59,12 @@ class ForWhomBody(Body, frozen=True, omit_defaults=True, kw_only=True):
         Meta(description="Instead of `user_id`; for staff and administrators. The name is kept for a month."),
     ] = None
     note: Annotated[
-        str, Meta(max_length=MAX_NOTE_CHARS, description="Shown to whose booking it is and to staff.")
+        str, Meta(max_length=MAX_NOTE_CHARS, description="Visible to the owner, their deputies and staff.")
     ] = ""
     subject: Subject = ""
     here: Annotated[
         bool,
-        Meta(description="One is at the seat: the first slot may have begun, and one is then checked in."),
+        Meta(description="You are at the seat: the first slot may have begun, and you are then checked in."),
     ] = False
     attendees: Attendees = ()
     language: GuestLanguage = "en"

@@ -96,7 +96,7 @@ SERIES_WHEN = choice("when", ("upcoming", "past"), "Whether a booking of it is s
 
 
 class SeriesBody(WishBody, frozen=True, kw_only=True, omit_defaults=True):
-    """The first place, and the rule by which it comes again."""
+    """The first booking of a series, and its recurrence rule."""
 
     rrule: Annotated[
         str,
@@ -119,7 +119,7 @@ class SeriesBody(WishBody, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class RestBody(ReasonBody, frozen=True, omit_defaults=True):
-    """What to give up; the body may be left out."""
+    """Which bookings of the series to cancel; the body is optional."""
 
     from_booking_id: Annotated[
         Name | None, Meta(description="Only this booking and those that begin later.")
@@ -138,7 +138,7 @@ class MoveSeriesBody(Body, frozen=True, omit_defaults=True):
 
 
 class DaysOffBody(ReasonBody, frozen=True, kw_only=True, omit_defaults=True):
-    """Days on which I will not come; each space has its own clocks."""
+    """The days to cancel, local to each space."""
 
     first: LocalDate
     last: Annotated[LocalDate | None, Meta(description="The same as `first` when left out.")] = None

@@ -20,7 +20,7 @@ class AddMemberBody(Body, frozen=True):
 
 
 class ReplaceBody(Body, frozen=True):
-    """Which disk is given up; the body may be left out."""
+    """The disk to revoke; the body is optional."""
 
     incarnation: Annotated[
         Name | None, Meta(description="Nothing is done when the member has another disk by now.")

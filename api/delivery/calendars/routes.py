@@ -46,9 +46,11 @@ _SECRET = re.compile(r"[A-Za-z0-9_-]{43}")
 class CalendarBody(Body, frozen=True, omit_defaults=True):
     """What the feed shows; the body is optional."""
 
-    space_id: Annotated[Name | None, Meta(description="All bookings of a space; null: one's own.")] = None
-    seat_id: Annotated[Name | None, Meta(description="Only those of this seat of it.")] = None
-    names: Annotated[bool, Meta(description="Whose they are. For staff of the space.")] = False
+    space_id: Annotated[
+        Name | None, Meta(description="Show all bookings of this space; null shows your own.")
+    ] = None
+    seat_id: Annotated[Name | None, Meta(description="Show only this seat of the space.")] = None
+    names: Annotated[bool, Meta(description="Include people's names. For the space's staff.")] = False
 
 
 CALLS = Routes()

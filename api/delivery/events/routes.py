@@ -60,11 +60,9 @@ def _words(name: str) -> Parameter:
         return tuple(sorted(words))
 
     if name == "space":
-        description = "Only what happens in these spaces: ids with commas between them."
+        description = "Only events of these spaces, as comma-separated ids."
     else:
-        description = (
-            "Only these types, each whole or as it begins (`deskraft.booking`), with commas between them."
-        )
+        description = "Only these types or prefixes, such as `deskraft.booking`, separated by commas."
     return Parameter(name, description, {"type": "string", "maxLength": MAX_FILTER_CHARACTERS}, parse)
 
 
@@ -76,7 +74,7 @@ def _words(name: str) -> Parameter:
     query=(
         Parameter(
             "after",
-            "A page of what came after this event, as JSON. `0`: from the beginning.",
+            "Return a JSON page of the events after this id; `0` starts at the oldest.",
             {"type": "string", "pattern": "^(0|[0-9]{1,16}\\.[0-9]{1,10})$"},
             _parse_place,
         ),
@@ -85,7 +83,7 @@ def _words(name: str) -> Parameter:
         _words("type"),
         Parameter(
             "last_event_id",
-            "The same as the header `Last-Event-ID`, for a stream that goes on at another node.",
+            "The same as the header `Last-Event-ID`, to resume a stream on another node.",
             {"type": "string", "maxLength": 100},
             str,
         ),

@@ -15,13 +15,13 @@ _BRACES = "`{seat}`, `{space}`, `{when}`, `{reason}` and `{usual}`, the usual se
 
 
 class MailTextBody(Body, frozen=True, omit_defaults=True):
-    """The words for one kind of mail in one language."""
+    """The template for one kind of email in one language."""
 
     language: Language
     kind: TextKind
     space_id: Annotated[
         Name | None,
-        Meta(description="Only for bookings there; else for all spaces that have no words of their own."),
+        Meta(description="For this space only. If omitted, for all spaces without their own template."),
     ] = None
     subject: Annotated[str, Meta(max_length=MAX_MAIL_SUBJECT_CHARS, description=_BRACES)] = ""
     opening: Annotated[str, Meta(max_length=MAX_MAIL_OPENING_CHARS, description=_BRACES)] = ""

@@ -21,22 +21,20 @@ class NotificationsBody(Body, frozen=True):
 
     address: Annotated[
         Annotated[str, Meta(max_length=MAX_ADDRESS_CHARACTERS)] | None,
-        Meta(description="Of mail, in ASCII; null: nothing is mailed.", examples=["ann@example.com"]),
+        Meta(description="An email address in ASCII; null turns emails off.", examples=["ann@example.com"]),
     ]
     language: Language
     kinds: Annotated[
         Annotated[list[Literal[MailKind, MoreKind]], Meta(max_length=len(ALL_KINDS) + len(MORE_KINDS))]
         | None,
-        Meta(
-            description="Each once; left out or null: all about my own bookings, which are neither `colleagues` nor `requests`."
-        ),
+        Meta(description="The topics. If omitted or null, all but `colleagues` and `requests`."),
     ] = None
     remind_minutes: Annotated[
         int, Meta(ge=0, le=MAX_REMIND_MINUTES, description="Before the start of a booking; 0: no reminder.")
     ] = 0
-    monthly_report: Annotated[
-        bool, Meta(description="How the spaces were used whose front desk I tend, once a month.")
-    ] = False
+    monthly_report: Annotated[bool, Meta(description="A monthly report on the spaces where I am staff.")] = (
+        False
+    )
 
 
 class CodeBody(Body, frozen=True):

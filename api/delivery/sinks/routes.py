@@ -40,7 +40,7 @@ EventId = Annotated[str, Meta(pattern=r"^[0-9]{1,15}\.[0-9]{1,9}$")]
 
 
 class LettersBody(Body, frozen=True):
-    """Which dead letters: the ids of their events; all of the sink when left out, and only then."""
+    """The event ids of dead letters. If omitted, all of the sink's dead letters."""
 
     ids: Annotated[tuple[EventId, ...], Meta(min_length=1, max_length=MAX_LETTERS_NAMED)] | UnsetType = UNSET
 

@@ -39,7 +39,7 @@ EventTypes = Annotated[
 ]
 SpaceIds = Annotated[
     tuple[SpaceId, ...],
-    Meta(max_length=MAX_WEBHOOK_TYPES, description="What happens in these spaces alone; none: everything."),
+    Meta(max_length=MAX_WEBHOOK_TYPES, description="Only events of these spaces; if empty, all events."),
 ]
 
 
@@ -72,8 +72,8 @@ class WebhookChangeBody(Body, frozen=True, omit_defaults=True):
 
 
 class RotateBody(Body, frozen=True, omit_defaults=True):
-    """For how long the secret so far signs beside the new one."""
+    """How long the old secret also signs."""
 
     overlap_hours: Annotated[
-        int, Meta(ge=0, le=MAX_OVERLAP_HOURS, description="0: the secret so far ends at once.")
+        int, Meta(ge=0, le=MAX_OVERLAP_HOURS, description="0 revokes the old secret at once.")
     ] = DEFAULT_OVERLAP_HOURS

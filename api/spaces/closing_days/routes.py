@@ -143,7 +143,7 @@ async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Re
         ),
         Parameter(
             "year",
-            "Whose holidays are asked for.",
+            "The year of the holidays.",
             {"type": "integer", "minimum": FIRST_YEAR, "maximum": LAST_YEAR},
             _parse_year,
         ),

@@ -46,9 +46,7 @@ Sheet = Annotated[str, Meta(max_length=100, description="Of a workbook; by defau
 WithHistory = Annotated[
     bool, Meta(description="Also import the bookings that have begun. Nobody is notified of those.")
 ]
-OneSpace = Annotated[
-    Name | None, Meta(description="Whose seats and bookings they are, whatever the table says.")
-]
+OneSpace = Annotated[Name | None, Meta(description="The space to import into, whatever the table says.")]
 Country = Annotated[str, Meta(pattern="^[A-Z]{2}$", description="ISO 3166-1.", examples=["RU"])]
 Region = Annotated[str, Meta(max_length=50, description="ISO 3166-2 without the country.", examples=["BY"])]
 Year = Annotated[int, Meta(ge=2000, le=2100)]

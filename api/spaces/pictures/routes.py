@@ -76,7 +76,7 @@ def _parse_floor(text: str) -> str:
 
 FLOOR = Parameter(
     "floor",
-    "As its seats name it; left out: the floor of those that name none.",
+    "The floor's name; if omitted, the main floor.",
     {"type": "string", "maxLength": MAX_TITLE_CHARACTERS},
     _parse_floor,
 )
@@ -84,7 +84,7 @@ FLOOR = Parameter(
 
 REVISION = Parameter(
     "revision",
-    "That of the picture, as the space returns it: then the answer may be kept for good.",
+    "The image's revision, as the space returns it. With it, the response can be cached indefinitely.",
     {"type": "string", "maxLength": MAX_REVISION_CHARACTERS},
     lambda text: text[: MAX_REVISION_CHARACTERS + 1],  # a longer one is that of no picture
 )

@@ -87,7 +87,7 @@ MAX_SCANNED_SEAT_DAYS = (
 Account = Callable[[], ImportView | None]
 Make = Callable[[State], Command | None]
 
-DRY_RUN = choice("dry_run", ("true", "false"), "`true` only reports what the change would touch.")
+DRY_RUN = choice("dry_run", ("true", "false"), "`true` reports the effect and changes nothing.")
 
 
 _PROBLEMS = ("forbidden", "no-room", "rules-changed")

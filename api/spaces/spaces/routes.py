@@ -76,7 +76,7 @@ IN_ZONE = Parameter(
 
 FITTING = Parameter(
     "fields",
-    "Only seats of which all of this is so, with commas between: the id of a field alone, or with `=`, `>=` or `<=` and a value.",
+    "Comma-separated conditions on custom fields: a field's id, alone or with `=`, `>=` or `<=` and a value.",
     {"type": "string", "examples": ["standing,screen>=27"]},
     _parse_conditions,
 )

@@ -41,9 +41,7 @@ FieldId = Annotated[str, Meta(pattern="^[a-z][a-z0-9_-]{0,31}$", examples=["scre
 Title = Annotated[str, Meta(min_length=1, max_length=MAX_TITLE_CHARACTERS)]
 Option = Annotated[str, Meta(max_length=MAX_TITLE_CHARACTERS, pattern="^[^,]+$", description="No commas.")]
 SlotMinutes = Annotated[int, Meta(ge=5, le=1440, multiple_of=5)]
-Reason = Annotated[
-    str, Meta(max_length=MAX_REASON_CHARS, description="Why; shown to those who are affected.")
-]
+Reason = Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="Shown to the people affected.")]
 Coordinate = Annotated[int, Meta(ge=0, le=MAX_PLACE, description="On the plan, in its own unit.")]
 ReleaseMinutes = Annotated[
     int,
@@ -51,14 +49,14 @@ ReleaseMinutes = Annotated[
         ge=0,
         le=MAX_POLICY,
         multiple_of=5,
-        description="Before the start of a booking, from when on everybody may book there; 0: never.",
+        description="How long before a booking's start the zone opens to everybody; 0: never.",
     ),
 ]
 PolicyNumber = Annotated[int, Meta(ge=0, le=MAX_POLICY, description="0: no such limit.")]
 Floor = Annotated[
-    str, Meta(max_length=MAX_TITLE_CHARACTERS, description="On whose plan it stands.", examples=["2"])
+    str, Meta(max_length=MAX_TITLE_CHARACTERS, description="The floor whose plan it is on.", examples=["2"])
 ]
-Turn = Annotated[int, Meta(ge=0, lt=360, description="How it stands on the plan: clockwise, in degrees.")]
+Turn = Annotated[int, Meta(ge=0, lt=360, description="Clockwise rotation on the plan, in degrees.")]
 PlanSize = Annotated[
     int, Meta(ge=0, le=MAX_PLAN_SIZE, description="In hundredths of the plan's unit; 0: the usual size.")
 ]
@@ -85,13 +83,13 @@ AffectedToken = Annotated[
     str,
     Meta(
         max_length=64,
-        description="The `token` of the list of affected bookings that was looked at; empty: none.",
+        description="The `token` of the list of affected bookings that you reviewed; empty if there is none.",
     ),
 ]
 
 
 class NewSeatBody(Body, frozen=True, omit_defaults=True):
-    """A desk. `label` is what people read on it; its id when left out. Without an `id`, one is derived from the label."""
+    """A new desk or room. `label` is its visible name, by default its id. Without an `id`, one is derived from the label."""
 
     id: SeatId | UnsetType = UNSET
     label: Title | None = None
@@ -152,7 +150,7 @@ class WeekBody(Body, frozen=True, omit_defaults=True):
 
 
 class PolicyBody(Body, frozen=True, omit_defaults=True):
-    """What users may take. 0 and false: no such limit. Left out: as before."""
+    """Booking limits. 0 or false turns a limit off; omitted ones stay as they are."""
 
     horizon_days: PolicyNumber | UnsetType = UNSET
     longest_minutes: PolicyNumber | UnsetType = UNSET
@@ -181,20 +179,20 @@ class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
     hidden: bool = False
     approval_minutes: Annotated[
         int,
-        Meta(ge=0, le=MAX_POLICY, description="For which staff can approve a booking; 0: as in the space."),
+        Meta(ge=0, le=MAX_POLICY, description="How long staff has to approve a booking; 0: as in the space."),
     ] = 0
     passes_required: bool = False
 
 
 class GroupPolicyBody(Body, frozen=True):
-    """What the members of a group may take of the space; what is left out has no limit."""
+    """The limits of a group's members in this space. Omitted limits do not apply."""
 
     group: GroupId
     policy: PolicyBody
 
 
 class DayPartBody(Body, frozen=True):
-    """A part of the day that people take as one; local times. Its slots are those that lie in it."""
+    """A named part of the day that can be booked as a whole, in local time. It covers the slots that lie within it."""
 
     name: Title
     starts: Clock
@@ -243,7 +241,7 @@ class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
             Meta(
                 ge=0,
                 le=MAX_HISTORY_MONTHS,
-                description="Months after which it is forgotten whose a booking was; 0: never.",
+                description="Months after which bookings are anonymised; 0: never.",
             ),
         ]
         | UnsetType
@@ -253,23 +251,23 @@ class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
         UNSET
     )
     room_gap_minutes: (
-        Annotated[int, Meta(ge=0, le=1440, description="A room stays empty so long between bookings.")]
+        Annotated[int, Meta(ge=0, le=1440, description="How long a room stays empty between bookings.")]
         | UnsetType
     ) = UNSET
 
 
 class DaysBody(ConsentBody, frozen=True, omit_defaults=True, kw_only=True):
-    """Some local dates: closed, or with other hours, or again as usual. What was set for these dates before is gone."""
+    """Local dates that are closed, have special hours, or return to the usual hours. Replaces earlier settings for them."""
 
     first: Date
     last: Annotated[Date | None, Meta(description="The same as `first` when left out.")] = None
     opens: Clock | None = None
     closes: Clock | None = None
-    usual: Annotated[bool, Meta(description="The hours of the week again.")] = False
+    usual: Annotated[bool, Meta(description="Return to the usual weekly hours.")] = False
 
 
 class OutageBody(Body, frozen=True, omit_defaults=True):
-    """A seat cannot be used for a time; it is widened to whole five minutes."""
+    """A period in which a seat is out of service. It is widened to multiples of five minutes."""
 
     starts_at: Instant
     ends_at: Instant
