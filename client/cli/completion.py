@@ -232,7 +232,7 @@ def parted(having: Sequence[str]) -> tuple[list[str], list[str]]:
 @click.command()
 @click.argument("shell", type=click.Choice(["bash", "zsh", "fish"]))
 def completion(shell: str) -> None:
-    """Teach SHELL to complete commands, ids and free times.
+    """Set up completion of commands, ids and free times.
 
     Prints a script for the shell. While you type, it asks the cluster for at most a second, and says nothing
     when it gets no answer.

@@ -72,7 +72,7 @@ def writing(command: AnyCommand) -> AnyCommand:
         metavar="KEY",
         expose_value=False,
         callback=_remember(_KEY),
-        help="The key of an earlier attempt with an unknown outcome: nothing is done twice.",
+        help="Repeat an attempt whose outcome is unknown, without doing it twice.",
     )(command)
     return everywhere(command)
 

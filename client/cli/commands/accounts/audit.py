@@ -46,15 +46,15 @@ def _export_audit(path: Path, after: int) -> None:
 
 
 @click.command()
-@click.option("--subject", metavar="ID", default="", help="Only what was done to this id.")
+@click.option("--subject", metavar="ID", default="", help="Only actions on this id.")
 @click.option("--limit", type=click.IntRange(1, MAX_AUDIT_SHOWN), default=50, show_default=True)
-@click.option("--cursor", default="", help="`next` of the page before.")
+@click.option("--cursor", default="", help="The `next` cursor of the previous page.")
 @click.option(
     "--export",
     "file",
     metavar="FILE",
     type=click.Path(path_type=Path, dir_okay=False, allow_dash=True),
-    help="All of it into a new file, oldest first.",
+    help="Write everything to a new file, oldest first.",
 )
 @click.option(
     "--after", type=click.IntRange(min=0), help="With --export: only what is newer than this number."

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @click.command()
 @click.option("--add", metavar="SEAT", type=completion.SEAT, help="Put this seat first.")
-@click.option("--remove", metavar="SEAT", type=completion.SEAT, help="Take this seat out.")
+@click.option("--remove", metavar="SEAT", type=completion.SEAT, help="Remove this seat.")
 @click.option(
     "--space",
     "space_id",
@@ -62,7 +62,7 @@ def favourites(add: str | None, remove: str | None, space_id: str | None) -> Non
 
 @click.command()
 @click.option("--add", multiple=True, metavar="LOGIN", help="Let this person book for you.")
-@click.option("--remove", multiple=True, metavar="LOGIN", help="No longer let this person do so.")
+@click.option("--remove", multiple=True, metavar="LOGIN", help="Stop letting this person book for you.")
 @context.writing
 def deputies(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
     """Show or change who can book for you.
@@ -98,7 +98,7 @@ def deputies(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
 def colleagues(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
     """Show or change whose bookings you follow.
 
-    They have to let you see where they sit ("deskraft visibility"), and can see that you are told. For emails, add "colleagues" to what you
+    They have to let you see where they sit ("deskraft visibility"), and can see that you follow them. For emails, add "colleagues" to what you
     get: deskraft notifications set --only.
 
     \b

@@ -140,7 +140,7 @@ def renew_codes() -> None:
 def policy(who: str | None) -> None:
     """Show or set who needs a second factor.
 
-    For administrators; "staff" includes them. Whoever lacks a factor can log in, and has to add one first.
+    For administrators; "staff" includes them. Users without a factor can log in, but must add one first.
 
     \b
     Example:

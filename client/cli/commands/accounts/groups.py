@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 @click.group()
 @context.everywhere
 def group() -> None:
-    """Make groups, and say who is in them. WHO is a login or an id.
+    """Create groups and manage their members. WHO is a login or an id.
 
     For administrators: deskraft login admin.
 
@@ -65,7 +65,7 @@ def show(group_id: str) -> None:
 @click.argument("name")
 @context.writing
 def create(group_id: str, name: str) -> None:
-    """Make a group. GROUP is its permanent ID, NAME its display name.
+    """Create a group. GROUP is its permanent ID, NAME its display name.
 
     \b
     Example:

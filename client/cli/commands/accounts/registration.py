@@ -24,7 +24,11 @@ _WHO = {
 @click.command()
 @click.argument("who", type=click.Choice(list(_WHO)), required=False)
 @click.option(
-    "--domain", "domains", multiple=True, metavar="NAME", help="Whose people can register, as example.org."
+    "--domain",
+    "domains",
+    multiple=True,
+    metavar="NAME",
+    help="An email domain that may register, such as example.org.",
 )
 @click.option(
     "--confirm-by-mail/--no-confirm-by-mail",
@@ -33,7 +37,9 @@ _WHO = {
 )
 @click.option("--per-network", type=int, metavar="N", help="Accounts a day from one network; 0: any.")
 @click.option("--proof-bits", type=int, metavar="N", help="Proof of work, such as 18; 0: none.")
-@click.option("--lapse-days", type=int, metavar="N", help="Delete accounts unused so long; 0: never.")
+@click.option(
+    "--lapse-days", type=int, metavar="N", help="Delete accounts that are unused for this long; 0: never."
+)
 @context.writing
 def registration(
     who: str | None,
@@ -45,7 +51,7 @@ def registration(
 ) -> None:
     """Show or set who can register.
 
-    Administrators set it: open (everybody), invitation, domain (who reads mail there), closed (nobody).
+    Administrators set it: open (everybody), invitation, domain (people with an address there), closed (nobody).
 
     \b
     Examples:
@@ -98,11 +104,15 @@ def invitation() -> None:
 @click.option(
     "--uses", type=click.IntRange(1, 1000), default=1, show_default=True, help="For how many people."
 )
-@click.option("--group", "groups", multiple=True, metavar="ID", help="A group that they are in then.")
+@click.option("--group", "groups", multiple=True, metavar="ID", help="A group that they join.")
 @click.option("--admin", is_flag=True, help="Invite an administrator.")
 @click.option("--mail", "address", metavar="ADDRESS", default="", help="Mail it there.")
 @click.option(
-    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="Of the mail."
+    "--language",
+    type=click.Choice(["en", "ru"]),
+    default="en",
+    show_default=True,
+    help="Language of the email.",
 )
 @click.option("--name", default="", help="The invited person's name.")
 @click.option("--staff", "staff_of", multiple=True, metavar="SPACE", help="A space where they become staff.")
@@ -183,7 +193,11 @@ def withdraw(invitation_id: str) -> None:
 @invitation.command()
 @click.argument("address")
 @click.option(
-    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="Of the mail."
+    "--language",
+    type=click.Choice(["en", "ru"]),
+    default="en",
+    show_default=True,
+    help="Language of the email.",
 )
 @context.writing
 def ask(address: str, language: str) -> None:

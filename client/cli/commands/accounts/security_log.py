@@ -40,7 +40,7 @@ def security_log() -> None:
 @click.option("--address", default="", help="Those from an IP address. For administrators.")
 @click.option("--what", default="", help="Only this kind, such as log-in-failed.")
 @click.option("--limit", type=click.IntRange(1, 200), default=50, show_default=True)
-@click.option("--cursor", default="", help="`next` of the page before.")
+@click.option("--cursor", default="", help="The `next` cursor of the previous page.")
 @context.everywhere
 def show(everybody: bool, who: str | None, address: str, what: str, limit: int, cursor: str) -> None:
     """Show your records, newest first.
@@ -75,7 +75,7 @@ def show(everybody: bool, who: str | None, address: str, what: str, limit: int, 
 @click.argument("number", type=click.IntRange(min=1))
 @context.writing
 def not_me(number: int) -> None:
-    """Report a record as somebody else's doing.
+    """Report that a record was not you.
 
     Your other sessions, access tokens and calendar feeds end.
 
@@ -128,7 +128,7 @@ def receipt(file: Path) -> None:
 
 @security_log.command()
 @click.argument("file", type=_EXISTING, required=False)
-@click.option("--receipt", "kept", type=_EXISTING, help="An earlier receipt that the log has to fit.")
+@click.option("--receipt", "kept", type=_EXISTING, help="An earlier receipt that the log must match.")
 @context.everywhere
 def verify(file: Path | None, kept: Path | None) -> None:
     """Check the cluster's log, or an exported FILE.

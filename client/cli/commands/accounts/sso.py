@@ -28,7 +28,7 @@ def sso() -> None:
 @sso.command()
 @click.argument("applicant")
 @click.argument("login")
-@click.option("--existing", is_flag=True, help="Hand over the account that has this login.")
+@click.option("--existing", is_flag=True, help="Link the existing account with this login.")
 @context.writing
 def approve(applicant: str, login: str, existing: bool) -> None:
     """Let an APPLICANT in as LOGIN.

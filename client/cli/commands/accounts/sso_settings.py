@@ -83,20 +83,22 @@ def show() -> None:
 )
 @click.option("--groups-claim", help="Instead of groups.")
 @click.option("--admin-group", help="Its members are administrators, and others are not.")
-@click.option("--required-group", help="Whoever is not in it is deactivated.")
+@click.option("--required-group", help="Users who are not in it are deactivated.")
 @click.option(
     "--group",
     "groups",
     multiple=True,
     metavar="ID=NAME",
-    help="A group here follows one there; ID= ends that.",
+    help="Map a group here to one at the provider; ID= removes the mapping.",
 )
 @click.option(
     "--first-login",
     type=click.Choice(["by-registration", "create", "approve"]),
     help="Who gets an account at once.",
 )
-@click.option("--session-hours", type=click.IntRange(1, 720), help="Then people log in again.")
+@click.option(
+    "--session-hours", type=click.IntRange(1, 720), help="Session length; then people log in again."
+)
 @context.writing
 def set_provider(
     provider: str, preset: str | None, secret_env: str | None, groups: tuple[str, ...], **options: Any

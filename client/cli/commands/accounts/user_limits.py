@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 @click.command()
 @click.argument("who", type=completion.USER)
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
-@click.option("--as-others", is_flag=True, help="WHO has no limits of their own there any more.")
+@click.option("--as-others", is_flag=True, help="Remove WHO's own limits in this space.")
 @limit_options
 @context.writing
 def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None) -> None:
     """Give WHO limits of their own in SPACE.
 
-    They count instead of those that others have there.
+    They replace the group's and the space's limits.
 
     \b
     Examples:
@@ -49,14 +49,14 @@ def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None)
 
 @click.command()
 @click.argument("who", type=completion.USER)
-@click.option("--from", "begins", metavar="TIME", help="Such as 2026-12-01T09:00+03:00.")
-@click.option("--until", "ends", metavar="TIME", help="The same.")
-@click.option("--lift", is_flag=True, help="WHO can have a seat at any time again.")
+@click.option("--from", "begins", metavar="TIME", help="The start, such as 2026-12-01T09:00+03:00.")
+@click.option("--until", "ends", metavar="TIME", help="The end, in the same form.")
+@click.option("--lift", is_flag=True, help="Lift the ban.")
 @context.writing
 def bar(who: str, begins: str | None, ends: str | None, lift: bool) -> None:
-    """Bar WHO from having a seat for a time.
+    """Suspend booking for WHO for a time.
 
-    It counts in all spaces. Bookings that they have stay.
+    It applies in all spaces. Their existing bookings stay.
 
     \b
     Examples:

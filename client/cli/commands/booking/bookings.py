@@ -100,7 +100,7 @@ for_person = click.option(
     "--for",
     "login",
     metavar="LOGIN",
-    help="For this person. For staff, administrators and who may book for them.",
+    help="For this person. For staff, administrators and their deputies.",
 )
 
 ANY = completion.ANY_SEAT
@@ -128,7 +128,7 @@ async def _spaces(client: Client) -> dict[str, Space]:
 @click.option(
     "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
 )
-@click.option("--part", metavar="NAME", help="Instead of TIME: 'day', or a part of it as the space calls it.")
+@click.option("--part", metavar="NAME", help="Instead of TIME: 'day', or the name of a part of the day.")
 @click.option(
     "--with",
     "having",
@@ -144,7 +144,7 @@ async def _spaces(client: Client) -> dict[str, Space]:
     "--for",
     "login",
     metavar="LOGIN",
-    help="Book for this person. For staff, administrators and who may book for them.",
+    help="Book for this person. For staff, administrators and their deputies.",
 )
 @click.option(
     "--guest", metavar="NAME", help="Book for somebody without an account. For staff and administrators."
@@ -346,10 +346,10 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
     type=click.IntRange(1, MAX_HISTORY_ITEMS),
     default=DEFAULT_HISTORY_ITEMS,
     show_default=True,
-    help="How many at most.",
+    help="The maximum number to show.",
 )
 @click.option("--all", "everything", is_flag=True, help="All of them.")
-@click.option("--of", "login", metavar="LOGIN", help="Of this person, who lets you book for them.")
+@click.option("--of", "login", metavar="LOGIN", help="Show the bookings of somebody you can book for.")
 @context.everywhere
 def history(when: str | None, status: str | None, limit: int, everything: bool, login: str | None) -> None:
     """Show your bookings, newest first.

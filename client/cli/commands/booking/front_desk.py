@@ -10,12 +10,12 @@ from deskraft.client.cli import completion, context, hints
 @click.command()
 @click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
 @click.argument("text", default="")
-@click.option("--subject", is_flag=True, help="Write what it is for instead: nobody else sees it.")
+@click.option("--subject", is_flag=True, help="Set its subject instead, which only you and attendees see.")
 @context.writing
 def note(booking_id: str, text: str, subject: bool) -> None:
     """Change the note on a booking, or its subject.
 
-    Whose booking it is and the staff of the space see the note. Without TEXT it is removed.
+    The booking's owner and the staff of the space see the note. Without TEXT it is removed.
 
     \b
     Examples:

@@ -65,7 +65,7 @@ def report(
 ) -> None:
     """Show how full the spaces were, or how many booked and came.
 
-    For administrators. In the picture of the week the darker an hour, the fuller it was.
+    For administrators. In the weekly heat map, darker hours were fuller.
 
     \b
     Examples:

@@ -34,7 +34,7 @@ _language = click.option(
     type=click.Choice(("en", "ru")),
     default="en",
     show_default=True,
-    help="Of emails to guests.",
+    help="Language of the emails to guests.",
 )
 
 

@@ -46,7 +46,7 @@ def away(first: str, last: str | None, reason: str) -> None:
 @click.group()
 @context.everywhere
 def series() -> None:
-    """Book the same seat again and again.
+    """Book a recurring seat.
 
     \b
     Examples:
@@ -218,7 +218,7 @@ def series_cancel(series_id: str, from_booking_id: str | None, reason: str) -> N
 def series_move(
     series_id: str, seat: str | None, time: str | None, slots: int | None, from_booking_id: str | None
 ) -> None:
-    """Give what is left of SERIES another seat or time. What cannot move stays.
+    """Move the rest of SERIES to another seat or time. What cannot move stays.
 
     \b
     Examples:

@@ -12,7 +12,7 @@ from deskraft.client.cli import completion, context, hints, render
 @click.argument("date", metavar="DATE", type=completion.DATE)
 @context.everywhere
 def who(space_id: str, date: str) -> None:
-    """Show who is in SPACE on DATE, of those who let you see it.
+    """Show which visible colleagues are in SPACE on DATE.
 
     \b
     Example:

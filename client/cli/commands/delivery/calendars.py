@@ -20,7 +20,7 @@ _HIDDEN = (
 
 
 @click.command()
-@click.option("--new", is_flag=True, help="Create an address; the old one for the same stops working.")
+@click.option("--new", is_flag=True, help="Create an address, which replaces the old one for these bookings.")
 @click.option("--off", is_flag=True, help="Delete the address.")
 @click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="All bookings of this space.")
 @click.option("--seat", "seat_id", metavar="ID", help="Only this seat of it.")

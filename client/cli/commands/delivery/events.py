@@ -41,7 +41,7 @@ def _place(_context: click.Context, _parameter: click.Parameter, value: str | No
 )
 @context.everywhere
 def events(follow: bool, spaces: tuple[str, ...], types: tuple[str, ...], after: str | None) -> None:
-    """Show what has happened, or what is happening.
+    """Show past events, or follow new ones.
 
     You see your own bookings, and which seats others take and free. Administrators see everything.
     With --json each event is a line of its own. A line that says "reset" means that events before it are no

@@ -81,7 +81,7 @@ def list_texts(space_id: str | None) -> None:
 @_text
 @context.writing
 def set_text(language: str, kind: str, space_id: str | None, subject: str, opening: str) -> None:
-    """Use these words from now on; without any, the usual ones.
+    """Set the text of an email; without any, the default.
 
     \b
     Examples:
@@ -103,7 +103,7 @@ def set_text(language: str, kind: str, space_id: str | None, subject: str, openi
 @_text
 @context.everywhere
 def preview(language: str, kind: str, space_id: str | None, subject: str, opening: str) -> None:
-    """Show an email in these words, without using them.
+    """Preview an email with this text, without saving it.
 
     \b
     Example:

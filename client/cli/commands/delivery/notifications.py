@@ -43,7 +43,7 @@ def notifications(context: click.Context) -> None:
     "remind_minutes",
     type=click.IntRange(min=0),
     metavar="MINUTES",
-    help="Remind you so long before the start; 0 for no reminder.",
+    help="Remind you this long before the start; 0 for no reminder.",
 )
 @click.option(
     "--report/--no-report", default=None, help="For staff: how your spaces were used, once a month."

@@ -26,8 +26,7 @@ _EVENT = re.compile(r"[0-9]{1,15}\.[0-9]{1,9}")
 def sink() -> None:
     """Manage where events go: email, message broker, webhooks.
 
-    For administrators. What a sink did not take after all attempts is a dead letter, until somebody replays or
-    drops it.
+    For administrators. An event that fails every attempt is a dead letter until you replay or drop it.
 
     \b
     Examples:
@@ -115,12 +114,12 @@ def _act(name: str, act: Callable[[Client, str], Awaitable[Sink]], explanation: 
 _act(
     "pause",
     lambda client, sink_id: client.sinks.pause(sink_id),
-    "Pause SINK: nothing is delivered until you resume it.\n\nWhat happens waits for as long as the feed keeps it.",
+    "Pause SINK: nothing is delivered until you resume it.\n\nEvents wait for as long as the feed keeps them.",
 )
 _act(
     "resume",
     lambda client, sink_id: client.sinks.resume(sink_id),
-    "Resume SINK where it stopped.\n\nAlso after it had said that it is gone.",
+    "Resume SINK where it stopped.\n\nThis also enables it after a 410 response.",
 )
 
 
@@ -131,11 +130,11 @@ _act(
     type=click.IntRange(1, MAX_LETTERS_SHOWN),
     default=DEFAULT_LETTERS_SHOWN,
     show_default=True,
-    help="How many at most.",
+    help="The maximum number to show.",
 )
 @context.everywhere
 def letters(sink_id: str, limit: int) -> None:
-    """Show what SINK did not take, and why, oldest first.
+    """Show the dead letters of SINK, oldest first.
 
     \b
     Examples:
@@ -260,7 +259,7 @@ def remove(sink_id: str, yes: bool) -> None:
 
 @sink.command("test-mail")
 @click.argument("address")
-@click.option("--language", type=click.Choice(["en", "ru"]), default="en", help="Of the email.")
+@click.option("--language", type=click.Choice(["en", "ru"]), default="en", help="Language of the email.")
 @context.everywhere
 def test_mail(address: str, language: str) -> None:
     """Send a test email, and show the server's answer.

@@ -192,7 +192,7 @@ def pause(webhook_id: str) -> None:
 def resume(webhook_id: str) -> None:
     """Resume a webhook where it stopped.
 
-    Also after the receiver had said that it is gone.
+    This also enables it after a 410 response.
 
     \b
     Example:

@@ -182,7 +182,11 @@ def closures(space_id: str, file: Path, **terms: Any) -> None:
 @click.argument("year", metavar="[YEAR]", type=click.IntRange(2000, 2100), required=False)
 @click.option("--region", default="", help="A part of the country, as BY for Bavaria.")
 @click.option(
-    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="Of their names."
+    "--language",
+    type=click.Choice(["en", "ru"]),
+    default="en",
+    show_default=True,
+    help="Language of the holidays' names.",
 )
 @changing
 def holidays(

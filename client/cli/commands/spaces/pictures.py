@@ -27,9 +27,9 @@ if TYPE_CHECKING:
     "--save",
     metavar="FILE",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write what is there into FILE.",
+    help="Save the current picture to FILE.",
 )
-@click.option("--remove", is_flag=True, help="Take it away.")
+@click.option("--remove", is_flag=True, help="Remove the picture.")
 @context.writing
 def picture(
     space_id: str, file: Path | None, floor: str, units: int | None, save: Path | None, remove: bool

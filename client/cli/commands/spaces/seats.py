@@ -60,18 +60,19 @@ def _describing(command: AnyCommand) -> AnyCommand:
             "--size", type=pair, metavar="W H", help="In hundredths of the plan's unit; 0 0: the usual size."
         ),
         click.option(
-            "--turn", type=click.IntRange(0, 359), metavar="DEGREES", help="How it stands there, clockwise."
+            "--turn",
+            type=click.IntRange(0, 359),
+            metavar="DEGREES",
+            help="Its clockwise rotation on the plan.",
         ),
-        click.option(
-            "--floor", metavar="NAME", help="The floor on whose plan it stands; '' for the main one."
-        ),
+        click.option("--floor", metavar="NAME", help="Its floor; '' for the main one."),
         click.option("--at", "place", type=(int, int), metavar="X Y", help="Its place on the plan."),
         click.option(
             "--field",
             "fields",
             multiple=True,
             metavar="NAME[=VALUE]",
-            help="An own field of the space; 'NAME=' takes it away.",
+            help="A custom field of the space; 'NAME=' removes its value.",
         ),
         click.option("--attribute", "attributes", type=_ATTRIBUTES, multiple=True, help="Can be repeated."),
         click.option("--zone", help="The part of the space it is in."),

@@ -335,7 +335,7 @@ def open_days(space_id: str, first: str, last: str | None, given: str | None, **
     "--keep-history-months",
     "months",
     type=click.IntRange(0),
-    help="Then forget whose a booking was, for good.",
+    help="Permanently anonymise bookings after this long.",
 )
 @limit_options
 @context.writing
@@ -376,12 +376,19 @@ def policy(
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("name", metavar="ZONE")
 @click.option(
-    "--group", "groups", multiple=True, type=completion.GROUP, help="Whose it is; may be given several times."
+    "--group",
+    "groups",
+    multiple=True,
+    type=completion.GROUP,
+    help="Reserve it for this group; can be repeated.",
 )
 @click.option(
-    "--release-minutes", type=click.IntRange(0), default=0, help="Before the start, when everybody may book."
+    "--release-minutes",
+    type=click.IntRange(0),
+    default=0,
+    help="How long before the start it opens to everybody.",
 )
-@click.option("--hidden", is_flag=True, help="Who may not book there does not see its seats.")
+@click.option("--hidden", is_flag=True, help="Hide its seats from people who may not book there.")
 @click.option(
     "--approval-minutes",
     type=click.IntRange(0),
@@ -389,7 +396,7 @@ def policy(
     help="Staff has to approve bookings there, within this time.",
 )
 @click.option("--passes-required", is_flag=True, help="Bookings there spend passes.")
-@click.option("--everybody", is_flag=True, help="It is for nobody alone any more, and needs no approval.")
+@click.option("--everybody", is_flag=True, help="Remove all rules of the zone.")
 @context.writing
 def zone(
     space_id: str,
@@ -433,12 +440,12 @@ def zone(
 
 @space.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
-@click.option("--off", is_flag=True, help="Show it again to whom people have chosen.")
+@click.option("--off", is_flag=True, help="Follow people's own visibility settings again.")
 @context.writing
 def anonymous(space_id: str, off: bool) -> None:
     """Hide from everybody but staff who sits in SPACE.
 
-    Whatever people have chosen.
+    This overrides people's own visibility settings.
 
     \b
     Example:
@@ -481,7 +488,7 @@ def parts(space_id: str, given: tuple[str, ...]) -> None:
 @click.option("--unit", metavar="TEXT", help="It is a number, in this unit.")
 @click.option("--option", "options", metavar="TEXT", multiple=True, help="It is a choice: one of these.")
 @click.option("--number", is_flag=True, help="It is a number without a unit.")
-@click.option("--remove", is_flag=True, help="Remove it, and what seats have of it.")
+@click.option("--remove", is_flag=True, help="Remove the field and its values.")
 @context.writing
 def field(
     space_id: str,
@@ -492,9 +499,9 @@ def field(
     number: bool,
     remove: bool,
 ) -> None:
-    """Describe the seats of a space in your own words.
+    """Define a custom field for the seats of a space.
 
-    Seats have a field or not, unless it is a number or a choice. Give it to seats with: deskraft space seat set … --field
+    A field is yes or no, unless it is a number or a choice. Give it to seats with: deskraft space seat set … --field
 
     \b
     Examples:
