@@ -35,7 +35,7 @@ KINDS: dict[str, Kind] = {
     # Found before the log is asked.
     "broken-json": Kind(400, "The body is not JSON"),
     "bad-request": Kind(400, "The request cannot be read"),
-    "unauthenticated": Kind(401, "Log in first", "The access token is missing or not valid any more."),
+    "unauthenticated": Kind(401, "Log in first", "The access token is missing or no longer valid."),
     "wrong-credentials": Kind(401, "Wrong login or password", "No user has this login and password."),
     "refresh-invalid": Kind(401, "The refresh token is not valid", "Log in again."),
     "wrong-password": Kind(403, "Wrong password", "Nothing was done."),
@@ -53,7 +53,9 @@ KINDS: dict[str, Kind] = {
     "request-timeout": Kind(408, "The request did not arrive in time"),
     "not-applied-yet": Kind(409, "This node has not applied that entry yet", "Try again later.", retry=True),
     "forgotten": Kind(410, "That is too long ago", "This node remembers only the recent past."),
-    "revision-changed": Kind(412, "It has changed", "`If-Match` names an older revision. Read it again."),
+    "revision-changed": Kind(
+        412, "The resource has changed", "`If-Match` names an older revision. Read it again."
+    ),
     "body-too-large": Kind(413, "The body is too large"),
     "wrong-host": Kind(
         421,
@@ -116,9 +118,7 @@ KINDS: dict[str, Kind] = {
     "segment-not-lost": Kind(409, "A member has, or may have, a sound copy of this segment"),
     # Decided by the leader when members are to be changed (node.membership, node.changes).
     "unknown-member": Kind(404, "The cluster has no such member"),
-    "change-pending": Kind(
-        409, "Another change of the members is in progress", "Nothing was done.", retry=True
-    ),
+    "change-pending": Kind(409, "Another membership change is in progress", "Nothing was done.", retry=True),
     "not-caught-up": Kind(409, "The member has not caught up", "Nothing was done.", retry=True),
     "wrong-clock": Kind(409, "The member's clock is wrong", "Nothing was done."),
     "would-lose-quorum": Kind(409, "Without this member there would be no majority"),
@@ -138,7 +138,7 @@ KINDS: dict[str, Kind] = {
     "key-reused": Kind(
         422, "This Idempotency-Key belongs to another request", "Use a new key for a new request."
     ),
-    "too-many-keys": Kind(429, "No more Idempotency-Keys can be remembered for this user now", retry=True),
+    "too-many-keys": Kind(429, "This user has too many Idempotency-Keys in use", retry=True),
     "login-taken": Kind(409, "This login is taken", "Choose another login."),
     "credentials-changed": Kind(401, "The password has just been changed", "Log in again."),
     "refresh-reused": Kind(
@@ -162,7 +162,7 @@ KINDS: dict[str, Kind] = {
     "step-up-needed": Kind(
         403,
         "Confirm with your second factor",
-        "Nothing was done. Do a step-up and repeat the request. An access token cannot.",
+        "Nothing was done. Do a step-up and repeat the request. Access tokens cannot do a step-up.",
     ),
     "wrong-factor": Kind(
         422, "This code or passkey is not accepted", "A code works once. Try the next one, or another factor."
@@ -178,14 +178,14 @@ KINDS: dict[str, Kind] = {
     ),
     "reset-ended": Kind(403, "This link no longer works", "It was used, or is too old. Ask for a new one."),
     "sso-failed": Kind(
-        403, "Single sign-on has failed", "Begin again. If it fails again, ask an administrator."
+        403, "Single sign-on has failed", "Try again. If it keeps failing, ask an administrator."
     ),
     "sso-not-allowed": Kind(
-        403, "Your organisation does not allow you in here", "Ask an administrator for access."
+        403, "Your organisation has not given you access", "Ask an administrator for access."
     ),
     "sso-approval-needed": Kind(
         403,
-        "An administrator has to let you in",
+        "An administrator has to approve your account",
         "Try again when they have. If you have an account, log in to it and link it.",
     ),
     "sso-groups-unavailable": Kind(
@@ -214,12 +214,10 @@ KINDS: dict[str, Kind] = {
     "provider-unavailable": Kind(
         503, "The identity provider does not answer", "Try again later.", retry=True
     ),
-    "not-in-scope": Kind(
-        403, "The access token does not allow this", "Make one with the scope that is needed."
-    ),
-    "too-many-tokens": Kind(409, "No more access tokens can be made", "Revoke one first."),
+    "not-in-scope": Kind(403, "The access token does not allow this", "Create one with the required scope."),
+    "too-many-tokens": Kind(409, "No more access tokens can be created", "Revoke one first."),
     "token-not-found": Kind(404, "You have no such access token"),
-    "registration-closed": Kind(403, "Nobody can register here", "Ask an administrator for an account."),
+    "registration-closed": Kind(403, "Registration is closed", "Ask an administrator for an account."),
     "invitation-needed": Kind(
         403,
         "You need an invitation to register",
@@ -236,14 +234,14 @@ KINDS: dict[str, Kind] = {
     ),
     "too-many-registrations": Kind(
         429,
-        "Too many accounts were made from your network",
+        "Too many accounts were created from your network",
         "Try again tomorrow, or ask an administrator for an invitation.",
         retry=True,
     ),
     "address-not-welcome": Kind(
         403,
-        "People with this address cannot register",
-        "Use your address at work, or ask an administrator for an invitation.",
+        "This email address cannot register",
+        "Use your work address, or ask an administrator for an invitation.",
     ),
     "invitation-not-found": Kind(404, "There is no such invitation"),
     "too-many-invitations": Kind(409, "No more people can be invited now"),
@@ -271,14 +269,14 @@ KINDS: dict[str, Kind] = {
     "affected-changed": Kind(
         409,
         "This affects existing bookings",
-        "Nothing was done. Look at `affected`, and repeat with its `token` and what to do with them.",
+        "Nothing was done. Review `affected`, then repeat with its `token` as `affected_token`, and with `if_affected`.",
     ),
     "change-too-wide": Kind(409, "The change is too large", "Nothing was done."),
     "too-many-affected": Kind(
         409, "Too many bookings to cancel at once", "Nothing was done. Change less at a time, or keep them."
     ),
-    "barred": Kind(409, "You cannot have a seat then", "An administrator has decided so."),
-    "reserved": Kind(409, "The seat is kept for others", "It is for the members of `groups`."),
+    "barred": Kind(409, "Booking is suspended for you at that time", "Ask an administrator."),
+    "reserved": Kind(409, "The seat is reserved for a group", "It is for the members of `groups`."),
     "beyond-horizon": Kind(
         409, "That is too far ahead", "This space can be booked up to `limit` days ahead."
     ),
@@ -295,7 +293,7 @@ KINDS: dict[str, Kind] = {
     "seated-in-another-space": Kind(
         409,
         "You have a seat in another space then",
-        "One of the two spaces wants people to sit nowhere else.",
+        "One of the two spaces forbids simultaneous bookings elsewhere.",
     ),
     "not-a-room": Kind(422, "Only a room can have attendees", "Book a room, or leave out `attendees`."),
     "other-kind": Kind(
@@ -313,7 +311,9 @@ KINDS: dict[str, Kind] = {
         409, "No more people can be invited", "An attendee, or the cluster, has too many meetings."
     ),
     "too-close": Kind(
-        409, "That is too close to another booking of yours", "This space wants `limit` minutes between two."
+        409,
+        "That is too close to another booking of yours",
+        "This space requires `limit` minutes between bookings.",
     ),
     "too-much-that-day": Kind(
         409, "That is too much for one day", "You have `left` of `limit` minutes left in this space that day."
@@ -414,7 +414,9 @@ KINDS: dict[str, Kind] = {
         "It was valid for a day. Ask an administrator for a new one.",
     ),
     "last-administrator": Kind(
-        409, "This is the last administrator", "Make somebody else one first; blocked ones do not count."
+        409,
+        "This is the last administrator",
+        "Promote another user first; blocked administrators do not count.",
     ),
     "user-not-found": Kind(404, "There is no such user"),
     "person-blocked": Kind(409, "This person is blocked", "An administrator has to unblock them first."),
@@ -422,12 +424,12 @@ KINDS: dict[str, Kind] = {
     "unknown-group": Kind(422, "There is no such group"),
     "group-exists": Kind(409, "There is already a group with this ID"),
     "group-in-use": Kind(
-        409, "A space keeps seats for this group", "Give its zones to other groups, or to everybody, first."
+        409, "A zone is reserved for this group", "Give its zones to other groups, or to everybody, first."
     ),
     "too-many-groups": Kind(409, "There are too many groups", "There can be `limit` of them."),
     "group-full": Kind(409, "The group is full", "It takes `limit` people."),
     "sink-not-found": Kind(404, "There is no such sink"),
-    "not-a-webhook": Kind(409, "This sink is not a webhook", "cluster.yml says how it is reached."),
+    "not-a-webhook": Kind(409, "This sink is not a webhook", "It is configured in cluster.yml."),
     "signing-key-lost": Kind(
         409,
         "Events for this webhook cannot be signed",
