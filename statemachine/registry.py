@@ -20,6 +20,7 @@ C = TypeVar("C", bound=Struct)
 P = ParamSpec("P")  # optional arguments, for other rules that call it
 Apply = Callable[Concatenate[Tables, ApplyContext, Envelope, C, P], Outcome]
 StepUpCondition = Callable[[Tables, str, C], bool]  # of the tables, the user's id and the command
+Places = Callable[[Any], Iterable[BookSeat]]  # of the command
 
 
 class Rule(Struct, frozen=True, kw_only=True):
@@ -35,9 +36,7 @@ class Rule(Struct, frozen=True, kw_only=True):
     grows: bool  # It may enlarge the state, so it is refused while the disks are nearly full.
     bulk: bool  # Its work grows with the request or the data, so it has the bulk allowance of an entry.
     attributed: bool  # It carries the caller's address and device, and may enter the security log.
-    places: (
-        Callable[[Any], Iterable[BookSeat]] | None
-    )  # It takes or waits for seats; earlier waiters are served first.
+    places: Places | None  # It takes or waits for seats; earlier waiters are served first.
 
     def needs_step_up(self, tables: Tables, user_id: str, command: Struct) -> bool:
         """Whether this command of this user is sensitive."""

@@ -23,17 +23,17 @@ def _readers(story: Any) -> str:
     readers = (
         "administrators" + ", staff of the space" * bool(story.desks) + " and the user" * bool(story.users)
     )
-    return readers + ("; others see only the seats" if story.public is not None else "")
+    return readers + ("; others see only the public part" if story.public is not None else "")
 
 
 def events() -> Iterator[str]:
     """events.md"""
     yield "# Event types"
-    yield "A sample of every event. [Events](../../integrating/events.md) explains how to receive them."
+    yield "A sample of every kind of event. [Events](../../integrating/events.md) explains how to receive them."
     for event in EVERY_EVENT:
         story = find("story_of")(event)
         yield f"## `{story.type}`"
-        yield docstring(type(event))
+        yield docstring(type(event)).partition("\n\n")[0]  # the rest is about the stored record
         yield f"Visible to {_readers(story)}."
         yield _sample(story, story)
         if story.public is not None and story.public.type != story.type:

@@ -14,7 +14,7 @@ class NoteAct(Record, frozen=True, tag=28):
 
 
 class ActNoted(Record, frozen=True, tag="act-noted"):
-    """An administrative act that is no command of the state was recorded in the audit."""
+    """An administrative action outside the state machine, such as a membership change, was recorded in the audit log."""
 
     what: str
     at_ms: int

@@ -75,7 +75,7 @@ class RemoveDevice(Record, frozen=True, tag=87):
 
 
 class ChoicesChanged(Record, frozen=True, tag="choices-changed"):
-    """A user likes other seats, or lets others book for them."""
+    """A user's favourites, deputies, visibility, followed colleagues or push subscriptions changed."""
 
     user_id: str
     at_ms: int

@@ -107,7 +107,7 @@ class RequireFactors(Record, frozen=True, tag=166):
 
 
 class FactorsChanged(Record, frozen=True, tag="factors-changed"):
-    """A user has other factors or recovery codes."""
+    """A user's second factors or recovery codes changed."""
 
     user_id: str
     what: FactorChange
@@ -116,7 +116,7 @@ class FactorsChanged(Record, frozen=True, tag="factors-changed"):
 
 
 class FactorChecked(Record, frozen=True, tag="factor-checked"):
-    """A factor was shown, at a log-in or a step-up."""
+    """A second factor was checked, at a log-in or a step-up."""
 
     user_id: str
     method: str
@@ -125,7 +125,7 @@ class FactorChecked(Record, frozen=True, tag="factor-checked"):
 
 
 class CodesThrottled(Record, frozen=True, tag="codes-throttled"):
-    """Somebody who has the password or a session has entered so many wrong codes that the next has to wait."""
+    """So many wrong codes were entered for a user that the next attempt must wait."""
 
     user_id: str
     at_ms: int

@@ -36,7 +36,7 @@ class ChangeGroup(Record, frozen=True, tag=46):
 
 
 class GroupSet(Record, frozen=True, tag="group-set"):
-    """There is a group of this name."""
+    """A group was created or renamed."""
 
     group: Group
     by_user_id: str
@@ -52,7 +52,7 @@ class GroupRemoved(Record, frozen=True, tag="group-removed"):
 
 
 class GroupsChanged(Record, frozen=True, tag="groups-changed"):
-    """A user is in these groups from now on, and in no others."""
+    """A user's groups changed. `groups` is the new list."""
 
     user_id: str
     groups: tuple[str, ...]

@@ -23,7 +23,7 @@ class CountLogIns(Record, frozen=True, tag=27):
 
 
 class LogInsFailed(Record, frozen=True, tag="log-ins-failed"):
-    """So many log-ins have failed that the next has to wait, under so many throttle keys."""
+    """So many log-ins failed that further attempts must wait. `keys` counts the throttled keys."""
 
     keys: int
     at_ms: int

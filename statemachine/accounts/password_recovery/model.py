@@ -33,14 +33,17 @@ class FinishReset(Record, frozen=True, tag=121):
 
 
 class ResetAsked(Record, frozen=True, tag="reset-asked"):
-    """Somebody has forgotten the password of a user; `user_id` is empty when nobody has the login that they gave."""
+    """A password reset link was requested. There is no `user_id` if the login does not exist."""
 
     user_id: str
     at_ms: int
 
 
 class AddressReplaced(Record, frozen=True, tag="address-replaced"):
-    """A user's address was changed or removed, and the previous one is notified. The event carries it because no record does any more."""
+    """A user's email address was changed or removed, and the previous one is notified.
+
+    The record carries the previous address, which the state no longer has. The published event does not.
+    """
 
     user_id: str
     address: str

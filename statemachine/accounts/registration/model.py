@@ -105,8 +105,9 @@ class RegisterUser(Record, frozen=True, tag=2):
 
 
 class UserRegistered(Record, frozen=True, tag="user-registered"):
-    """A person can log in from now on. The password's hash stays in the record; events travel further than it
-    may.
+    """An account was created.
+
+    The password hash is only in the user's record, because events are copied to other systems.
     """
 
     user_id: str
@@ -116,7 +117,7 @@ class UserRegistered(Record, frozen=True, tag="user-registered"):
 
 
 class Invited(Record, frozen=True, tag="invited"):
-    """An administrator has invited somebody to make an account; without `by_user_id` somebody has asked for an invitation, and may get none."""
+    """An administrator created an invitation. Without `by_user_id`, somebody requested one, which may not have been sent."""
 
     invitation_id: str
     by_user_id: str

@@ -82,21 +82,21 @@ class PasswordRehashed(Record, frozen=True, tag="password-rehashed"):
 
 
 class SessionOpened(Record, frozen=True, tag="session-opened"):
-    """A log-in."""
+    """A user logged in."""
 
     session: Session
     at_ms: int
 
 
 class SessionRotated(Record, frozen=True, tag="session-rotated"):
-    """A refresh token was exchanged; the older generations are no longer good."""
+    """A session was refreshed, which replaces its tokens."""
 
     session: Session
     at_ms: int
 
 
 class SessionEnded(Record, frozen=True, tag="session-ended"):
-    """A session ended before its time."""
+    """A session ended before it expired."""
 
     session_id: str
     user_id: str

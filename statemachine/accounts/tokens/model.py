@@ -68,7 +68,7 @@ class NoteTokenUse(Record, frozen=True, tag=112):
 
 
 class TokenActed(Record, frozen=True, tag="token-acted"):
-    """The events just before this one, from the first to the last that it names, came of a request by an access token."""
+    """A request with this access token caused the preceding events, from the first to the last that this one names."""
 
     user_id: str
     token_id: str
@@ -79,7 +79,7 @@ class TokenActed(Record, frozen=True, tag="token-acted"):
 
 
 class TokenMade(Record, frozen=True, tag="token-made"):
-    """A program may act for a user from now on."""
+    """An access token was created."""
 
     user_id: str
     token_id: str
@@ -87,7 +87,7 @@ class TokenMade(Record, frozen=True, tag="token-made"):
 
 
 class TokenRevoked(Record, frozen=True, tag="token-revoked"):
-    """It may no longer."""
+    """An access token was revoked."""
 
     user_id: str
     token_id: str

@@ -30,7 +30,7 @@ class SetLimits(Record, frozen=True, tag=47):
 
 
 class LimitsChanged(Record, frozen=True, tag="limits-changed"):
-    """A user has other limits of their own."""
+    """A user's own booking limits changed."""
 
     user_id: str
     by_user_id: str

@@ -106,14 +106,14 @@ class EraseAccount(Record, frozen=True, tag=26):
 
 
 class PasswordChanged(Record, frozen=True, tag="password-changed"):
-    """A user has another password; the other sessions have ended."""
+    """A user's password changed, and their other sessions ended."""
 
     user_id: str
     at_ms: int
 
 
 class UserBlocked(Record, frozen=True, tag="user-blocked"):
-    """An administrator keeps a user out."""
+    """An administrator blocked a user."""
 
     user_id: str
     by_user_id: str
@@ -146,7 +146,7 @@ class RoleChanged(Record, frozen=True, tag="role-changed"):
 
 
 class StaffChanged(Record, frozen=True, tag="staff-changed"):
-    """A user tends the front desk of these spaces from now on, and of no others."""
+    """The spaces where a user is staff changed. `staff_of` is the new list."""
 
     user_id: str
     staff_of: tuple[str, ...]
@@ -162,7 +162,7 @@ class AccountErased(Record, frozen=True, tag="account-erased"):
 
 
 class BookingsErased(Record, frozen=True, tag="bookings-erased"):
-    """These bookings, which are over, belong to nobody any more."""
+    """These past bookings were anonymised."""
 
     booking_ids: tuple[str, ...]
     at_ms: int

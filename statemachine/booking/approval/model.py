@@ -25,7 +25,10 @@ class AnswerRequest(Record, frozen=True, tag=76):
 
 
 class BookingRequested(Record, frozen=True, tag="booking-requested"):
-    """A seat is held for somebody until staff has approved it. `by_user_id` is empty when the booking's user asked for it."""
+    """A booking awaits approval, and holds its seat meanwhile.
+
+    In the record, `by_user_id` is empty when the owner requested it.
+    """
 
     booking: Booking
     at_ms: int
@@ -33,7 +36,7 @@ class BookingRequested(Record, frozen=True, tag="booking-requested"):
 
 
 class BookingApproved(Record, frozen=True, tag="booking-approved"):
-    """Staff has approved what was asked for."""
+    """Staff approved a request."""
 
     booking: Booking
     by_user_id: str
@@ -42,7 +45,7 @@ class BookingApproved(Record, frozen=True, tag="booking-approved"):
 
 
 class BookingDeclined(Record, frozen=True, tag="booking-declined"):
-    """Staff has declined what was asked for, or, without `by_user_id`, has not answered in time: the seat is free again."""
+    """Staff declined a request, or did not answer in time (no `by_user_id`). The seat is free again."""
 
     booking: Booking
     by_user_id: str

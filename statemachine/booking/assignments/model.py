@@ -98,7 +98,10 @@ class ImportAssignments(Record, frozen=True, tag=324):
 
 
 class AssignmentChanged(Record, frozen=True, tag="assignment-changed"):
-    """A fixed desk was assigned, shortened or ended, or its `days` were given away or taken back. `assignment` has no released dates."""
+    """A fixed desk was `created`, `shortened` or `ended`, or some of its days were `released` or `reclaimed`. Each has its own type.
+
+    In the record, `days` are those days, and `assignment` has no released dates.
+    """
 
     what: AssignmentChange
     assignment: Assignment

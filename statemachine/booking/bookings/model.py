@@ -121,7 +121,10 @@ class CancelBooking(Record, frozen=True, tag=7):
 
 
 class SeatBooked(Record, frozen=True, tag="seat-booked"):
-    """A seat was taken. `by_user_id` is empty when the booking's user did it."""
+    """A seat was booked.
+
+    In the record, `by_user_id` is empty when the owner booked it.
+    """
 
     booking: Booking
     at_ms: int
@@ -129,9 +132,7 @@ class SeatBooked(Record, frozen=True, tag="seat-booked"):
 
 
 class BookingCancelled(Record, frozen=True, tag="booking-cancelled"):
-    """A seat was given back. `by_user_id` differs from the booking's user when an administrator did it, and `reason` is
-    what they gave for it.
-    """
+    """A booking was cancelled by `by_user_id`: its owner, a deputy, staff or an administrator. `reason` is optional."""
 
     booking: Booking
     by_user_id: str
@@ -141,9 +142,7 @@ class BookingCancelled(Record, frozen=True, tag="booking-cancelled"):
 
 
 class BookingAffected(Record, frozen=True, tag="booking-affected"):
-    """The space or seat of a booking has changed under it: it is closed then, out of service or retired. The booking is
-    kept as it is; its user should know.
-    """
+    """A booking's seat is now closed, out of service or retired at its time. The booking is kept, and its owner should be notified."""
 
     booking: Booking
     reason: str

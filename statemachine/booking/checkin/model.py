@@ -44,7 +44,7 @@ class BookingCheckedIn(Record, frozen=True, tag="booking-checked-in"):
 
 
 class BookingReleased(Record, frozen=True, tag="booking-released"):
-    """Nobody came in time: the seat is free again."""
+    """A booking was released because nobody checked in. The seat is free again."""
 
     booking: Booking
     at_ms: int
@@ -52,7 +52,7 @@ class BookingReleased(Record, frozen=True, tag="booking-released"):
 
 
 class CheckInSet(Record, frozen=True, tag="check-in-set"):
-    """Those who book in a space from now on have to check in, or have not."""
+    """A space's check-in rule changed. It applies to later bookings."""
 
     rule: CheckInRule
     by_user_id: str

@@ -29,7 +29,7 @@ class WriteNote(Record, frozen=True, tag=74):
 
 
 class BookingNoted(Record, frozen=True, tag="booking-noted"):
-    """The text on a booking changed. It is stored only in the state."""
+    """A booking's note, subject or attendees changed. The event does not contain them."""
 
     booking: Booking
     by_user_id: str

@@ -26,10 +26,10 @@ class EndBooking(Record, frozen=True, tag=220):
 
 
 class BookingMoved(Record, frozen=True, tag="booking-moved"):
-    """A booking has another place or length. `before` is the record that it replaces.
+    """A booking's seat, time or length changed; `before` is its earlier place. `cause` is `ended` if its owner left early, and `declined`
+    if it returned to its approved place because staff declined a change, for `reason`, or did not answer (no `by_user_id`).
 
-    `cause`: its user left early, or it is back at its approved place because staff declined a change, for `reason`, or did not answer
-    (no `by_user_id`). While a change waits for approval, the booking also holds the place `approved`; `freed` is what it held so before.
+    While a change waits for approval, the booking also holds the place `approved`; `freed` is what it held that way before.
     """
 
     booking: Booking

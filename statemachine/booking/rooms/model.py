@@ -116,7 +116,7 @@ class DeclineAsGuest(Record, frozen=True, tag=313):
 
 
 class AttendeeNotified(Record, frozen=True, tag="attendee-notified"):
-    """A meeting is new to one attendee, has changed, or is off for them. `user_id` is empty for a guest."""
+    """One attendee was invited to a meeting, or the meeting was updated or cancelled for them. A guest has no `user_id`."""
 
     booking: Booking
     user_id: str
@@ -126,7 +126,10 @@ class AttendeeNotified(Record, frozen=True, tag="attendee-notified"):
 
 
 class AttendeeDeclined(Record, frozen=True, tag="attendee-declined"):
-    """An attendee will not come. `user_id` is empty for a guest."""
+    """An attendee declined a meeting. In the published event, `user_id` is the organiser and `attendee_id` the attendee.
+
+    In the record, `user_id` is the attendee, and empty for a guest.
+    """
 
     booking: Booking
     user_id: str

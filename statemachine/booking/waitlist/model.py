@@ -103,7 +103,7 @@ class WaitingBegun(Record, frozen=True, tag="waiting-begun"):
 
 
 class WaiterPromoted(Record, frozen=True, tag="waiter-promoted"):
-    """Somebody got the place that they waited for; the booking has its own event before this one."""
+    """A waitlist entry got its seat. The booking has its own event, before this one."""
 
     waiter: WaitlistEntry
     booking: Booking
@@ -111,7 +111,7 @@ class WaiterPromoted(Record, frozen=True, tag="waiter-promoted"):
 
 
 class WaitingEnded(Record, frozen=True, tag="waiting-ended"):
-    """Somebody left the line, booked what they waited for, or its time has begun."""
+    """A waitlist entry ended. The type says why: its user `left`, it `expired` at its start, or they `booked` that place."""
 
     waiter: WaitlistEntry
     reason: Literal["left", "expired", "booked"]

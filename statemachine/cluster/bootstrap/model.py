@@ -17,7 +17,7 @@ class BirthCluster(Record, frozen=True, tag=1):
 
 
 class ClusterBorn(Record, frozen=True, tag="cluster-born"):
-    """The first administrator and the first spaces exist; everything else is allowed from now on."""
+    """The cluster was bootstrapped with its first administrator and spaces."""
 
     admin_id: str
     at_ms: int

@@ -40,14 +40,17 @@ class CloseCalendar(Record, frozen=True, tag=51):
 
 
 class CalendarOpened(Record, frozen=True, tag="calendar-opened"):
-    """A feed can be read. Its hash stays in the record: events travel further than it may."""
+    """A calendar feed was created.
+
+    Its hash is only in the feed's record, because events are copied to other systems.
+    """
 
     user_id: str
     at_ms: int
 
 
 class CalendarClosed(Record, frozen=True, tag="calendar-closed"):
-    """A feed can be read no longer."""
+    """A calendar feed was deleted."""
 
     user_id: str
     at_ms: int

@@ -46,7 +46,7 @@ class PutMailText(Record, frozen=True, tag=84):
 
 
 class MailTextSet(Record, frozen=True, tag="mail-text-set"):
-    """Mails of a kind have other words. The words stay in the record."""
+    """An email template changed. The event does not contain its text."""
 
     space_id: str
     language: Language

@@ -84,7 +84,7 @@ class ConfirmAddress(Record, frozen=True, tag=71):
 
 
 class ColleagueBooked(Record, frozen=True, tag="colleague-booked"):
-    """Somebody who shows a user where they sit has booked: the first of those places, and how many others there are."""
+    """A colleague whom the user follows has booked. The event has the first of their new places, and the number of `others`."""
 
     booking: Booking
     user_id: str  # the recipient
@@ -93,7 +93,7 @@ class ColleagueBooked(Record, frozen=True, tag="colleague-booked"):
 
 
 class RequestsWaiting(Record, frozen=True, tag="requests-waiting"):
-    """Bookings of a space wait for approval, and a member of its staff wants to hear of that."""
+    """Bookings of a space await approval. For a staff member who subscribed to that."""
 
     space_id: str
     user_id: str
@@ -102,7 +102,10 @@ class RequestsWaiting(Record, frozen=True, tag="requests-waiting"):
 
 
 class NotificationsSet(Record, frozen=True, tag="notifications-set"):
-    """A user wants to hear something else, or somewhere else; `confirm`: a code has to be mailed. The address stays in the record."""
+    """A user's notification settings changed. The event has no address.
+
+    In the record, `confirm` means that a code must be mailed.
+    """
 
     user_id: str
     confirm: bool
@@ -110,7 +113,7 @@ class NotificationsSet(Record, frozen=True, tag="notifications-set"):
 
 
 class AddressConfirmed(Record, frozen=True, tag="address-confirmed"):
-    """Mails for a user go to their address from now on."""
+    """A user confirmed their email address."""
 
     user_id: str
     at_ms: int
@@ -124,7 +127,7 @@ class BookingReminded(Record, frozen=True, tag="booking-reminded"):
 
 
 class ReportDue(Record, frozen=True, tag="report-due"):
-    """A month is over, and a member of staff wants a report of it."""
+    """A month has ended. For a staff member who subscribed to the monthly report."""
 
     user_id: str
     month: int

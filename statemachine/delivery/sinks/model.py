@@ -204,7 +204,7 @@ class DropLetters(Record, frozen=True, tag=68):
 
 
 class SinkChanged(Record, frozen=True, tag="sink-changed"):
-    """A sink was made or changed; `by_user_id` is empty when the cluster did it. No address: it may hold a secret."""
+    """A sink was created or changed; without `by_user_id`, by the cluster. The event has no URL, which may hold a secret."""
 
     sink_id: str
     what: SinkAct

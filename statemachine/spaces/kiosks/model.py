@@ -41,7 +41,10 @@ class RemoveKiosk(Record, frozen=True, tag=53):
 
 
 class KioskAdded(Record, frozen=True, tag="kiosk-added"):
-    """A screen shows a space. Its hash stays in the record: events travel further than it may."""
+    """A kiosk was added.
+
+    Its hash is only in the kiosk's record, because events are copied to other systems.
+    """
 
     kiosk_id: str
     space_id: str
@@ -51,7 +54,7 @@ class KioskAdded(Record, frozen=True, tag="kiosk-added"):
 
 
 class KioskRemoved(Record, frozen=True, tag="kiosk-removed"):
-    """A screen shows nothing any more."""
+    """A kiosk was removed."""
 
     kiosk_id: str
     space_id: str

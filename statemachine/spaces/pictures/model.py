@@ -69,7 +69,7 @@ class RemovePicture(Record, frozen=True, tag=55):
 
 
 class PictureChanged(Record, frozen=True, tag="picture-changed"):
-    """A floor has another picture, or none any more (`revision` is then empty)."""
+    """A floor plan image was set, or removed (no `revision`)."""
 
     space_id: str
     floor: str

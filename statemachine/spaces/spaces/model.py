@@ -313,7 +313,7 @@ class PutSeat(Record, frozen=True, tag=10):
 
 
 class SpaceCreated(Record, frozen=True, tag="space-created"):
-    """A coworking can be booked."""
+    """A space was created."""
 
     space: Space
     at_ms: int
