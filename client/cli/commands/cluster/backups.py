@@ -217,7 +217,7 @@ def _fields(compared: Compared) -> dict[str, object]:
 )
 @context.everywhere
 def taken(space_id: str, seat_id: str, date: str, as_of: int | None) -> None:
-    """Show when a seat is taken on a day, now or as of a log entry.
+    """Show when a seat is taken, now or as of a log entry.
 
     \b
     Examples:
