@@ -33,7 +33,7 @@ from deskraft.wire.cluster import (
 )
 
 REQUIRE_HEADER = "Deskraft-Require"
-SETUP_MS = 3_000  # after the birth
+SETUP_MS = 3_000  # after the bootstrap
 
 
 INSIDERS = ("unauthenticated", "not-in-scope", "forbidden", "password-change-needed", "factor-setup-needed")

@@ -50,7 +50,7 @@ VOTERS_ALLOWED = (3, 5)
 DEFAULT_SNAPSHOT_EVERY_ENTRIES = 50_000
 MAX_SNAPSHOT_EVERY_ENTRIES = 10_000_000
 MAX_SPACES = 100
-# They are born in one command, which must stay far below the size limit of a log entry.
+# They are created by one command, which must stay far below the size limit of a log entry.
 MAX_SEATS_IN_ALL = 2_000
 MAX_BIRTH_BYTES = 192 << 10  # of that command's spaces; a command may have 256 KiB (node/raft/proposals.py)
 CELL_MINUTES = CELL_SECONDS // 60
