@@ -1,6 +1,7 @@
 """Draws `deskraft/demo_floor.webp`, the floor of the demo's office: `python -m scripts.tools.demo_floor`.
 
-The drawing has no words, so it suits every language. Its desks are those of `deskraft/demo_office.py`.
+The drawing has no words, so it suits every language. Its chairs stand at the desks of `deskraft/demo_office.py`, which the
+page draws itself. It is part of the first visit, and each curved edge costs bytes: so the furniture has no outlines.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from PIL import Image, ImageDraw
 from deskraft.demo_office import DESKS, DRAWING, HEIGHT, ROOMS, WIDTH, Desk
 
 PAPER, WALL, LINE, GLASS = "#fbfaf7", "#4a5058", "#b4b8bd", "#bfdcec"
-WOOD, FABRIC, LEAF, TILE = "#efe6d8", "#dde1e6", "#bcd8b6", "#f1f0ec"
+WOOD, FABRIC, LEAF, TILE = "#eadfcb", "#d3d8df", "#bcd8b6", "#f1f0ec"
 Box = tuple[float, float, float, float]
 
 WALLS: list[Box] = [
@@ -34,7 +35,8 @@ DOORS = [
     (680, 1460, 0, False),
 ]
 DOOR = 110
-PLANTS = [(100, 950), (1545, 505), (830, 505), (1700, 120), (2300, 1405), (1690, 1395), (1110, 1400)]
+PLANTS = [(1545, 505), (830, 505), (1700, 120), (2300, 1400), (1110, 1400)]
+PIXELS = (1920, 1200)
 
 
 class Floor:
@@ -45,19 +47,19 @@ class Floor:
         self.pen = ImageDraw.Draw(self.image)
 
     def furniture(self, box: Box, fill: str = WOOD, radius: int = 10) -> None:
-        """A rounded rectangle with an outline."""
-        self.pen.rounded_rectangle(box, radius, fill, LINE, 3)
+        """A rounded rectangle."""
+        self.pen.rounded_rectangle(box, radius, fill)
 
     def circle(self, x: float, y: float, radius: float, fill: str) -> None:
         """A round table, a stool or a plant."""
-        self.pen.ellipse((x - radius, y - radius, x + radius, y + radius), fill, LINE, 3)
+        self.pen.ellipse((x - radius, y - radius, x + radius, y + radius), fill)
 
     def chair(self, x: float, y: float) -> None:
         """Centred on a point."""
-        self.furniture((x - 28, y - 28, x + 28, y + 28), FABRIC, 18)
+        self.furniture((x - 28, y - 28, x + 27, y + 27), FABRIC, 14)
 
-    def desk(self, desk: Desk) -> None:
-        """A desk with its chair, or a table with chairs along both sides."""
+    def chairs(self, desk: Desk) -> None:
+        """The chair of a desk, or those along both sides of a table."""
         across, down = (desk.height, desk.width) if desk.turn % 180 else (desk.width, desk.height)
         if desk.zone != ROOMS:
             away = desk.height / 2 + 32
@@ -67,7 +69,6 @@ class Floor:
             for number in range(count):
                 for side in (-1, 1):
                     self.chair(desk.x + (number - (count - 1) / 2) * 110, desk.y + side * (down / 2 + 32))
-        self.furniture((desk.x - across / 2, desk.y - down / 2, desk.x + across / 2, desk.y + down / 2))
 
     def door(self, x: int, y: int, closed: int, clockwise: bool) -> None:
         """A gap in a wall, with the open leaf and its swing."""
@@ -110,7 +111,7 @@ def draw() -> Image.Image:
     floor.kitchen()
     floor.lobby()
     for desk in DESKS["hq"]:
-        floor.desk(desk)
+        floor.chairs(desk)
     for x, y in PLANTS:
         floor.circle(x, y, 34, LEAF)
     floor.pen.rectangle((30, 30, WIDTH - 30, HEIGHT - 30), outline=WALL, width=20)
@@ -120,7 +121,7 @@ def draw() -> Image.Image:
         floor.pen.rectangle(window, GLASS)
     for door in DOORS:
         floor.door(*door)
-    return floor.image
+    return floor.image.resize(PIXELS, Image.Resampling.NEAREST)
 
 
 if __name__ == "__main__":
